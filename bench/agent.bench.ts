@@ -1,7 +1,7 @@
 /**
- * An agent that is server, cell and edge, on a host of test/rig and with TLS. It looks after 50 idle containers, which
- * have a service address, a route, a secret and a volume. Measured: resident memory, and processor time over a quiet
- * minute, beside dockerd over the same minute. etcd and HAProxy are processes of their own, and are told apart.
+ * Measures an idle agent's resident memory and CPU time over a minute, alongside dockerd. The agent is server, cell and
+ * edge on a rig host with TLS, and manages 50 idle containers with a service address, route, secret and volume. etcd
+ * and HAProxy are separate processes and are reported separately.
  */
 import { readFileSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';

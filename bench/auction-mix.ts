@@ -1,4 +1,4 @@
-/** The mix of mix.ts as the auction takes it, and the plain scan that placements are measured against. */
+/** Converts the workload in mix.ts to auction input, and provides a linear scan as the baseline. */
 import type { AuctionCell, LrpWork } from '../src/model/auction.ts';
 import type { PlacementRules } from '../src/model/placement.ts';
 import { type AuctionOptions, auction, diegoOptions } from '../src/scheduler/core/auction/auction.ts';
@@ -7,7 +7,7 @@ import { diegoWeights } from '../src/scheduler/core/auction/scoring.ts';
 import { lrpWork } from '../src/scheduler/core/auction/work.ts';
 import { isSingle, mixCells, mixLrps } from './mix.ts';
 
-/** Empty cells of so many units. Racks are 16 cells each; every fourth cell has the tag `gpu`. */
+/** Returns empty cells for `units` units. Each rack has 16 cells, and every fourth cell has the tag `gpu`. */
 export function auctionMixCells(units: number): AuctionCell[] {
   return mixCells(units).map((cell, place) => ({
     cellId: cell.cellId,
@@ -28,7 +28,7 @@ export function auctionMixCells(units: number): AuctionCell[] {
   }));
 }
 
-/** One piece of work for every instance. `rulesOf` gives the n-th LRP other rules than none. */
+/** Returns one auction item per instance. `rulesOf` supplies the placement rules of the nth LRP. */
 export function auctionMixWork(units: number, rulesOf?: (place: number) => PlacementRules): LrpWork[] {
   return mixLrps(units).flatMap((lrp, place) => {
     const ruled = rulesOf === undefined ? lrp : { ...lrp, placement: rulesOf(place) };
@@ -36,10 +36,10 @@ export function auctionMixWork(units: number, rulesOf?: (place: number) => Place
   });
 }
 
-/** As the placer holds an auction on cells that are empty. */
+/** The options that the placer uses for an auction on empty cells. */
 const asTheBrain: AuctionOptions = { ...diegoOptions, isDistinct: true, isSingle };
 
-/** Decisions a second of one auction over the work. Throws when anything finds no place. */
+/** Returns the placements per second of one auction. Throws if anything cannot be placed. */
 export function auctionRate(cells: readonly AuctionCell[], work: readonly LrpWork[]): number {
   const startedAt = performance.now();
   const { placements, unplaced } = auction(cells, work, asTheBrain);
@@ -58,7 +58,7 @@ interface ScanCell {
   readonly instances: Map<string, number>;
 }
 
-/** Decisions a second when every cell is looked at for every placement: Diego's rules, counts kept in maps. */
+/** Returns the placements per second of a linear scan over all cells, using Diego's rules with counts kept in maps. */
 export function scanRate(cells: readonly AuctionCell[], work: readonly LrpWork[]): number {
   const startedAt = performance.now();
   const live = cells.map((cell): ScanCell => {

@@ -1,4 +1,4 @@
-/** The program as it is installed: one bundle on the pinned Node, for benchmarks of what a user feels. */
+/** The program as installed: one bundle on the pinned Node, for benchmarks of user-facing performance. */
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -7,7 +7,7 @@ import { buildProgram } from '../test/kit/program.ts';
 export interface Bundle {
   /** Node and the bundle. */
   readonly program: readonly string[];
-  /** Where the launcher lets Node keep compiled code. */
+  /** The compile cache directory, as the launcher sets it up. */
   readonly cacheFolder: string;
   remove(): void;
 }

@@ -1,7 +1,6 @@
 /**
- * `skep ps` from shell to prompt, as installed: the bundle, over the local socket with the proof of the user, beside
- * `docker ps`, in turns, with ten LRPs of one container each. Beside the time that the shell saw, the processor time of both,
- * which other work on the machine disturbs least.
+ * Times `skep ps` end to end against `docker ps`, alternating between them, with ten single-container LRPs. Uses the
+ * installed bundle and the authenticated local socket. Also reports CPU time, which is less affected by other load.
  */
 import { e2eCluster, run, testImage } from '../test/kit/e2e-cluster.ts';
 import { eventually } from '../test/kit/wait.ts';
@@ -58,7 +57,7 @@ const figures = (runs: readonly Run[]): Measurements => ({
   cpu_ms: median(runs.map(({ cpuMs }) => cpuMs)),
 });
 
-/** The shell takes the time, so that its own start does not count. */
+/** Times the command inside the shell, to exclude the shell's startup. */
 async function timed(command: string, args: readonly string[], env: NodeJS.ProcessEnv): Promise<Run> {
   const script = 'TIMEFORMAT="%3R %3U %3S"; time "$@"';
   const { code, stderr } = await run('bash', ['-c', script, 'bash', command, ...args], {

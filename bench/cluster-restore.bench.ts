@@ -1,4 +1,4 @@
-/** Only the case of `restore` in which a whole cluster comes back: hosts/cluster-restore.ts. */
+/** Runs only the whole-cluster case of the `restore` benchmark; see hosts/cluster-restore.ts. */
 import { restoreCluster } from './hosts/cluster-restore.ts';
 import type { BenchOptions, Measured } from './report.ts';
 

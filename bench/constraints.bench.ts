@@ -1,6 +1,6 @@
 /**
- * What placement rules cost: the mix of `placement`, with every LRP spread by rack, asking for tags, or kept
- * apart from another LRP, each against the same work without rules. A third of the plain rate is the least.
+ * Measures the cost of placement rules. Runs the `placement` workload with rack spreading, tags or anti-affinity on
+ * every LRP, against the same workload without rules. The minimum is a third of the plain rate.
  */
 import { type PlacementRules, placementSchema } from '../src/model/placement.ts';
 import { auctionMixCells, auctionMixWork, auctionRate } from './auction-mix.ts';
@@ -17,7 +17,7 @@ export async function measure({ quick, say }: BenchOptions): Promise<Measured> {
   const kinds: Readonly<Record<string, (place: number) => PlacementRules>> = {
     plain: () => placementSchema.parse({}),
     spread: () => placementSchema.parse({ spreadBy: 'rack' }),
-    // A quarter of the cells has a GPU, and an eighth of the LRPs asks for one.
+    // A quarter of the cells have a GPU, and an eighth of the LRPs request one.
     tags: (place) => placementSchema.parse({ tags: place % 8 === 0 ? ['gpu'] : ['ssd'] }),
     apart: (place) => placementSchema.parse({ notWith: [guids[place ^ 1] ?? 'none'] }),
   };

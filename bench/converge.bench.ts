@@ -1,7 +1,6 @@
 /**
- * The converger alone, on the state of a whole cluster in memory: a full pass, and a pass after one change. The
- * state is made by the real fold from the records that the store would hold; everything runs, so a full pass
- * looks at all of it and decides nothing.
+ * Measures the converger on a full in-memory cluster state: a full pass, and a pass after one change. The real fold
+ * builds the state from store records. Everything is running, so a full pass examines it all and decides nothing.
  */
 import { converge } from '../src/scheduler/core/converge.ts';
 import { emptyScope, fullScope, markTouched } from '../src/scheduler/core/scope.ts';
@@ -47,7 +46,7 @@ function expectNothing(decisions: number): void {
   if (decisions > 0) throw new Error(`${decisions} decisions about a cluster in which everything runs`);
 }
 
-/** One record comes again at a higher revision: folded, marked, converged, as the brain does with it. */
+/** Times one record update through fold, mark and converge, as in the brain. */
 function oneChange(state: MutableState, record: StoredRecord, round: number): number {
   const revision = state.revision + round + 1;
   return elapsed(() => {

@@ -1,4 +1,4 @@
-/** Docker's own API, one request at a time, with nothing of Skep in between: the peer to measure against. */
+/** Calls Docker's API directly, one request at a time, as the baseline for comparison. */
 import { on, once } from 'node:events';
 import { request as httpRequest, type IncomingMessage } from 'node:http';
 import { createInterface } from 'node:readline';
@@ -9,12 +9,12 @@ import type { CellId } from '../src/model/ids.ts';
 import { testImage } from '../test/kit/e2e-cluster.ts';
 import { dockerSocket } from '../test/kit/unix-proxy.ts';
 
-/** The decoded answer; throws what the engine says. Deleting what is gone is fine. */
+/** Returns the decoded response, or throws the engine's error. A 404 on DELETE is ignored. */
 export function engine(method: string, path: string, body?: unknown): Promise<unknown> {
   return engineAt(dockerSocket(), method, path, body);
 }
 
-/** The same of the engine behind another socket; it ends after a minute at the latest. */
+/** Like `engine`, for another socket. Times out after a minute by default. */
 export function engineAt(
   socketPath: string,
   method: string,
@@ -44,15 +44,14 @@ export function engineAt(
 
 export interface EngineEvents {
   /**
-   * When the engine has told `count` times more that a container did this, by `performance.now()`. Throws after two
-   * minutes.
-   * @param part of the names of the containers that count
+   * Waits for `count` more such events, and returns `performance.now()`. Throws after two minutes.
+   * @param part a substring of the container names to match
    */
   until(action: 'start' | 'die', part: string, count?: number): Promise<number>;
   stop(): void;
 }
 
-/** Waiting for events costs the engine nothing. Asking it again and again would slow down whoever is measured. */
+/** Uses the event stream, because polling the engine would slow down whatever is being measured. */
 export async function followEngine(): Promise<EngineEvents> {
   const filters = encodeURIComponent(JSON.stringify({ type: ['container'], event: ['start', 'die'] }));
   const request = httpRequest({ socketPath: dockerSocket(), path: `/events?filters=${filters}` }).end();
@@ -74,7 +73,7 @@ export async function followEngine(): Promise<EngineEvents> {
   };
 }
 
-/** What the benchmarks run, in Skep and by hand. */
+/** The workload that the benchmarks run, through Skep and directly. */
 export const sleeper = {
   image: testImage,
   memoryMb: 16,
@@ -82,7 +81,7 @@ export const sleeper = {
   action: { kind: 'run' as const, args: ['sleep', '100000'] },
 };
 
-/** The same container that a cell asks for. Its log, open input and dropped rights cost the engine time, too. */
+/** Uses the same container options as a cell, because logging, open stdin and dropped capabilities also cost time. */
 function sleeperOptions() {
   const lrp = desireLrp(
     desiredLrpSpecSchema.parse({ ...sleeper, guid: 'by-hand', instances: 1 }),
@@ -106,7 +105,7 @@ export async function startByHand(name: string, network?: string): Promise<strin
   return Id;
 }
 
-/** The containers, running or not, whose names have this part. */
+/** Lists all containers, running or not, whose names contain `part`. */
 export async function containersNamed(part: string): Promise<{ Id: string }[]> {
   const filters = encodeURIComponent(JSON.stringify({ name: [part] }));
   return (await engine('GET', `/containers/json?all=true&filters=${filters}`)) as { Id: string }[];

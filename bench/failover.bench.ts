@@ -1,8 +1,8 @@
 /**
- * The leader is lost → the next placement: three hosts of test/rig, for Skep, Swarm and Nomad each alone. Its processes
- * are killed (Skep: agent and etcd; Swarm: dockerd; Nomad: its agent), asked to end, or its host loses power. Then something
- * new is asked for at a survivor, again and again until it is acknowledged. Clock: from the fault until that is
- * acknowledged, until it has a host, and until it runs. Without hosts it measures the kill on loopback, without peers.
+ * Measures the time from losing the leader to the next placement, for Skep, Swarm and Nomad separately on three rig
+ * hosts. The leader is killed (Skep: agent and etcd; Swarm: dockerd; Nomad: its agent), stopped gracefully or powered
+ * off. A new service is then requested from a survivor, with retries, and timed from the fault until it is
+ * acknowledged, placed and running. Without a rig, measures only Skep's kill case on loopback.
  */
 import { whyNoHosts } from '../test/kit/rig.ts';
 import { measureEachAlone } from './hosts/alone.ts';
@@ -11,14 +11,14 @@ import { measureOnLoopback } from './hosts/loopback-failover.ts';
 import { isOnHosts, rig } from './hosts/rig.ts';
 import { type BenchOptions, type Measured, type Measurements, median } from './report.ts';
 
-/** Kill → has a host. */
+/** The time from the kill to the placement. */
 export const ratioOf = { figure: 'seconds', better: 'less' } as const;
 
 const hosts = ['h1', 'h2', 'h3'] as const;
 
 const restart = (contender: Contender, host: string): Promise<void> => contender.startProcesses(host);
 
-/** `strike` resolves once the leader can do nothing more, or has been asked to end. */
+/** `strike` resolves once the leader is disabled or has been sent SIGTERM. */
 const faults = {
   killed: {
     strike: (contender: Contender, host: string) => contender.stopProcesses(host, 'KILL'),
@@ -29,7 +29,7 @@ const faults = {
     mend: restart,
   },
   'without power': {
-    // Its frames vanish; that everything on it dies is not waited for.
+    // Drop its traffic immediately, instead of waiting for all its processes to die.
     strike: async (_contender: Contender, host: string) => void (await rig(['partition', host])),
     mend: async (_contender: Contender, host: string) => {
       await rig(['kill', host]);
@@ -104,7 +104,7 @@ async function failOver(
   const [at = ''] = contender.servers.filter((host) => host !== leader);
   const startedAt = performance.now();
   await faults[fault].strike(contender, leader);
-  // Who was asked to end may still lead for a moment, and well: what counts is the next one.
+  // A leader that is shutting down may keep working briefly, so wait for its successor.
   if (fault === 'ended') await when('another one leads', async () => (await contender.leader(at)) !== leader);
   const acknowledgedAt = await insist(`${service} is acknowledged`, () =>
     contender.desire(service, 1, at, leader),

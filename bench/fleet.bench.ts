@@ -1,9 +1,8 @@
 /**
- * One real server (an agent without its cell half, with its own supervised etcd) and 1,250 simulated cells over
- * real WebSockets in one other process. The LRPs of the A.9 mix are put into etcd in bulk, as 200,000 calls of
- * the API would measure HTTP; from the first put on: time until all are claimed and until all run. Then a tenth
- * of the cells vanish without a word: time until all run again, the 6 s of the lease included. Cells, server,
- * etcd and this process share the machine's cores.
+ * Runs one real server (no cell, with its own etcd) against 1,250 simulated cells, which connect over real WebSockets
+ * from another process. The A.9 LRPs are written to etcd in bulk, because 200,000 API calls would measure HTTP.
+ * Measures the time from the first write until all are claimed and running. Then a tenth of the cells disappear, and it
+ * measures the recovery, including the 6 s lease. All processes share the machine's cores.
  */
 import { mkdtempSync, readFileSync, rmSync, statSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -123,14 +122,14 @@ async function replace(fleet: Fleet, units: number, say: BenchOptions['say']): P
   await fleet.until('vanished', 10_000, (count) => count.cells <= left && count.running < instances);
   const again = await fleet.until('running again', deadlineMs, (count) => count.running >= instances);
   say(`all run again; asked again: ${JSON.stringify(again.refusals)}`);
-  // This counts from the start of the benchmark. Cells that vanished do not count.
+  // Counted from the start of the benchmark, excluding the cells that were removed.
   const lostLeases = again.refusals['heartbeat ResourceNotFound'] ?? 0;
   return { replaced_s: seconds(lostAt)(), lost_leases: lostLeases };
 }
 
 const seconds = (since: number) => (): number => (performance.now() - since) / 1_000;
 
-/** The desired records, straight into etcd. */
+/** Writes the desired records directly to etcd. */
 async function desireAll(endpoint: string, units: number): Promise<void> {
   const bbs = etcdBbs({ endpoints: [endpoint], clock: systemClock, log: silentLog, rng: systemRng });
   const lrps = mixLrps(units);
@@ -167,7 +166,7 @@ async function sizes(server: Server, client: Client): Promise<Measurements> {
   };
 }
 
-/** The most that the server ever had in memory. */
+/** Returns the server's peak resident memory. */
 function rssMb(agent: LocalAgent): number {
   const status = readFileSync(`/proc/${agent.process?.pid}/status`, 'utf8');
   return Number(/VmHWM:\s+(\d+)/.exec(status)?.[1] ?? 0) / 1_024;

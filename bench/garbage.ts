@@ -3,5 +3,5 @@ import { runInNewContext } from 'node:vm';
 
 setFlagsFromString('--expose-gc');
 
-/** So that a measurement does not pay for the garbage of the one before. */
+/** Keeps one measurement from paying for the previous one's garbage. */
 export const collectGarbage = runInNewContext('gc') as () => void;

@@ -1,8 +1,8 @@
 /**
- * Sends an image of 500 MB from the engine of one host to four others, then again with its small top layer changed. Beside
- * `skep image push`: `docker save | ssh HOST docker load` and a registry with TLS, both to all four hosts at once.
- * Only Skep syncs what has arrived, so `synced_seconds` adds a sync to each. All is also done at a tenth of the size, and
- * `--quick` does only that.
+ * Sends a 500 MB image from one host's engine to four others, then again with its small top layer changed. Compares
+ * `skep image push` with `docker save | ssh HOST docker load` and with a TLS registry, both to all four hosts in
+ * parallel. Only Skep syncs to disk, so `synced_seconds` adds a sync to each. Everything also runs at a tenth of the
+ * size, which is all that `--quick` does.
  */
 import { randomBytes } from 'node:crypto';
 import { writeFileSync } from 'node:fs';
@@ -78,7 +78,7 @@ async function contend(
 ): Promise<Measurements> {
   const turns: { seconds: number; synced: number }[] = [];
   for (const image of images) {
-    // Nobody pays for what the one before has written.
+    // Flush the previous round's writes, so that they do not affect this one.
     await shell('sync');
     const [since, cpu] = [performance.now(), watchCpu(hosts)];
     await send(image);
@@ -110,7 +110,7 @@ async function shell(command: string): Promise<void> {
 /** Images that differ in a top layer of 1 MB. */
 async function build(rig: Rig, name: string, bytes: number): Promise<string[]> {
   const add = async (from: string, to: string, file: string, size: number): Promise<string> => {
-    // It compresses to half, about as programs do.
+    // The data compresses to about half, like typical binaries.
     const data = randomBytes(size);
     for (let at = 0; at + 512 <= size; at += 512) data.copy(data, at + 256, at, at + 256);
     writeFileSync(`${rootOf(builder)}/root/data`, data);

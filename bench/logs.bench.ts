@@ -1,6 +1,6 @@
 /**
- * Stores the same lines in a cell and in a journald, and searches 1 GB of stored lines beside zstdgrep. `ratio` is about
- * lines for a second of processor time. It needs root, systemd's journald and zstd.
+ * Stores the same lines in a cell and in journald, and compares a search of 1 GB of logs with zstdgrep. `ratio`
+ * compares lines per CPU second. Needs root, journald and zstd.
  */
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';

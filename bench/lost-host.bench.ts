@@ -1,9 +1,8 @@
 /**
- * A host is lost: five hosts of test/rig, ten web servers on them, and one host without a vote that loses its power.
- * Clock: from the power cut (the cable goes first, so that nobody gets a FIN) until the loss is known, until every
- * replacement has a host, and until every one of them answers HTTP. A host also loses only its cable, until
- * its instances are replaced, and gets it back: until exactly one container of each index runs. Skep, Swarm and Nomad
- * each run alone.
+ * Ten web servers run on five rig hosts, and a non-voting host loses power. Its network is cut first, so no peer gets a
+ * FIN. Timed until the loss is detected, and until all replacements are placed and answer HTTP. A host is also
+ * partitioned until its instances are replaced, and timed from its return until each index has exactly one container.
+ * Skep, Swarm and Nomad run separately.
  */
 import { setTimeout as sleep } from 'node:timers/promises';
 import { measureEachAlone } from './hosts/alone.ts';
@@ -14,11 +13,11 @@ import { type BenchOptions, type Measured, type Measurements, median } from './r
 export const ratioOf = { figure: 'running_s', better: 'less' } as const;
 
 const hosts = ['h1', 'h2', 'h3', 'h4', 'h5'] as const;
-/** Without a vote: what is measured is the loss of a cell, not of a leader (that is `failover`). */
+/** Non-voting hosts, because this measures the loss of a cell. `failover` measures the loss of a leader. */
 const victims = ['h4', 'h5'] as const;
 const instances = 10;
 const asked = 'h1';
-/** The shortest cut: the way back depends on how long it was. */
+/** The minimum length of the partition, because recovery time depends on it. */
 const cutMs = 16_000;
 
 interface Loss {
@@ -97,7 +96,7 @@ async function loseCable(contender: Contender, victim: string, service: string):
   return (single - healedAt) / 1_000;
 }
 
-/** Everything runs, answers, and the hosts have their share. */
+/** Starts the service and waits until every instance responds. */
 async function startAll(contender: Contender, service: string): Promise<void> {
   await insist(`${service} is acknowledged`, () => contender.desire(service, instances, asked));
   await when(`${service} answers`, async () => {

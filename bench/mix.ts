@@ -1,7 +1,7 @@
 /**
- * The mix of workloads and cells that every benchmark of scale uses: Diego's 250,000-instance plan
- * (reference/scheduling-and-reliability.md A.9). A unit is ten batches; a batch is 20 LRPs of 25 instances, and
- * 1.25 cells stand for each unit: 1,000 units are 250,000 instances of 200,000 LRPs on 1,250 cells.
+ * The workloads and cells for all scale benchmarks: Diego's 250,000-instance plan
+ * (reference/scheduling-and-reliability.md A.9). A unit is ten batches and 1.25 cells, and a batch is 20 LRPs with 25
+ * instances in total. 1,000 units make 250,000 instances of 200,000 LRPs on 1,250 cells.
  */
 import type { CellPresence } from '../src/model/cell.ts';
 import { type DesiredLrp, desiredLrpSpecSchema, desireLrp } from '../src/model/desired-lrp.ts';
@@ -9,13 +9,13 @@ import { type DesiredLrp, desiredLrpSpecSchema, desireLrp } from '../src/model/d
 /** The whole plan; --quick takes a tenth. */
 export const fullUnits = 1_000;
 export const instancesPerUnit = 250;
-/** When every record of the mix was made. */
+/** The creation time of every record in the mix. */
 export const mixBuiltAt = 1_700_000_000_000;
 
 const zones = ['zone-a', 'zone-b', 'zone-c'] as const;
 const batchesPerUnit = 10;
 
-/** LRPs of one batch: how many alike, of how many instances, of how much memory each. */
+/** The kinds of LRP in one batch, with their count, instances and memory per instance. */
 const batch = [
   { name: 'quad', lrps: 1, instances: 4, memoryMb: 32 },
   { name: 'small', lrps: 9, instances: 1, memoryMb: 32 },
@@ -30,7 +30,7 @@ const several = batch.filter(({ instances }) => instances > 1).map(({ name }) =>
 /** Whether an LRP of the mix has one instance. */
 export const isSingle = (guid: string): boolean => !several.some((name) => guid.startsWith(name));
 
-/** 1.25 cells a unit in three zones: 32 GiB of memory, 64 GiB of disk and 250 containers each. */
+/** Returns 1.25 cells per unit in three zones, each with 32 GiB of memory, 64 GiB of disk and 250 container slots. */
 export function mixCells(units: number): CellPresence[] {
   return Array.from({ length: Math.ceil(units * 1.25) }, (_, index) => ({
     v: 1,
@@ -54,7 +54,7 @@ export function mixCells(units: number): CellPresence[] {
 
 export const cellName = (index: number): string => `cell-${String(index).padStart(4, '0')}`;
 
-/** The LRPs of so many units, in the order of their guids' numbers. */
+/** Returns the LRPs for `units` units, in batch order. */
 export function mixLrps(units: number): DesiredLrp[] {
   const kinds = batch.map((kind) => desiredLrpSpecSchema.parse({ ...specOf(kind), guid: kind.name }));
   const lrps: DesiredLrp[] = [];

@@ -1,7 +1,7 @@
 /**
- * The A.9 mix decided by the real brain and committed in a real etcd, as a server runs it (the supervisor's
- * options, fsync on), from the moment the brain leads until the last claim is acknowledged. The UNCLAIMED
- * records are there beforehand. Peer: the same keys and bytes as plain batched puts.
+ * Places the A.9 mix with the real brain and a real etcd, using the supervisor's options with fsync on. Timed from the
+ * start of the term until the last claim is acknowledged; the UNCLAIMED records are preloaded. The baseline writes the
+ * same data as plain batched puts.
  */
 
 import { silentLog } from '../src/base/log.ts';
@@ -40,7 +40,7 @@ export async function measure({ quick, say }: BenchOptions): Promise<Measured> {
     const etcd = await bed.start(member);
     await etcd.ready(20_000, AbortSignal.timeout(deadlineMs));
     const { seconds, rssMb, puts } = await measureBrain(endpoint, units, say);
-    // The peer must not pay for the heap of the brain.
+    // Keep the brain's garbage from slowing down the baseline.
     collectGarbage();
     const rawSeconds = await putRaw(endpoint, puts);
     say(`the same bytes as raw puts: ${rawSeconds.toFixed(2)} s`);
@@ -101,7 +101,7 @@ async function load(bbs: EtcdBbs, units: number): Promise<void> {
   }
 }
 
-/** Leads until the brain says that it has placed them all; seconds from the first to the last. */
+/** Runs the brain until it has placed every instance. Returns the elapsed seconds. */
 async function placeAll(bbs: EtcdBbs, replica: Replica, instances: number): Promise<number> {
   const signal = AbortSignal.timeout(deadlineMs);
   const value = encode('leader', { v: 1, server: 'bench', raftTerm: 1, since: systemClock.now() });
@@ -128,7 +128,7 @@ function claimCount({ state }: Replica): number {
   return count;
 }
 
-/** What the claims were written as, under keys of their own. */
+/** Returns the encoded claims under a separate key prefix. */
 function claimedPuts({ state }: Replica): Put[] {
   const puts: Put[] = [];
   for (const indexes of state.actual.values()) {
@@ -140,7 +140,7 @@ function claimedPuts({ state }: Replica): Put[] {
   return puts;
 }
 
-/** Transactions of 1,000 puts, four under way at once: the best that gRPC for Node does with one etcd. */
+/** Sends transactions of 1,000 puts, four at a time, which is the fastest that Node's gRPC achieves with one etcd. */
 async function putRaw(endpoint: string, puts: readonly Put[]): Promise<number> {
   const connection = dial(endpoint, undefined);
   const send = (part: readonly Put[]): Promise<void> =>

@@ -1,8 +1,8 @@
 /**
- * Placement decisions a second: Diego's mix of 250,000 instances on 1,250 empty cells in one auction, against
- * a plain scan of all cells. The scan's cost per placement depends on the cells only, so it gets a tenth of
- * the work. `cost_ratio` is the cost of one placement at 1,250 cells over that at 100, for the same work: 16,000
- * instances, again and again, since what 250,000 cost in memory says nothing of the cells.
+ * Measures placements per second for Diego's mix of 250,000 instances on 1,250 empty cells in one auction, against a
+ * linear scan. The scan's cost per placement depends only on the cells, so it gets a tenth of the work. `cost_ratio` is
+ * the cost per placement at 1,250 cells divided by that at 100. It repeats the same 16,000 instances for both, to
+ * exclude the memory cost of 250,000.
  */
 import type { AuctionCell } from '../src/model/auction.ts';
 import { auctionMixCells, auctionMixWork, auctionRate, scanRate } from './auction-mix.ts';
@@ -19,7 +19,7 @@ export async function measure({ quick, say }: BenchOptions): Promise<Measured> {
   const [cells, work] = [auctionMixCells(units), auctionMixWork(units)];
   const [fewCells, littleWork] = [auctionMixCells(smallUnits), auctionMixWork(smallUnits)];
   const scanWork = work.slice(0, work.length / 10);
-  // As much work on the few cells as on the many: neither is measured before the compiler has warmed up.
+  // Repeat the small workload equally for both cell counts, so that the JIT has warmed up for each.
   const repeats = Math.ceil(work.length / littleWork.length);
   const littleOn = (some: readonly AuctionCell[]): number => {
     const all = Array.from({ length: repeats }, () => auctionRate(some, littleWork));

@@ -1,6 +1,7 @@
 /**
- * A Compose file of 50 services. `read_ms`: `skep up --check` beside `docker compose config`, each as a program of its
- * own. `plan_ms`: the server's plan of an update of all services, in a cluster of 250,000 running instances.
+ * Uses a Compose file with 50 services. `read_ms` compares `skep up --check` with `docker compose config`, each as a
+ * separate process. `plan_ms` is the server's time to plan an update of all services, in a cluster of 250,000 running
+ * instances.
  */
 import { execFileSync, spawnSync } from 'node:child_process';
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
@@ -101,7 +102,7 @@ async function measureReading(samples: number, { say }: BenchOptions) {
   }
 }
 
-/** A server with its store in memory. No cell answers, so nobody is asked about images or ports. */
+/** A server with an in-memory store. No cells are connected, so there are no image or port queries. */
 async function serverOf(units: number, signal: AbortSignal): Promise<ApiContext> {
   const bbs = memoryBbs({ clock });
   const knows = [newFields, serviceAddresses, volumeRecords];
@@ -157,7 +158,7 @@ async function measurePlans(samples: number, { quick, say }: BenchOptions, signa
       const planned = plan.services.flatMap((service) => service.moves).length;
       if (planned !== moves) throw new Error(`the plan places ${planned} instances, and not ${moves}`);
     }
-    // The first round counts the cells, which a server has done long before.
+    // Drop the first round, which computes cell totals that a running server would already have.
     return median(times.slice(1));
   };
   const [first, second] = [1, 2].map((version) => specOf(translated(composeFile(version)))) as [
@@ -178,7 +179,7 @@ const inputOf = (spec: ApplicationSpec) => ({
   body: { spec, pull: false, refill: [] },
 });
 
-/** Applies it, and writes its instances as running where the plan has put them. */
+/** Applies the spec, and records its instances as running on the planned cells. */
 async function run(context: ApiContext, spec: ApplicationSpec, signal: AbortSignal): Promise<void> {
   const { params, body } = inputOf(spec);
   const call = { actor: 'bench', signal };

@@ -1,4 +1,4 @@
-/** What a benchmark gives back, and what is added to it: ratios of medians and the machine. */
+/** Benchmark results, plus the derived ratios of medians and a description of the machine. */
 import { cpus, totalmem } from 'node:os';
 
 export type Measurements = Readonly<Record<string, number>>;
@@ -11,21 +11,21 @@ export interface Measured {
 
 export interface BenchReport extends Measured {
   readonly bench: string;
-  /** Above 1, ours is better. */
+  /** A value above 1 means that Skep is better. */
   readonly ratio: Readonly<Record<string, number>>;
   readonly machine: string;
 }
 
 export interface BenchOptions {
   readonly quick: boolean;
-  /** The checkout of another release, for a bench that can measure it as a peer. */
+  /** A checkout of another release to compare with, if the benchmark supports that. */
   readonly beside?: string | undefined;
-  /** One of the bench's `cases`, which then runs alone. */
+  /** Run only this one of the benchmark's `cases`. */
   readonly only?: string | undefined;
   say(line: string): void;
 }
 
-/** Which figure is compared with the peers, and whether more of it is better. */
+/** The figure to compare with the baselines, and which direction is better. */
 export interface RatioOf {
   readonly figure: string;
   readonly better: 'more' | 'less';
@@ -33,7 +33,7 @@ export interface RatioOf {
 
 export interface BenchModule {
   readonly ratioOf: RatioOf;
-  /** It takes `beside`. */
+  /** Whether the benchmark supports `beside`. */
   readonly takesCheckout?: true;
   /** The parts that `--case` can choose. */
   readonly cases?: readonly string[];

@@ -1,8 +1,8 @@
 /**
- * A container's process is killed, until Docker says that its successor has started. Beside Skep, in turns: a script that
- * waits for Docker's event of the end, and then creates and starts a container. `overhead_ms` is the difference.
- * `over_start_ms` also counts the time until that event against Skep. Each LRP is killed once, because the crash policy
- * makes the third crash wait.
+ * Measures the time from killing a container's process until Docker reports that its replacement has started. Skep
+ * alternates with a script that waits for Docker's `die` event and then creates and starts a container. `overhead_ms`
+ * is the difference, and `over_start_ms` also charges Skep for the time until that event. Each LRP is killed once,
+ * because the third crash would back off.
  */
 import { setTimeout as sleep } from 'node:timers/promises';
 import { type E2eCluster, e2eCluster } from '../test/kit/e2e-cluster.ts';
@@ -84,7 +84,7 @@ async function restart(events: EngineEvents, name: string, replace: () => Promis
   });
 }
 
-/** From `act` until a container with this name starts. The engine gets time to finish what came before. */
+/** Returns the time from `act` until a container with this name starts. Lets the engine settle first. */
 async function timed(events: EngineEvents, name: string, act: () => Promise<unknown>): Promise<number> {
   await sleep(500);
   const begunAt = performance.now();

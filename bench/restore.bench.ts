@@ -1,9 +1,8 @@
 /**
- * `cluster_s`: a whole cluster comes back, as hosts/cluster-restore.ts says. `cluster-restore` runs that case alone.
- *
- * The other figures: a backup of the A.9 mix in which every instance runs, and its restore into a new etcd, each as a server and
- * `skep backup restore` do them: read at one revision, compressed, made durable and read back; then verified, founded,
- * written in large transactions and counted. fsync on. Peer: etcd's own copy of its database, taken and laid down again.
+ * `cluster_s` is the restore of a whole cluster; see hosts/cluster-restore.ts. `cluster-restore` runs only that case.
+ * The other figures cover a backup of the running A.9 mix and its restore into a new etcd, with fsync on. As in
+ * production, the backup is read at one revision, compressed, synced and read back. The restore verifies it, bootstraps
+ * etcd, writes large transactions and counts the records. The baseline is etcd's own snapshot save and restore.
  */
 import { spawnSync } from 'node:child_process';
 import { mkdtempSync, rmSync, statSync } from 'node:fs';
@@ -69,7 +68,7 @@ async function measureStore({ quick, say }: BenchOptions): Promise<Measured> {
   }
 }
 
-/** An etcd as the supervisor starts it, for the time of the work, its start included and its end not. */
+/** Starts an etcd as the supervisor does, and runs `work`. The call includes etcd's startup but not its shutdown. */
 async function onEtcd<T>(bed: EtcdBed, work: (bbs: EtcdBbs, endpoint: string) => Promise<T>): Promise<T> {
   const member = bed.member('bench');
   const etcd = await bed.start(member);
@@ -98,7 +97,7 @@ async function seconds(work: () => Promise<void>): Promise<number> {
   return (performance.now() - startedAt) / 1_000;
 }
 
-/** What etcdctl does with the same store; left out where there is no etcdctl. */
+/** Times etcdctl's snapshot and restore of the same store. Skipped if etcdctl is missing. */
 function snapshotOf(endpoint: string, folder: string): Record<string, Measurements> {
   const env = { ...process.env, ETCDCTL_API: '3' };
   const file = join(folder, 'etcd.db');

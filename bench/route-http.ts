@@ -1,6 +1,6 @@
 /**
- * Requests through Skep's HAProxy and through one with a hand-written configuration, on the same host and to the same
- * container. They take many short turns, so that the noise of the machine meets both alike.
+ * Compares Skep's HAProxy with a manually configured one, on the same host and with the same backend. They alternate in
+ * many short rounds, so that noise affects both equally.
  */
 import { execFile } from 'node:child_process';
 import { promisify } from 'node:util';
@@ -13,7 +13,7 @@ const host = 'bench.test';
 const ports = { skep: 80, haproxy: 8080 };
 const defaults = 'defaults\n mode http\n timeout connect 5s\n timeout client 60s\n timeout server 60s';
 
-/** The fastest instance there is, so that the proxy is what counts. */
+/** The fastest possible backend, so that the proxy is the bottleneck. */
 const instance = `${defaults}\nfrontend web\n bind :80\n http-request return status 200 content-type text/plain string ok`;
 
 const handWritten = (address: string): string => `${defaults}
@@ -51,7 +51,7 @@ export async function compareProxies(
   const ask = (name: keyof typeof ports) => turn(`http://${rig.addressOf(web.edge)}:${ports[name]}/`);
   await ask('haproxy');
   await eventually('the route answers', () => ask('skep'));
-  // Without systemd, Skep's HAProxy inherits the priority of the agent. All must have the same.
+  // Without systemd, Skep's HAProxy inherits the agent's priority. Reset it for a fair comparison.
   await rig.must(web.edge, 'for pid in $(pidof haproxy); do renice 0 -p $(ls /proc/$pid/task); done');
   const turns: Record<keyof typeof ports, Turn[]> = { skep: [], haproxy: [] };
   for (let round = 0; round < (options.quick ? 10 : 40); round++) {

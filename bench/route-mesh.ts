@@ -1,6 +1,6 @@
 /**
- * A stream from one host to a service on another over Skep's mesh, and to a program there over a WireGuard that is set
- * up by hand. Both tunnels have the same driver and the same MTU, and they take turns of a second.
+ * Compares the throughput between two hosts over Skep's mesh and over a manually configured WireGuard tunnel. Both use
+ * the same driver and MTU, and alternate every second.
  */
 import { meshMtu } from '../src/model/mesh.ts';
 import { foundCluster } from '../test/kit/host-cluster.ts';
@@ -31,7 +31,7 @@ for pid in $(pidof wireguard-go); do renice 0 -p $(ls /proc/$pid/task); done`,
   }
 }
 
-/** @param hosts two that are in no cluster yet */
+/** @param hosts two hosts that are not in a cluster yet */
 export async function compareTunnels(
   hosts: readonly [string, string],
   options: BenchOptions,

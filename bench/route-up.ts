@@ -1,10 +1,9 @@
 /**
- * `skep up` with 1,000 routes and their certificates, and with a tenth of that. Each size has a fresh host, which is
- * server, cell and edge. An application has at most 200 routes, so the large size is five commands, one after the other.
- * A WebSocket is open from before the first one until every name answers with its own certificate.
- *
- * `cpu_s`: the agent with etcd and with the programs that it has run, such as `haproxy -c`. `haproxy_cpu_s`: the master
- * and all workers. `peak_mb`: the most memory that the agent had since its start.
+ * Measures `skep up` with 1,000 routes and their certificates, and with a tenth of that. Each size gets a fresh host
+ * that is server, cell and edge. An application has at most 200 routes, so the large size takes five sequential
+ * commands. A WebSocket stays open until every name is served with its own certificate.
+ * `cpu_s` covers the agent, etcd and child processes such as `haproxy -c`. `haproxy_cpu_s` covers the master and all
+ * workers. `peak_mb` is the agent's peak memory.
  */
 import { once } from 'node:events';
 import { readFileSync, writeFileSync } from 'node:fs';
@@ -25,7 +24,7 @@ const routesOfApplication = 200;
 const patienceMs = 300_000;
 const limits = () => ({ signal: AbortSignal.timeout(60_000), deadlineMs: 30_000 });
 
-/** @param hosts two that are in no cluster yet. They are off afterwards. */
+/** @param hosts two hosts that are not in a cluster yet. They are powered off afterwards. */
 export async function measureUps(
   [one, other]: readonly [string, string],
   { quick, say }: BenchOptions,
@@ -91,7 +90,7 @@ function composeFile(routes: readonly string[]): string {
   return JSON.stringify({ services: { web } });
 }
 
-/** `close` tells whether the WebSocket still answered. */
+/** Opens a WebSocket through a route. `close` returns whether it was still working. */
 async function openChat(cluster: HostCluster, host: string): Promise<{ close(): Promise<boolean> }> {
   await cluster
     .api()
@@ -116,7 +115,7 @@ async function openChat(cluster: HostCluster, host: string): Promise<{ close(): 
   };
 }
 
-/** Throws unless the instance answers, behind a certificate of the cluster's CA for this name alone. */
+/** Throws unless the instance responds, with a certificate from the cluster's CA for exactly this name. */
 async function visit(host: string, name: string, ca: string): Promise<void> {
   const socket = connect({ host: addressOf(host), port: 443, servername: name, ca });
   try {
@@ -136,7 +135,8 @@ async function visit(host: string, name: string, ca: string): Promise<void> {
 async function countersOf(host: string) {
   const root = rootOf(host);
   const read = (pid: string, file: string): string => readFileSync(`${root}/proc/${pid}/${file}`, 'utf8');
-  // A process and its ended children, in hundredths of a second. The fields follow its name, which may hold spaces.
+  // The CPU time of the processes and their exited children, in hundredths of a second. The fields follow the name,
+  // which may contain spaces.
   const ticks = (pids: readonly string[]): number =>
     pids
       .flatMap((pid) =>
@@ -146,7 +146,7 @@ async function countersOf(host: string) {
           .slice(11, 15),
       )
       .reduce((all, one) => all + Number(one), 0);
-  // The master hangs up while it reloads, and an old worker may end at any time.
+  // Retry, because the master hangs up during a reload and an old worker may exit at any time.
   return await eventually('the counters are read', async () => {
     const found = await rigHere().must(host, 'cat /run/agent.pid; pidof etcd; pidof haproxy');
     const [agent = '', etcd = '', proxies = ''] = found.split('\n');

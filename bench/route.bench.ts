@@ -1,10 +1,10 @@
 /**
- * What the address of a service costs, on three hosts of test/rig. A client in a container connects to the container's
- * own address and to the address of its service, in turns: how much passes, and how long a new connection takes. Then an
- * instance starts while clients on all hosts try: from ready until the first request from another host is answered. At
- * last one of 5,000 services with 3 instances changes, time and again: processor time of the router and of nft.
- * route-http.ts measures requests through HAProxy, and route-mesh.ts a stream over the mesh. route-up.ts is
- * `skep up` with 1,000 routes, which `--case up` runs alone.
+ * Measures the cost of service addresses on three rig hosts:
+ * - Throughput and connect time to a service address, against the container's own address.
+ * - The time from an instance becoming ready to its first response to another host.
+ * - The CPU time of the router and nft per change, with 5,000 services of 3 instances.
+ * route-http.ts measures HAProxy, and route-mesh.ts the mesh. route-up.ts measures `skep up` with 1,000 routes, which
+ * `--case up` runs alone.
  */
 
 import { messageOf } from '../src/base/core/errors.ts';
@@ -97,7 +97,7 @@ async function desire(bench: Bench, body: DesiredLrpInput, count: number) {
   return ready(bench, body.guid, count);
 }
 
-/** Both ways between the same two containers of one host. */
+/** Compares the service address with the container's own, between the same two containers on one host. */
 async function compare(
   bench: Bench,
 ): Promise<{ service: Measurements; container: Measurements; samples: number }> {
@@ -125,7 +125,7 @@ async function compare(
   return { service: figures(found.service), container: figures(found.container), samples };
 }
 
-/** In ms, from the moment when the instance counts as ready on its host. */
+/** Returns the times in ms from an instance becoming ready until another host gets a response. */
 async function firstRequests(bench: Bench): Promise<number[]> {
   const { cluster, spots, options } = bench;
   const guid = 'late' as ProcessGuid;

@@ -1,7 +1,7 @@
 /**
- * The processor time of one change on a cell that knows 5,000 services with 3 instances each: what the router needs from
- * the message of the server until the rules are in force, and what nft needs. Used by route.bench.ts, in the network of
- * the rig's client, whose kernel rules nobody else has.
+ * Measures the CPU time of the router and nft for one change, from the server's message until the rules are applied,
+ * with 5,000 services of 3 instances each. route.bench.ts runs it in the rig client's network namespace, which has its
+ * own ruleset.
  */
 import { mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -53,7 +53,7 @@ export async function changeCpuMs(address: string, changes: number): Promise<num
     }));
     const all = Array.from({ length: services }, (_, at) => service(at, 3));
     await follow(router, { ...message(1, all), full: true, cells: listed });
-    // What starts only once is no part of a change.
+    // Warm up, to exclude one-time startup costs.
     await follow(router, message(2, [service(0, 2)]));
     const before = cpuMs();
     for (let turn = 0; turn < changes; turn++) {
@@ -92,7 +92,7 @@ async function follow(router: Router, next: ServicesMessage): Promise<void> {
   });
 }
 
-/** Of this process and its children, also those that have ended. */
+/** Returns the CPU time of this process and its children, including those that have exited. */
 function cpuMs(): number {
   const { user, system } = process.cpuUsage();
   const children = readdirSync('/proc').flatMap((name) => {
@@ -103,7 +103,7 @@ function cpuMs(): number {
   return (user + system) / 1_000 + (sumOf(children.map(String)) + ended) * tickMs;
 }
 
-/** Fields of /proc/PID/stat from the state on; none when the process has ended. */
+/** Returns the fields of /proc/PID/stat, starting at the state. Empty if the process has exited. */
 function statOf(pid: string): string[] {
   try {
     const text = readFileSync(`/proc/${pid}/stat`, 'utf8');

@@ -57,7 +57,7 @@ async function main(): Promise<number> {
   return 0;
 }
 
-/** Whatever it started is gone afterwards. */
+/** Runs the benchmark and cleans up everything it started. */
 async function measure(bench: BenchModule, options: BenchOptions): Promise<Measured> {
   const end = setup();
   try {

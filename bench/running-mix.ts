@@ -8,7 +8,7 @@ import { actualKey, desiredKey, domainKey, presenceKey } from '../src/store/core
 import type { StoredRecord } from '../src/store/core/records.ts';
 import { mixBuiltAt, mixCells, mixLrps } from './mix.ts';
 
-/** Cells first, then LRPs, then instances, dealt to the cells in turn. */
+/** Returns cells, then LRPs, then instances, which are assigned to the cells round-robin. */
 export function runningCluster(units: number): StoredRecord[] {
   const cells = mixCells(units);
   const lrps = mixLrps(units);

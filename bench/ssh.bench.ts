@@ -1,7 +1,7 @@
 /**
- * `skep ps` through ssh, beside `ssh HOST docker ps`, in turns, from a laptop whose line adds 60 ms to each round trip.
- * The cluster has ten LRPs and three servers, or one with --quick.
- * `ps_ms`: both share a connection that is open. `login_ms`: both log in.
+ * Compares `skep ps` over SSH with `ssh HOST docker ps`, alternating, from a laptop with 60 ms of added round-trip
+ * time. The cluster has ten LRPs and three servers, or one with --quick. `ps_ms` reuses an open connection, and
+ * `login_ms` includes the login.
  */
 import { testImage } from '../test/kit/e2e-cluster.ts';
 import { foundCluster } from '../test/kit/host-cluster.ts';
@@ -69,7 +69,7 @@ async function inTurns(rounds: number, ps: string, before?: () => Promise<unknow
   return { ours: median(ours), theirs: median(theirs) };
 }
 
-/** The laptop's shell takes the time, so that the way into it does not count. */
+/** Times the command in the laptop's shell, to exclude the cost of entering the host. */
 async function timed(command: string): Promise<number> {
   const script = `LC_ALL=C TIMEFORMAT=%3R; { time ${command} >/root/said 2>&1; } 2>&1 && grep -q bench- /root/said`;
   return 1_000 * Number(await rig(['exec', laptop, 'bash', '-c', script]));

@@ -1,10 +1,9 @@
 /**
- * 0 → 40 real containers on one host of test/rig: Skep, Swarm and Nomad by one call of their APIs, Docker by its own API
- * at its best concurrency. All take turns on the same daemon. Clock: from the call until Docker's events say that all 40
- * have started.
- *
- * All start their containers on a bridge of their own, as applications have. There Docker sets up its name server in each
- * container. `swarm_default_bridge` is a service without a network, whose containers find nobody by name.
+ * Starts 40 real containers on one rig host: Skep, Swarm and Nomad with one API call each, and Docker's own API at its
+ * best concurrency. They take turns on the same daemon. Timed from the call until Docker's events report all 40
+ * started.
+ * All use a user-defined bridge, as applications do, so Docker sets up DNS in each container. `swarm_default_bridge` is
+ * a service without a network, and therefore without name resolution.
  */
 import { setTimeout as sleep } from 'node:timers/promises';
 import { testImage } from '../test/kit/e2e-cluster.ts';
@@ -30,7 +29,7 @@ export const ratioOf = { figure: 'rate_per_s', better: 'more' } as const;
 
 const host = 'h1';
 const count = 40;
-/** How many containers Docker's own API starts at a time. */
+/** The concurrency levels to try with Docker's own API. */
 const widths = [8, 16, 40];
 /** Part of the name of every container. */
 const name = `bench-${process.pid}`;
@@ -58,7 +57,7 @@ export async function measure(options: BenchOptions): Promise<Measured> {
     const docker = byHand(quick ? 8 : await bestWidth(turn));
     const rates = new Map([skep, docker, ...others].map((one) => [one, [] as number[]]));
     for (let round = 0; round < samples; round++) {
-      // The speed of a machine drifts, so the closest peers run just before and after Skep, and change places.
+      // Machine speed drifts, so the closest competitors run just before and after Skep, swapping places each round.
       const close = round % 2 === 0 ? [swarm, skep, docker] : [docker, skep, swarm];
       for (const one of round % 3 === 0 ? [...close, bareSwarm, ...nomad] : close)
         rates.get(one)?.push(await turn(one));
@@ -74,14 +73,14 @@ export async function measure(options: BenchOptions): Promise<Measured> {
   }
 }
 
-/** These rounds only choose the width. To count the best of three noisy results would favour Docker. */
+/** These rounds only choose the concurrency. Reporting the best of three noisy results would favour Docker. */
 async function bestWidth(turn: (one: Contender) => Promise<number>): Promise<number> {
   const rates: number[] = [];
   for (const width of widths) rates.push(await turn(byHand(width)));
   return widths[rates.indexOf(Math.max(...rates))] ?? count;
 }
 
-/** Containers a second. */
+/** Returns the containers started per second. */
 async function takeTurn(
   contender: Contender,
   events: EngineEvents,
@@ -91,7 +90,7 @@ async function takeTurn(
   const [endedAt] = await Promise.all([events.until('start', name, count), contender.up()]);
   const seconds = (endedAt - startedAt) / 1_000;
   say(`${contender.who}: ${count} in ${seconds.toFixed(2)} s; CPU seconds: ${cpu()}`);
-  // Nobody pays for what the one before has left.
+  // Clean up fully, so that the next contender is not slowed down.
   await contender.down();
   await eventually('the containers are gone', async () => {
     await sleep(500);
@@ -109,7 +108,7 @@ async function skepHere(): Promise<Contender> {
     program: programOnHosts(),
   });
   const call = () => ({ signal: AbortSignal.timeout(120_000), deadlineMs: 60_000 });
-  // With the default, 40 would not fit on the disk of the host.
+  // With the default disk reservation, 40 instances would not fit on the host.
   const body = { ...sleeper, guid: name, instances: 0, diskMb: 16 };
   await cluster.api().call('desireLrp', { body }, call());
   const scale = (instances: number) =>

@@ -1,10 +1,9 @@
 /**
- * `skep cp` and `skep forward`, each in both directions, beside `ssh` with the same bytes. Skep's bytes pass with TLS from
- * the client through a server to the cell, and to or from a container. ssh talks to an sshd on loopback: it reads or
- * writes a file with `cat`, or forwards to the same container. `worst_mb_s` is the case in which Skep is furthest behind.
- *
- * The CPU time is that of the programs of each contender. It lacks Docker's own. Memory is the peak with an eighth of the
- * bytes, and with all.
+ * Compares `skep cp` and `skep forward` with `ssh`, in both directions. Skep's data goes over TLS from the client
+ * through a server to the cell and its container. ssh uses an sshd on loopback to `cat` a file or forward to the same
+ * container. `worst_mb_s` is the case in which Skep is furthest behind.
+ * CPU time covers each contender's own processes, excluding Docker. Peak memory is measured with an eighth of the data
+ * and with all of it.
  */
 import { type ChildProcess, spawn } from 'node:child_process';
 import { randomBytes } from 'node:crypto';
@@ -29,12 +28,12 @@ type Case = (typeof cases)[number];
 const [sinkPort, sourcePort] = [9_000, 9_001];
 const block = randomBytes(2 ** 20);
 
-/** Each is the command line of a process. */
+/** Each method returns a command line. */
 interface Contender {
   copyIn(file: string): string;
   copyOut(file: string): string;
   forward(local: number, remote: number): string;
-  /** Its processes that outlive a case. */
+  /** The PIDs of its long-running processes. */
   readonly daemons: readonly number[];
 }
 
@@ -48,7 +47,7 @@ export async function measure({ quick, say }: BenchOptions): Promise<Measured> {
   const [mb, samples] = quick ? [256, 1] : [1_024, 2];
   await ensureTestImage();
   const bundle = await buildBundle();
-  // As in the unit of the agent.
+  // The same environment as in the agent's systemd unit.
   Object.assign(process.env, { MALLOC_ARENA_MAX: '2', NODE_OPTIONS: '--max-semi-space-size=4' });
   const cluster = await tlsCluster('127.0.0.1', bundle.program);
   let sshd: ChildProcess | undefined;
@@ -152,15 +151,15 @@ async function startSsh(folder: string, address: string): Promise<{ sshd: ChildP
 
 interface Round {
   readonly rates: Record<Case, number>;
-  /** Seconds for each GB. */
+  /** CPU seconds per GB. */
   readonly cpu: Record<Case, number>;
-  /** In MB: of the client, and then of each daemon. */
+  /** Peak memory in MB of the client, then of each daemon. */
   readonly peaks: number[];
 }
 
 const blocks = (mb: number) => Readable.from(Array.from({ length: mb }, () => block));
 
-/** With its children that have ended. Of the benchmark itself only those count. */
+/** Includes exited children. For the benchmark's own process, only they are counted. */
 function cpuSeconds(pid: number): number {
   const fields = readFileSync(`/proc/${pid}/stat`, 'utf8').split(') ')[1]?.split(' ') ?? [];
   return fields.slice(pid === process.pid ? 13 : 11, 15).reduce((sum, ticks) => sum + Number(ticks), 0) / 100;
@@ -170,7 +169,7 @@ function memoryMb(pid: number | undefined): number {
   try {
     return Number(/VmRSS:\s*(\d+)/.exec(readFileSync(`/proc/${pid}/status`, 'utf8'))?.[1] ?? 0) / 1_024;
   } catch {
-    // It has just ended.
+    // The process has just exited.
     return 0;
   }
 }
@@ -195,7 +194,7 @@ async function round(contender: Contender, folder: string, mb: number): Promise<
       client.kill();
     });
     await ended;
-    // sshd needs a moment to count the time of its children.
+    // Give sshd a moment to reap its children, so that their CPU time is included.
     await new Promise((resolve) => setTimeout(resolve, 200));
     result.rates[name] = (mb * 2 ** 20) / ms / 1_000;
     result.cpu[name] = ((used() - before) * 1e9) / (mb * 2 ** 20);
@@ -218,7 +217,7 @@ async function timeUntilEnd(ended: Promise<unknown[]>): Promise<number> {
   return performance.now() - since;
 }
 
-/** Returns how many milliseconds the bytes took. Throws when some are missing. */
+/** Returns the transfer time in milliseconds. Throws if any bytes are missing. */
 async function through(port: number, mb: number, isIn: boolean): Promise<number> {
   const socket = await eventually('the port is forwarded', async () => {
     const tried = connect({ host: '127.0.0.1', port, allowHalfOpen: true });

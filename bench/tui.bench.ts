@@ -1,11 +1,11 @@
 /**
- * The terminal UI as installed, in a real pseudo-terminal of 120 by 40: key pressed → frame written while figures come,
- * with a small cluster and with 250,000 instances behind it, in turns; memory, and the start to the first full screen.
- * Bytes to the terminal and CPU while nobody types, in a cluster where 2,000 instances a second start again:
- * `idle` is the budget's case, because nothing on the screen changes. With `figures`, all figures on the screen change
- * every two seconds. With `busy`, 80 changes a second are on the screen, too.
- * All that is on the list of instances. The figures with `tree_` are of the first page of a cluster with an application.
- * `--beside CHECKOUT` measures the large cluster with that release too, and leaves out the small one.
+ * Measures the installed terminal UI in a real 120×40 pseudo-terminal, with a small cluster and with 250,000 instances:
+ * key-to-frame latency while metrics arrive, memory, and time to the first full screen.
+ * Terminal output and CPU are also measured without input, on the instance list, while 2,000 instances restart per
+ * second. In `idle`, the budgeted case, nothing on screen changes. In `figures`, all visible metrics change every two
+ * seconds. `busy` adds 80 visible changes per second.
+ * The `tree_` results are for the first page of a cluster with an application. `--beside CHECKOUT` also measures that
+ * release with the large cluster, and skips the small one.
  */
 import { type ChildProcess, spawn } from 'node:child_process';
 import { mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs';
@@ -23,14 +23,14 @@ export const ratioOf = { figure: 'p99_ms', better: 'less' } as const;
 export const takesCheckout = true;
 
 const size = { cols: 120, rows: 40 };
-/** Apart from each other as a person presses them, never in step with anything. */
+/** A realistic typing interval that does not line up with any timer. */
 const keyEveryMs = 70;
 const keyDeadlineMs = 60_000;
 const serverDeadlineMs = 120_000;
-/** Until the answers to what was done before are on the screen. */
+/** Long enough for the responses to earlier actions to reach the screen. */
 const settleMs = 2_500;
 const starts = 11;
-/** Down, up, a page down, a page up, the end, the beginning: each makes another frame. */
+/** Down, up, page down, page up, end and home. Each produces a new frame. */
 const keys = ['\x1b[B', '\x1b[B', 'k', '\x1b[6~', '\x1b[6~', '\x1b[5~', 'G', 'k', 'g', 'j'];
 
 const here = resolvePath(import.meta.dirname, '..');
@@ -85,11 +85,11 @@ async function measureRelease(checkout: string, amount: Amount): Promise<Measure
   }
 }
 
-/** The benchmark servers of early releases cannot, so their tree is not measured. */
+/** The benchmark servers of early releases cannot add an application, so their tree is not measured. */
 const canAddApplication = (checkout: string): boolean =>
   readFileSync(join(checkout, 'bench/tui/server.ts'), 'utf8').includes('addApplication');
 
-/** At the first start the server sorts the list, which it then keeps for a while. */
+/** The first start is reported separately, because the server has to sort the list before it is cached. */
 async function measureStarts(open: () => Promise<Ui>): Promise<Measurements> {
   const times: number[] = [];
   const cpuTimes: number[] = [];
@@ -108,7 +108,7 @@ const prefixed = (name: string, figures: Measurements): Measurements =>
 
 interface BenchServer {
   readonly address: string;
-  /** What happens from now on: `happenings` of tui/server.ts. */
+  /** Switches the server's activity; see `happenings` in tui/server.ts. */
   say(line: 'elsewhere' | 'figures' | 'everywhere' | 'application'): void;
   stop(): void;
 }
@@ -148,7 +148,7 @@ interface Ui {
   close(): Promise<void>;
 }
 
-/** @param isFull by default, how many instances of the first LRP are ready: then all of the screen has been written */
+/** @param isFull matches once the whole screen is drawn. Defaults to the first LRP's ready count */
 async function openUi(program: readonly string[], env: NodeJS.ProcessEnv, isFull = /\d\/\d/): Promise<Ui> {
   const [command = '', ...args] = program;
   const startedAt = performance.now();
@@ -259,7 +259,7 @@ async function measureKeys(ui: Ui, samples: number): Promise<Measurements> {
     p50_ms: median(times),
     p99_ms: percentile(times, 0.99),
     max_ms: Math.max(...times),
-    // Says the same on a busy machine, where the times above are those of the queue for a core.
+    // Stays stable on a busy machine, where the latencies above mostly measure waiting for a core.
     cpu_ms_per_key: (cpuMs(ui.pid) - cpuBefore) / samples,
   };
 }
@@ -282,7 +282,7 @@ function percentile(values: readonly number[], share: number): number {
 const rssMb = (pid: number): number =>
   Number(/VmRSS:\s+(\d+)/.exec(readFileSync(`/proc/${pid}/status`, 'utf8'))?.[1] ?? 0) / 1_024;
 
-/** Of all threads. /proc/PID/stat counts in steps of 10 ms, which is too coarse for an idle process. */
+/** Sums all threads. /proc/PID/stat has a 10 ms resolution, which is too coarse for an idle process. */
 const cpuMs = (pid: number): number =>
   readdirSync(`/proc/${pid}/task`)
     .map((thread) => Number.parseInt(readFileSync(`/proc/${pid}/task/${thread}/schedstat`, 'utf8'), 10))

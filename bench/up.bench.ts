@@ -1,7 +1,7 @@
 /**
- * One variable changes in two services, of which one waits until the other is healthy. Skep and Docker Compose take turns
- * with the same file on one host of test/rig. Clock: from the command to the prompt.
- * `seconds`: the file sets delay and monitor to 0. `defaults_seconds`: it sets neither, and Skep has a terminal.
+ * Changes one variable in two services, one of which waits for the other to be healthy. Skep and Docker Compose
+ * alternate with the same file on one rig host, timed end to end. For `seconds`, the file sets delay and monitor to 0.
+ * For `defaults_seconds`, it sets neither and Skep runs in a terminal.
  */
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { testImage } from '../test/kit/e2e-cluster.ts';
@@ -53,7 +53,7 @@ export async function measure(options: BenchOptions): Promise<Measured> {
   };
 }
 
-/** Returns the seconds. The host's shell takes the time, so that the way into the host does not count. */
+/** Returns the duration in seconds, timed in the host's shell to exclude the cost of entering the host. */
 async function change(
   project: string,
   round: number,

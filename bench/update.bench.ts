@@ -1,7 +1,6 @@
 /**
- * An update of ten instances while clients ask them over HTTP: three hosts of test/rig, and Swarm on the same hosts, in
- * turns and with the same settings. Both replace one instance at a time, start the new one first, and wait a second
- * before the next one. Clock: from the request until all ten are new and serve.
+ * Updates ten instances under HTTP load, alternating between Skep and Swarm on the same three rig hosts. Both replace
+ * one instance at a time, start-first, a second apart. Timed from the request until all ten are updated and serving.
  */
 import { startHttpLoad } from '../test/kit/routes/http-load.ts';
 import { insist, type Updater, when, whenWhole } from './hosts/contender.ts';

@@ -1,6 +1,6 @@
 /**
- * Views of 250,000 instances: how long until the first window is there, what a move of the window and a change of
- * one instance cost, how long the thread is held up meanwhile, and the memory that orders take.
+ * Measures views of 250,000 instances: time to the first window, the cost of scrolling and of one instance change,
+ * event loop delay, and the memory used by sort orders.
  */
 
 import { monitorEventLoopDelay } from 'node:perf_hooks';
@@ -71,7 +71,7 @@ class World {
     this.hub = new ViewHub({ replica: this.#replica, clock: systemClock, log: silentLog });
   }
 
-  /** Until the first window is there, and what that took. The order stays open. */
+  /** Measures the cost of loading the first window. The view stays open. */
   async open(change: Partial<ViewQuery>): Promise<Measurements> {
     const memory = usedMb();
     const delay = monitorEventLoopDelay({ resolution: 1 });
@@ -120,7 +120,7 @@ class World {
     return this.hub.acquire(queryOf(change), onChange);
   }
 
-  /** The last records, which are instances, come again at a higher revision, as the watch would bring them. */
+  /** Reapplies the last records, which are instances, at a higher revision, as the watch would. */
   #rewrite(from: number, count: number): void {
     const revision = this.#state.revision + 1;
     const end = this.#records.length - from;
@@ -132,7 +132,7 @@ class World {
   }
 }
 
-/** Something has changed since it was asked last. */
+/** A change flag that can be awaited. */
 class Changed {
   #has = false;
   #resolve: () => void = () => undefined;

@@ -1,4 +1,4 @@
-/** What volumes cost a service: bench/volumes has a file for each case. */
+/** Measures the impact of volume operations on a service. bench/volumes has a file for each case. */
 import { isOnHosts, measureOnHosts } from './hosts/rig.ts';
 import type { BenchOptions, Measured, Measurements } from './report.ts';
 import { measureDatabase } from './volumes/database.ts';
@@ -8,7 +8,7 @@ import { measureMove } from './volumes/move.ts';
 
 export const ratioOf = { figure: 'away_s', better: 'less' } as const;
 
-/** The first one reads the peak memory of the agents, so they must be fresh then. */
+/** `files` runs first, because it measures the peak memory of fresh agents. */
 const measures = { files: measureFiles, database: measureDatabase, move: measureMove };
 export const cases = Object.keys(measures);
 

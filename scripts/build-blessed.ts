@@ -1,19 +1,19 @@
 /**
- * What blessed and the chart of blessed-contrib need to be bundled: they load widgets by names made at run time, and
- * terminal descriptions from beside themselves. For scripts/build.ts. Fails when a package no longer looks as it did.
+ * Patches blessed and blessed-contrib's chart for bundling by scripts/build.ts. They load widgets by computed names,
+ * and terminfo files relative to their own path. Fails if a patch no longer applies.
  */
 import { cpSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import type { Plugin } from 'esbuild';
 
 interface Patch {
-  /** The file, from node_modules on. */
+  /** The path relative to node_modules. */
   readonly file: string;
   readonly find: RegExp;
   readonly replace: string;
 }
 
-/** These want packages that are not there (term.js, pty.js), or programs; none of them is used. */
+/** Unused widgets that need missing packages (term.js, pty.js) or external programs. */
 const leftOut = ['Terminal', 'Video', 'OverlayImage'];
 
 const patches: readonly Patch[] = [
@@ -22,12 +22,12 @@ const patches: readonly Patch[] = [
     find: /__dirname \+ '\/\.\.\/usr\//g,
     replace: "__dirname + '/blessed/usr/",
   },
-  // Outside of node_modules Node warns of it, in the middle of the screen.
+  // Outside node_modules, `new Buffer` makes Node print a warning in the middle of the screen.
   { file: 'blessed/lib/gpmclient.js', find: /new Buffer\(/g, replace: 'Buffer.alloc(' },
   { file: 'drawille-blessed-contrib/index.js', find: /new Buffer\(/g, replace: 'Buffer.alloc(' },
 ];
 
-/** @param modules the folder node_modules, resolved */
+/** @param modules the real path of node_modules */
 export function blessedParts(modules: string): Plugin {
   return {
     name: 'blessed-parts',
@@ -48,7 +48,7 @@ export function blessedParts(modules: string): Plugin {
   };
 }
 
-/** The loop over the names of widgets, as requires that a bundler can see. */
+/** Replaces the loop over widget names with static requires that the bundler can follow. */
 function staticWidgets(source: string): string {
   const listed = /widget\.classes = \[([^\]]+)\];/.exec(source);
   const loop = /widget\.classes\.forEach\(function\(name\) \{[^}]+\}\);/.exec(source);
@@ -65,7 +65,7 @@ function staticWidgets(source: string): string {
     .replace(loop[0], requires.join('\n'));
 }
 
-/** The terminal descriptions, to where the bundle looks for them. */
+/** Copies the terminfo files to where the bundle looks for them. */
 export function copyBlessedFiles(modules: string, out: string): void {
   for (const name of ['linux', 'xterm', 'xterm-256color'])
     cpSync(join(modules, 'blessed/usr', name), join(out, 'blessed/usr', name));

@@ -1,28 +1,28 @@
 /**
- * Leaves large parts of packages out that Skep never uses, for scripts/build.ts. It changes no code that runs, and
- * fails when a package no longer looks as it did.
+ * Strips large unused parts of packages, for scripts/build.ts. It changes no code that runs, and fails if a patch no
+ * longer applies.
  */
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import type { Plugin } from 'esbuild';
 
 interface Patch {
-  /** The file, from node_modules on. */
+  /** The path relative to node_modules. */
   readonly file: string;
   readonly find: RegExp;
   readonly replace: string;
 }
 
 const patches: readonly Patch[] = [
-  // Half of zod are its messages in fifty languages, of which English is set by zod itself.
+  // Half of zod is its messages in fifty languages. Only English, its default, is needed.
   { file: 'zod/v4/locales/index.js', find: /^export \{ default as (?!en\b).*\n/gm, replace: '' },
-  // It loads all that it can tell of a machine, as large as the cell's half of the program; the agent asks for memory.
+  // The full package is as large as all of the cell's code, but the agent only uses its memory module.
   {
     file: 'systeminformation/lib/index.js',
     find: /^[\s\S]*^const memory = require\('\.\/memory'\);$[\s\S]*^exports\.mem = memory\.mem;$[\s\S]*$/m,
     replace: "exports.mem = require('./memory').mem;\n",
   },
-  // Checks and writers made of a route's JSON schema: our routes have none, zod looks at what comes in.
+  // These compile validators and serialisers from route JSON schemas. Skep's routes have none, and validate with zod.
   ...['@fastify/ajv-compiler/index.js', '@fastify/fast-json-stringify-compiler/index.js'].map((file) => ({
     file,
     find: /^[\s\S]*^module\.exports = (AjvCompiler|SerializerSelector)$[\s\S]*$/m,
@@ -30,7 +30,7 @@ const patches: readonly Patch[] = [
   })),
 ];
 
-/** @param modules the folder node_modules, resolved */
+/** @param modules the real path of node_modules */
 export function lighterPackages(modules: string): Plugin {
   return {
     name: 'lighter-packages',

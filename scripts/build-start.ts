@@ -1,6 +1,6 @@
 /**
- * Puts all that `skep ps` needs into one part of the bundle, for scripts/build.ts. esbuild makes a part for each set of
- * commands that share code. Node needs half a millisecond to load each part.
+ * Puts everything that `skep ps` needs into one chunk, for scripts/build.ts. esbuild creates a chunk for each set of
+ * commands that share code, and Node takes half a millisecond to load each.
  */
 import { dirname, join, relative, resolve } from 'node:path';
 import { build, type Plugin } from 'esbuild';
@@ -31,7 +31,10 @@ async function filesAtStart(root: string): Promise<Set<string>> {
   return files;
 }
 
-/** Whoever imports one of these files gets all of them. So all have the same users, and esbuild keeps them together. */
+/**
+ * Makes an import of any of these files import them all. They then have the same importers, so esbuild keeps them in
+ * one chunk.
+ */
 export async function oneStartPart(root: string): Promise<Plugin> {
   const files = await filesAtStart(root);
   const quoted = (file: string): string => JSON.stringify(join(root, file));
@@ -43,7 +46,7 @@ export async function oneStartPart(root: string): Promise<Plugin> {
         const file = relative(root, resolve(dirname(importer), path));
         const isInside = kind !== 'dynamic-import' && files.has(relative(root, importer));
         if (!files.has(file) || isInside) return undefined;
-        // One for each importer, because a shared one would be a part of its own.
+        // Use one shim per importer, because a shared shim would become a separate chunk.
         return { path: `${relative(root, importer)}/${file}`, namespace, pluginData: file };
       });
       b.onLoad({ filter: /.*/, namespace }, ({ pluginData }) => ({

@@ -1,9 +1,8 @@
 /**
- * Completes package-lock.json after `npm install` behind a registry that does not carry packages for other
- * platforms: npm then leaves them out, and a later `npm ci` refuses the lock. They are added with the platform
- * that their name says, so that `npm ci` passes over them. Does nothing when nothing is missing.
- *
- *     node scripts/complete-lock.ts
+ * Completes package-lock.json after an `npm install` from a registry that lacks packages for other platforms. npm omits
+ * them, and `npm ci` then rejects the lockfile. This adds them with the platform implied by their names, so that `npm
+ * ci` skips them. Does nothing if none is missing.
+ * node scripts/complete-lock.ts
  */
 import { readFileSync, writeFileSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
@@ -53,7 +52,7 @@ const libraries: Readonly<Record<string, string>> = {
 const path = fileURLToPath(new URL('../package-lock.json', import.meta.url));
 const lock = JSON.parse(readFileSync(path, 'utf8')) as Lock;
 
-/** Adds the dependency to the lock unless it is there, or its name says no platform. */
+/** Adds the dependency to the lockfile, unless it is already there or its name implies no platform. */
 function complete(parent: string, dependency: string, range: string): boolean {
   const key = `node_modules/${dependency}`;
   if (lock.packages[key] ?? lock.packages[`${parent}/${key}`]) return false;

@@ -1,7 +1,7 @@
 /**
- * `npm run conformance`: prints which of the behaviours that Diego's tests verify Skep has, differs from or lacks, each
- * with its tests. Status 1 when the table contradicts itself or the tests. docs/internals/diego.md has the differences in short.
- * `--write` puts the counts into that page.
+ * `npm run conformance` lists the behaviours that Diego's tests verify, with Skep's status and tests for each. Exits
+ * with 1 if the table contradicts itself or the tests. docs/internals/diego.md summarises the differences, and
+ * `--write` updates its counts.
  */
 import { readFileSync, writeFileSync } from 'node:fs';
 import { sources, withoutComments } from '../test/repo/sources.ts';
@@ -11,7 +11,7 @@ import { sections } from './conformance/sections.ts';
 
 export const diegoPage = new URL('../docs/internals/diego.md', import.meta.url);
 
-/** The markers in all tests of the repository but those of this table itself. */
+/** Returns the markers in all tests except test/repo, which tests the table itself. */
 export function repositoryMarkers(): Markers {
   const files = sources('src', 'test').filter(
     ({ path }) => /\.(?:test|contract)\.ts$/.test(path) && !path.startsWith('test/repo/'),

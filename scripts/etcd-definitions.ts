@@ -1,10 +1,8 @@
 /**
- * Writes src/store/etcd/definitions.ts and test/kit/store/etcd-schema.json from etcd's own definitions:
- *
- *     apt-get install golang-etcd-server-dev
- *     npm run etcd-definitions
- *
- * Only the messages that Skep uses are taken over. Run it again after you have added one to `wanted`.
+ * Generates src/store/etcd/definitions.ts and test/kit/store/etcd-schema.json from etcd's .proto files:
+ * apt-get install golang-etcd-server-dev
+ * npm run etcd-definitions
+ * Only the messages that Skep uses are included. Rerun it after adding one to `wanted`.
  */
 import { execFileSync } from 'node:child_process';
 import { readFileSync, writeFileSync } from 'node:fs';
@@ -41,7 +39,7 @@ const root = new protobuf.Root();
 for (const file of ['mvcc/mvccpb/kv.proto', 'etcdserver/etcdserverpb/rpc.proto'])
   protobuf.parse(readFileSync(join(folder, file), 'utf8'), root, { keepCase: true });
 
-/** The wanted messages and all that they consist of. */
+/** The wanted messages and all the types they reference. */
 const used = new Set<protobuf.Type | protobuf.Enum>();
 function use(type: protobuf.Type | protobuf.Enum | null): void {
   if (type === null || used.has(type)) return;
@@ -51,7 +49,7 @@ function use(type: protobuf.Type | protobuf.Enum | null): void {
 for (const name of wanted) use(root.lookupType(name));
 
 const all = [...used].sort((a, b) => (a.name < b.name ? -1 : 1));
-/** A tag holds a field's number and the layout of its value. */
+/** A tag combines a field's number and wire type. */
 function tagOf({ id, type, resolvedType }: protobuf.Field): number {
   const hasLength = resolvedType instanceof protobuf.Type || type === 'string' || type === 'bytes';
   return id * 8 + (hasLength ? 2 : 0);
@@ -79,7 +77,7 @@ export const etcd = ${JSON.stringify(Object.fromEntries(tables), null, 2).replac
 `,
 );
 
-/** Without options, which mean something to Go only, and without packages. */
+/** Strips the Go-specific options and the package prefixes. */
 const plain = (key: string, value: unknown): unknown =>
   key === 'options' ? undefined : typeof value === 'string' ? value.replace(/^mvccpb\./, '') : value;
 const nested = Object.fromEntries(

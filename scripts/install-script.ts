@@ -1,6 +1,6 @@
 /**
- * install.sh as one file: its parts in the place where a checkout loads them, and the public key that releases must
- * be signed with. Used by build.ts, which puts it beside the program, and by release.ts, whose files begin with it.
+ * Builds install.sh as a single file, with its parts inlined and the release signing key pinned. build.ts puts it next
+ * to the program, and release.ts at the start of each release file.
  */
 
 import { createPrivateKey, type KeyObject } from 'node:crypto';
@@ -37,7 +37,10 @@ const templates = [
   'skep.service',
 ];
 
-/** The private key that SKEP_RELEASE_KEY names (a PEM file, Ed25519). @throws Error when it is no such key */
+/**
+ * Loads the private key from the PEM file named by SKEP_RELEASE_KEY.
+ * @throws Error if it is not an Ed25519 key
+ */
 export function releaseKey(): KeyObject | undefined {
   const file = process.env['SKEP_RELEASE_KEY'];
   if (file === undefined || file === '') return undefined;
@@ -46,7 +49,10 @@ export function releaseKey(): KeyObject | undefined {
   throw new Error(`SKEP_RELEASE_KEY: ${file} holds a key of type ${key.asymmetricKeyType}, not ed25519`);
 }
 
-/** The whole script. @throws Error when install.sh no longer has the lines that this replaces */
+/**
+ * Returns install.sh with its parts inlined.
+ * @throws Error if install.sh lacks the lines that this replaces
+ */
 export function wholeInstallScript(root: string, key: KeyObject | undefined): string {
   const text = readFileSync(join(root, 'install.sh'), 'utf8');
   const [from, to] = [text.indexOf(begin), text.indexOf(end)];
@@ -74,7 +80,7 @@ export function copyInstaller(root: string, out: string): void {
   }
 }
 
-/** What install.sh puts into /usr/local/share: the completion, and the manual page. */
+/** Writes the shell completions and man page that install.sh copies to /usr/local/share. */
 export function writeShare(out: string, page: string): void {
   for (const { file, text } of [
     ...Object.values(completionScripts),

@@ -1,10 +1,8 @@
 /**
- * Writes or checks docs/reference/: commands, settings, fields of LRPs and tasks, routes of the API, metrics, keys,
- * timers and caps, and the schemas for programs and editors. All of it comes from the code: help texts, tables,
- * constants, schemas and the comments in those.
- *
- *     node scripts/reference.ts            says whether the pages are current
- *     node scripts/reference.ts --write    writes them
+ * Writes or checks docs/reference/: commands, settings, LRP and task fields, API routes, metrics, keys, limits and JSON
+ * schemas. Everything is generated from the code's help texts, tables, constants, schemas and comments.
+ * `node scripts/reference.ts` checks that the pages are up to date.
+ * `node scripts/reference.ts --write` regenerates them.
  */
 import { execFileSync } from 'node:child_process';
 import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
@@ -28,7 +26,7 @@ function schemaPage(path: keyof SchemaPages): Record<string, () => string> {
   return { [path]: () => (schemaPages ??= make())[path] };
 }
 
-/** Every generated page: its path, and how it is made. */
+/** The generator of each page, by path. */
 export const pages: Readonly<Record<string, () => string | Promise<string>>> = {
   ...commandPages,
   ...schemaPage('docs/reference/settings.md'),
@@ -43,7 +41,7 @@ export const pages: Readonly<Record<string, () => string | Promise<string>>> = {
   'docs/reference/terminal-ui.md': terminalUiPage,
 };
 
-/** The page as it is in the repository; '' when there is none. */
+/** Returns the page's current contents, or '' if it does not exist. */
 export function currentPage(path: string): string {
   try {
     return readFileSync(join(root, path), 'utf8');

@@ -1,6 +1,6 @@
 /**
- * A release file, written: install.sh, the lines that say what the file is, and the archive. Used by release.ts, and
- * by the tests for files that are wrong on purpose. packaging/install/release.sh reads what this writes.
+ * Writes a release file: install.sh, a metadata header and the archive. Used by release.ts, and by tests to build
+ * deliberately invalid files. packaging/install/release.sh reads this format.
  */
 import { execFileSync } from 'node:child_process';
 import { type KeyObject, sign } from 'node:crypto';
@@ -9,7 +9,7 @@ import { basename, join, relative } from 'node:path';
 import { type About, releaseFileBytes, sha256Of } from '../src/cli/upgrade/release-bytes.ts';
 import { wholeInstallScript } from './install-script.ts';
 
-/** SHA256SUMS in the folder, of every file there; the sum of that list. */
+/** Writes SHA256SUMS for every file in the directory, and returns the hash of that list. */
 export function writeSums(folder: string): string {
   const files = readdirSync(folder, { recursive: true, withFileTypes: true })
     .filter((entry) => entry.isFile())
@@ -20,7 +20,10 @@ export function writeSums(folder: string): string {
   return sha256Of(text);
 }
 
-/** The same bytes for the same files. @param level gzip's, 1 to 9 */
+/**
+ * Creates a reproducible archive.
+ * @param level the gzip level, 1 to 9
+ */
 export function archive(folder: string, file: string, level: number): Buffer {
   const tar =
     'tar --sort=name --owner=0 --group=0 --numeric-owner --mtime=@0 --mode=u+rw,go+rX,go-w -cf - -C "$1"';
@@ -30,7 +33,11 @@ export function archive(folder: string, file: string, level: number): Buffer {
   return readFileSync(file);
 }
 
-/** The whole file. @param sums what writeSums returned; @param key undefined: unsigned */
+/**
+ * Returns the complete release file.
+ * @param sums the result of `writeSums`
+ * @param key the signing key, or undefined for an unsigned file
+ */
 export function releaseBytes(
   root: string,
   about: About,
@@ -42,7 +49,7 @@ export function releaseBytes(
   return releaseFileBytes(wholeInstallScript(root, pinnedKey), about, payload, sums, key);
 }
 
-/** Writes it, with its .sha256 and, when there is a key, its .sig beside it. */
+/** Writes the release file, its .sha256 and, if there is a key, its .sig. */
 export function writeRelease(file: string, bytes: Buffer, key: KeyObject | undefined): void {
   writeFileSync(file, bytes);
   chmodSync(file, 0o755);

@@ -1,6 +1,6 @@
 /**
- * What a release brings beside the program, for either processor: the pinned Node and pseudo-terminals, from the npm
- * packages that ship their binaries, and etcd, from Debian's package. Used by release.ts.
+ * Fetches the binaries that a release ships for each architecture: the pinned Node and the pseudo-terminal addon from
+ * npm, and etcd from Debian. Used by release.ts.
  */
 import { execFileSync } from 'node:child_process';
 import {
@@ -20,7 +20,10 @@ export type Arch = 'x64' | 'arm64';
 
 const debianArch = { x64: 'amd64', arm64: 'arm64' } as const;
 
-/** The Node that package.json pins, to the path; its version. @throws Error when npm cannot fetch it */
+/**
+ * Copies the pinned Node to `path` and returns its version.
+ * @throws Error if npm cannot fetch it
+ */
 export function fetchNode(root: string, arch: Arch, path: string, work: string): string {
   const ours = join(root, `node_modules/node-linux-${process.arch}`);
   const { version } = JSON.parse(readFileSync(join(ours, 'package.json'), 'utf8')) as { version: string };
@@ -34,7 +37,7 @@ export function fetchNode(root: string, arch: Arch, path: string, work: string):
   return version;
 }
 
-/** Pseudo-terminals for that processor, instead of those for this one, which the built program has beside it. */
+/** Replaces the build's pseudo-terminal addon with the one for `arch`. */
 export function fetchPty(root: string, arch: Arch, folder: string, work: string): void {
   if (arch === process.arch) return;
   const { version } = JSON.parse(
@@ -45,7 +48,10 @@ export function fetchPty(root: string, arch: Arch, folder: string, work: string)
   copyFileSync(join(work, 'package/pty.node'), join(folder, `pty-linux-${arch}.node`));
 }
 
-/** One file of an npm package, to `package/` in the folder `work`. @throws Error when npm cannot fetch it */
+/**
+ * Extracts one file of an npm package to `package/` in `work`.
+ * @throws Error if npm cannot fetch it
+ */
 function unpackFromNpm(name: string, file: string, work: string): void {
   const to = mkdtempSync(join(work, 'npm-'));
   execFileSync('npm', ['pack', '--silent', '--pack-destination', to, name], { cwd: work, stdio: 'pipe' });
@@ -85,7 +91,7 @@ export function fetchEtcd(arch: Arch, path: string, work: string): ShippedEtcd |
   }
 }
 
-/** With lists of its own for another processor, so that this machine's apt stays as it is. */
+/** Uses separate package lists for a foreign architecture, so that this machine's apt state is untouched. */
 function downloadPackage(name: string, arch: Arch, work: string): string {
   const folder = join(work, 'apt');
   const debian = debianArch[arch];
@@ -93,7 +99,7 @@ function downloadPackage(name: string, arch: Arch, work: string): string {
     mkdirSync(join(folder, sub), { recursive: true });
   }
   writeFileSync(join(folder, 'status'), '');
-  // Downloads as whoever runs this: apt's own user may not write here.
+  // Download as the current user, because apt's sandbox user cannot write here.
   const own = ['APT::Sandbox::User=root', `APT::Architecture=${debian}`, `APT::Architectures=${debian}`];
   const places = [
     `Dir::State=${folder}`,
@@ -120,7 +126,7 @@ function etcdOfThisMachine(path: string): ShippedEtcd | undefined {
     const number = /etcd Version: (\S+)/.exec(version)?.[1];
     return number === undefined ? undefined : { version: number, copyright: etcdCopyright, builtUsing: '' };
   } catch {
-    // There is none: the caller says so.
+    // etcd is not installed. The caller reports that.
     return undefined;
   }
 }

@@ -1,12 +1,10 @@
 /**
- * One self-contained file for each processor: install.sh, and behind it the program, a Node and an etcd.
- *
- *     npm run release -- [--arch x64|arm64]... [--out DIR] [--program DIR] [--fast] [--public]
- *
- * Signed with the Ed25519 key of the PEM file in SKEP_RELEASE_KEY, whose public half is then pinned in the script;
- * without one it is unsigned, and install.sh refuses it unless told otherwise. --program takes a program that
- * `npm run build` made, --fast compresses little. Beside each file come its .sha256 and, when signed, its .sig.
- * --public also fetches the licences of the libraries in etcd, and fails if it cannot. Without it, no network is needed.
+ * Builds one self-contained file per architecture: install.sh, followed by the program, Node and etcd.
+ * npm run release -- [--arch x64|arm64]... [--out DIR] [--program DIR] [--fast] [--public]
+ * SKEP_RELEASE_KEY names the Ed25519 PEM signing key, whose public key is pinned in the script. Without it the file is
+ * unsigned, which install.sh rejects by default. Each file gets a .sha256 and, if signed, a .sig.
+ * --program reuses the output of `npm run build`, and --fast uses light compression. --public also fetches the licences
+ * of etcd's libraries, and fails if it cannot. Without it, no network is needed.
  */
 import { execFileSync, spawnSync } from 'node:child_process';
 import type { KeyObject } from 'node:crypto';
@@ -58,7 +56,10 @@ function main(): void {
   }
 }
 
-/** What is wanted here, before anything is built. @throws Error that names every command that is missing */
+/**
+ * Checks the prerequisites before building.
+ * @throws Error listing every missing command
+ */
 function preflight(isSigned: boolean): void {
   const version = (command: string, word: string): string | undefined =>
     spawnSync(command, [word], { encoding: 'utf8' }).stdout?.split('\n')[0];
@@ -74,7 +75,7 @@ function preflight(isSigned: boolean): void {
 }
 
 function release(arch: Arch, flags: Flags): void {
-  // Beside what is made: a release is too big for a /tmp in memory.
+  // Work in the output directory, because a release is too big for a tmpfs /tmp.
   const work = mkdtempSync(join(flags.out, '.work-'));
   try {
     const folder = join(work, 'payload');
@@ -102,7 +103,7 @@ function release(arch: Arch, flags: Flags): void {
   }
 }
 
-/** The built program into the folder; its version. */
+/** Builds or copies the program into `folder`, and returns its version. */
 function program(folder: string, flags: Flags): string {
   if (flags.program === undefined) {
     execFileSync(process.execPath, [join(root, 'scripts/build.ts'), '--out', folder], { stdio: 'inherit' });

@@ -1,19 +1,19 @@
 /**
- * A child process with the simulated cells of bench/fleet.bench.ts, which forks it, tells it what to do and
- * hears every 200 ms how much of what was assigned is claimed and runs.
+ * The child process that runs the simulated cells for bench/fleet.bench.ts. It takes commands from its parent, and
+ * reports the claimed and running instance counts every 200 ms.
  */
 import type { CellPresence } from '../../src/model/cell.ts';
 import { SimulatedCell } from './simulated-cell.ts';
 
-/** What the parent says. */
+/** A command from the parent. */
 export type FleetOrder =
   | { readonly kind: 'start'; readonly server: string; readonly cells: readonly CellPresence[] }
-  /** So many of the living cells vanish at once, evenly over the zones. */
+  /** Disconnects `count` cells at once, spread evenly over the zones. */
   | { readonly kind: 'vanish'; readonly count: number }
-  /** How often each cell reports CPU and memory. Undefined: never. */
+  /** Sets how often each cell reports CPU and memory. Undefined stops the reports. */
   | { readonly kind: 'figures'; readonly everyMs: number | undefined };
 
-/** What it hears. */
+/** The progress report sent to the parent. */
 export interface FleetCount {
   readonly cells: number;
   readonly claimed: number;
@@ -54,6 +54,6 @@ process.on('message', (order: FleetOrder) => {
   else if (order.kind === 'vanish') vanish(order.count);
   else for (const cell of living) cell.reportFigures(order.everyMs);
 });
-// The parent has gone, so there is nobody to count for.
+// Exit when the parent is gone.
 process.on('disconnect', () => process.exit(0));
 setInterval(() => process.send?.(count()), tellEveryMs);

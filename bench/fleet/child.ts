@@ -13,11 +13,11 @@ export interface Fleet {
 }
 
 const sayEveryMs = 5_000;
-/** That of an agent. */
+/** The same niceness as an agent. */
 const cellsNiceness = -10;
 
 export function startFleet(say: (line: string) => void): Fleet {
-  // The cells stand for 1,250 hosts: that they are heard must not depend on what else this machine does.
+  // The cells represent 1,250 hosts, so other load on this machine must not delay their heartbeats.
   const child: ChildProcess = fork(fileURLToPath(new URL('./cells.ts', import.meta.url)), { detached: true });
   const pid = child.pid as number;
   setPriority(pid, cellsNiceness);

@@ -1,5 +1,5 @@
 /**
- * What the figures of all instances cost the server: its CPU time while the cells report them, less its CPU time while
+ * Measures the server's cost of instance metrics: its CPU time while the cells report them, minus its CPU time while
  * they do not. Used by bench/fleet.bench.ts.
  */
 import { readFileSync } from 'node:fs';
@@ -13,10 +13,10 @@ import { fullUnits } from '../mix.ts';
 import { type BenchOptions, type Measurements, median } from '../report.ts';
 import type { Fleet } from './child.ts';
 
-/** The first reports of all cells, and the list of a view that opens, are not measured. */
+/** Excludes the cells' first reports and the initial load of a view. */
 const settleMs = 3_000;
 const quietDeadlineMs = 600_000;
-/** With and without figures take turns, because the server also has other work. */
+/** Rounds with and without metrics alternate, because the server also has other work. */
 const rounds = 3;
 
 interface Measuring {
@@ -60,7 +60,7 @@ export async function metricsCost(measuring: Measuring): Promise<Measurements> {
   };
 }
 
-/** After a change, the server works out for minutes which losses the cluster would survive. That must not count. */
+/** After a change, the server spends minutes computing the cluster's fault tolerance. Wait for that to finish. */
 async function untilQuiet(client: Client, changedAt: number): Promise<void> {
   await within(quietDeadlineMs, 'the server comes to rest', async () => {
     await pause(settleMs);
@@ -70,7 +70,7 @@ async function untilQuiet(client: Client, changedAt: number): Promise<void> {
   });
 }
 
-/** One terminal shows the LRPs as it does at its start, another one all instances by their CPU. */
+/** Two open terminals: the default LRP list, and all instances sorted by CPU. */
 const looks: readonly ViewQuery[] = [
   { kind: 'lrps', sort: { column: 'health', descending: false }, window: { start: 0, count: 120 } },
   { kind: 'instances', sort: { column: 'cpu', descending: true }, window: { start: 0, count: 120 } },

@@ -1,8 +1,7 @@
 /**
- * A cell that speaks the cells' protocol over a real WebSocket and whose containers start at once: registers,
- * heartbeats every 2 s, reports each claim as running and each retired instance as stopped. Many of them fit a
- * process, which the real agent's workers and health monitors would not allow on the two cores that the server
- * needs too. Used by cells.ts.
+ * A lightweight cell that speaks the cell protocol over a real WebSocket. It registers, sends a heartbeat every 2 s,
+ * and immediately reports claims as running and retired instances as stopped. Real agents, with their workers and
+ * health monitors, would not fit on the two cores shared with the server. Used by cells.ts.
  */
 import { once } from 'node:events';
 import { WebSocket } from 'ws';
@@ -12,7 +11,7 @@ import type { MetricsMessage } from '../../src/api/cells/metrics-message.ts';
 import type { CellPresence } from '../../src/model/cell.ts';
 import { defaults } from '../../src/model/defaults.ts';
 
-/** Reports on their way at once: what a real cell's limit on creations comes to. */
+/** The maximum reports in flight, matching a real cell's limit on concurrent container creation. */
 const reportsAtOnce = 8;
 const retryMs = 500;
 
@@ -21,9 +20,9 @@ type Answer = Extract<ServerMessage, { type: 'response' }>;
 export class SimulatedCell {
   /** Instance guids that it was assigned. */
   readonly claimed = new Set<string>();
-  /** Those whose `started` was answered well. */
+  /** The instances whose `started` report was accepted. */
   readonly running = new Set<string>();
-  /** Requests that had to be sent again, by the error's code. */
+  /** Failed requests, counted by method and error code. */
   readonly refusals = new Map<string, number>();
   readonly #presence: CellPresence;
   readonly #socket: WebSocket;
@@ -35,7 +34,7 @@ export class SimulatedCell {
   #lease: { leaseId: string; revision: number } | undefined;
   #beats: NodeJS.Timeout | undefined;
   #figures: NodeJS.Timeout | undefined;
-  /** The containers whose names the server has got with figures. */
+  /** The containers whose names have already been sent with metrics. */
   #named = new Set<string>();
 
   private constructor(presence: CellPresence, socket: WebSocket) {
@@ -59,7 +58,7 @@ export class SimulatedCell {
     return cell;
   }
 
-  /** Is gone without a word, as a host is whose power fails. */
+  /** Disconnects abruptly, like a host that loses power. */
   vanish(): void {
     clearInterval(this.#beats);
     this.#socket.terminate();
@@ -68,7 +67,7 @@ export class SimulatedCell {
     this.running.clear();
   }
 
-  /** The cells do not report in the same moment, as in life. */
+  /** Starts at a random offset, because real cells do not report in sync. */
   reportFigures(everyMs: number | undefined): void {
     clearTimeout(this.#figures);
     if (everyMs === undefined) return;
@@ -78,7 +77,7 @@ export class SimulatedCell {
     }, Math.random() * everyMs);
   }
 
-  /** Most containers hardly do anything. Others use about the same all the time. */
+  /** Most containers are nearly idle, and the rest have steady usage. */
   #reportAll(): void {
     const of = [...this.running];
     const isKnown = of.length === this.#named.size && of.every((guid) => this.#named.has(guid));
@@ -164,7 +163,7 @@ export class SimulatedCell {
     return this.#report('started', report, () => this.running.add(ref.instanceGuid));
   }
 
-  /** Sends until it is answered with something definite. */
+  /** Retries until it gets a definitive response. */
   async #report(method: 'started' | 'stopped', params: object, done: () => void): Promise<void> {
     for (;;) {
       const { error } = await this.#request(method, params);

@@ -1,6 +1,6 @@
 /**
- * Gives each contender fresh hosts of its own, one after the other. On shared hosts a fault meets all of them, and they
- * hold each other up: a Swarm without a leader blocks Docker's networks.
+ * Runs each contender in turn on fresh hosts. On shared hosts, a fault would hit all of them and they would interfere:
+ * a leaderless Swarm blocks Docker's networks.
  */
 import { buildBundle } from '../bundle.ts';
 import type { BenchOptions, Measured, Measurements } from '../report.ts';
@@ -11,7 +11,7 @@ import { skepOnHosts } from './skep.ts';
 import { swarmOnHosts } from './swarm.ts';
 
 const founders = { skep: skepOnHosts, swarm: swarmOnHosts, nomad: nomadOnHosts };
-/** Tells the process that measures whose turn it is. */
+/** Tells the measuring process which contender to run. */
 const turnVariable = 'SKEP_BENCH_CONTENDER';
 
 export async function measureEachAlone(

@@ -1,8 +1,8 @@
 /**
- * PostgreSQL comes back over SFTP on a host that has Skep, Docker and restic already. By hand: `restic restore`,
- * `docker load` and `docker compose up --wait`, with the passwords and snapshots at hand. Then, on the same host and from
- * the same target: `skep host add --restore`. Clock: from the first command until the database has answered.
- * It prints each line of both with its time.
+ * Restores PostgreSQL over SFTP on a host that already has Skep, Docker and restic. The manual baseline is `restic
+ * restore`, `docker load` and `docker compose up --wait`, with passwords and snapshot IDs known in advance. `skep host
+ * add --restore` then runs on the same host and target. Each is timed from the first command until the database
+ * responds, and its output is printed with timestamps.
  */
 import { writeFileSync } from 'node:fs';
 import { parseManifest } from '../../src/api/backups/parse-manifest.ts';
@@ -30,7 +30,7 @@ async function type(host: string, command: string): Promise<string> {
 }
 
 function composeFile(data: string): string {
-  // In a start period, Skep and Docker 25 check every 5 s, and an older Docker as often as ever.
+  // No start period: during one, Skep and Docker 25 check every 5 s, but older Docker keeps the normal interval.
   const healthcheck = { test: 'pg_isready -h 127.0.0.1 -U postgres', interval: '1s', retries: 600 };
   const db = { image, environment: { POSTGRES_PASSWORD: 'secret' }, healthcheck, restart: 'always' };
   // The image has no LLVM, which PostgreSQL would load for a large query.
@@ -39,7 +39,7 @@ function composeFile(data: string): string {
   return JSON.stringify({ name: 'shop', services, volumes: { data: {} } });
 }
 
-/** `byHand` is undefined where there is no Docker Compose. */
+/** `byHand` is undefined if Docker Compose is not installed. */
 export async function restoreCluster({
   quick,
   say,
@@ -99,13 +99,13 @@ async function backUpAndLose(rows: number): Promise<void> {
   await rig('kill', old);
 }
 
-/** The laptop gets the built program, as from npm. It keeps no context of this cluster. */
+/** The laptop gets the built program, as if from npm, but keeps no context for this cluster. */
 async function installFresh(): Promise<void> {
   const add = `XDG_CONFIG_HOME=/tmp/unused skep host add root@${fresh} --yes`;
   await type(laptop, `${add} && scp -qr ${fresh}:/opt/skep/current/ release`);
 }
 
-/** What somebody who restores by hand must know. */
+/** Reads the details that a manual restore needs. */
 async function readManifest(): Promise<Manifest> {
   await type(
     laptop,

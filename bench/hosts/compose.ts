@@ -1,8 +1,8 @@
-/** Docker Compose as a peer on a host. */
+/** Docker Compose as a baseline on a rig host. */
 import { copyFileSync } from 'node:fs';
 import { run } from '../../test/kit/e2e-cluster.ts';
 
-/** Gives a host this machine's Compose, as /root/docker-compose: Docker's plugin, or the program on the PATH. */
+/** Copies this machine's Compose (Docker's plugin, or the one on the PATH) to /root/docker-compose on a host. */
 export async function installCompose(rootOfHost: string): Promise<boolean> {
   const plugins = '/usr/libexec/docker/cli-plugins:/usr/lib/docker/cli-plugins';
   const { code, stdout } = await run('sh', ['-c', `PATH=${plugins}:$PATH command -v docker-compose`], {

@@ -1,55 +1,55 @@
 /**
- * What a benchmark asks of a cluster manager on the hosts: the same of Skep and its peers, so that all are measured by
- * the same clock and the same questions. `at` names the host that is asked, one that is alive.
+ * A common interface to Skep and the other cluster managers, so that all are measured the same way. `at` is the live
+ * host to send a request to.
  */
 import { systemClock } from '../../src/base/node/system-clock.ts';
 import type { Served } from '../../test/kit/routes/http-load.ts';
 
-/** One instance that counts: where it is placed, and whether it is said to run. */
+/** An active instance: its placement, and whether it is reported as running. */
 export interface Slot {
   readonly index: number;
   readonly host: string;
   readonly running: boolean;
-  /** Where it is reached on its host. */
+  /** Its port on the host. */
   readonly port: number | undefined;
 }
 
 export interface Contender {
   readonly name: 'skep' | 'swarm' | 'nomad';
-  /** Hosts that vote. */
+  /** The voting members. */
   readonly servers: readonly string[];
   /**
-   * Asks for so many web servers; resolves when that is acknowledged. Asking again is fine.
-   * @param lost a leader that is gone. Only Nomad is told to avoid it: its next leader trusts every host for 5 minutes
+   * Requests `instances` web servers, and resolves when that is acknowledged. Idempotent.
+   * @param lost a failed leader. Only Nomad is told to avoid it, because its new leader trusts every host for 5 minutes
    */
   desire(service: string, instances: number, at: string, lost?: string): Promise<void>;
-  /** Removing what is gone is fine. */
+  /** Idempotent. */
   remove(service: string, at: string): Promise<void>;
   slots(service: string, at: string): Promise<readonly Slot[]>;
-  /** Whether the loss of `host` is known. */
+  /** Whether the cluster has detected the loss of `host`. */
   isLost(host: string, at: string): Promise<boolean>;
   leader(at: string): Promise<string>;
-  /** Kills all of it on this host, or asks it to end and does not wait for that; containers and host live on. */
+  /** Kills or signals the cluster manager's processes on a host, without waiting. Containers keep running. */
   stopProcesses(host: string, how: 'KILL' | 'TERM'): Promise<void>;
   startProcesses(host: string): Promise<void>;
-  /** Indexes of this service's running containers there, by asking the host's Docker. */
+  /** Returns the indexes of the service's running containers, according to the host's Docker. */
   containers(service: string, host: string): Promise<readonly number[]>;
-  /** Throws while a vote, a host or a leader is missing. */
+  /** Throws while a voter, a host or the leader is missing. */
   checkWhole(): Promise<void>;
 }
 
 export interface Updater extends Contender {
   /** What a proxy would send requests to now. */
   served(service: string, at: string): Promise<readonly Served[]>;
-  /** Replaces all instances by ones with another environment: one at a time, the new one first, a second apart. */
+  /** Starts a rolling update to a new environment: one instance at a time, start-first, a second apart. */
   update(service: string, at: string): Promise<void>;
-  /** How many instances are new and serve. */
+  /** Counts the updated instances that are serving. */
   renewed(service: string, at: string): Promise<number>;
 }
 
-/** Between the moment when a new instance serves and the next replacement, the same for all. */
+/** The delay from a new instance serving to the next replacement, for all contenders. */
 export const updateDelayMs = 1_000;
-/** How long a new service may wait for its answer before it is asked for again, the same for all. */
+/** The timeout before a create request is retried, for all contenders. */
 export const desireMs = 2_000;
 export const newEnvironment = { name: 'COLOUR', value: 'blue' } as const;
 
@@ -57,8 +57,8 @@ const pollMs = 50;
 const deadlineMs = 120_000;
 
 /**
- * Asks every 50 ms until it is true and returns when that was, in milliseconds of `performance.now()`; what it throws
- * meanwhile counts as no. Throws after two minutes, with the last reason.
+ * Polls every 50 ms until `isSo` is true, and returns `performance.now()`. Errors count as false. Throws after two
+ * minutes with the last error.
  */
 export async function when(what: string, isSo: () => Promise<boolean>): Promise<number> {
   const giveUpAt = performance.now() + deadlineMs;
@@ -74,7 +74,7 @@ export async function when(what: string, isSo: () => Promise<boolean>): Promise<
   throw new Error(`not within ${deadlineMs / 1_000} s: ${what}: ${String(reason)}`, { cause: reason });
 }
 
-/** Tries until it is done; as `when`. */
+/** Like `when`, but retries `act` until it succeeds. */
 export const insist = (what: string, act: () => Promise<void>): Promise<number> =>
   when(what, async () => {
     await act();

@@ -1,8 +1,7 @@
 /**
- * Leader killed → next placement, where a machine may not make hosts: three servers on loopback addresses. The
- * leader's agent and its etcd are killed with SIGKILL; at that moment a new LRP is asked for at a surviving server,
- * again and again until it is acknowledged. Clock: from the kill until the new LRP's instance is claimed, as a watch on
- * the other surviving server's store tells it. Used by bench/failover.bench.ts.
+ * Measures leader failover with three servers on loopback, for machines that cannot run a rig. The leader's agent and
+ * etcd get SIGKILL, and a new LRP is requested from a survivor until it is acknowledged. Timed from the kill until a
+ * watch on the other survivor's store sees the claim. Used by bench/failover.bench.ts.
  */
 import { seededRng } from '../../src/base/core/rng.ts';
 import { silentLog } from '../../src/base/log.ts';

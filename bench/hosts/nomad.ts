@@ -100,7 +100,7 @@ async function allocations(job: string, at: string): Promise<Allocation[]> {
   )) as Allocation[];
 }
 
-/** `web.web[3]`: job, group, index. */
+/** Allocation names have the form `JOB.GROUP[INDEX]`. */
 const indexOf = ({ Name }: Allocation): number => Number(/\[(\d+)\]$/.exec(Name)?.[1]);
 
 interface Job {
@@ -109,7 +109,7 @@ interface Job {
   readonly args: readonly string[];
   readonly port?: number;
   readonly notOn?: string | undefined;
-  /** A network of Docker, in place of its default bridge. */
+  /** A Docker network to use instead of the default bridge. */
   readonly network?: string;
 }
 
@@ -130,7 +130,7 @@ export async function runJob(
     },
     Resources: { CPU: 20, MemoryMB: 16 },
     LogConfig: { Disabled: true, MaxFiles: 1, MaxFileSizeMB: 1 },
-    // The others have no stop grace either.
+    // The other contenders have no stop grace period either.
     KillSignal: 'SIGKILL',
   };
   const group = {
@@ -146,7 +146,7 @@ export async function runJob(
   await ask(at, 'POST', '/jobs', { Job: { ID: name, TaskGroups: [group] } }, desireMs);
 }
 
-/** Starts the agents and waits for nothing: `checkWhole` tells. */
+/** Starts the agents without waiting. Use `checkWhole` to test for readiness. */
 export async function nomadOnHosts(hosts: readonly string[]): Promise<Contender> {
   if (nomadProgram === undefined) throw new Error('nomad is not on the PATH');
   const servers = hosts.slice(0, 3);

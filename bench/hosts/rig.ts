@@ -1,6 +1,6 @@
 /**
- * Benchmarks on several hosts: brings the hosts of test/rig up, runs the benchmark again as a process that has the
- * network of their client, and takes the hosts down. Used by lost-host and failover.
+ * Runs a multi-host benchmark: starts the rig hosts, reruns the benchmark in the rig client's network, and removes the
+ * hosts.
  */
 import { spawn } from 'node:child_process';
 import { dirname } from 'node:path';
@@ -12,13 +12,13 @@ import type { BenchOptions, Measured } from '../report.ts';
 const checkout = fileURLToPath(new URL('../../', import.meta.url)).replace(/\/$/, '');
 const upDeadlineMs = 180_000;
 const downDeadlineMs = 120_000;
-/** Set in the process that measures: where the bundle is. */
+/** Holds the bundle's path. Set only in the measuring process. */
 const programVariable = 'SKEP_BENCH_PROGRAM';
 
-/** The hosts of this run, of which `measureOnHosts` has told the environment. */
+/** The rig of this run, which `measureOnHosts` names in the environment. */
 export const rigHere = (): Rig => rigOf({ name: process.env['RIG'] ?? '' });
 
-/** Runs one verb of rig.sh; throws what it says. */
+/** Runs a rig.sh command. Throws with its output on failure. */
 export const rig = (args: readonly string[], deadlineMs = 60_000): Promise<string> =>
   rigHere().run(args, deadlineMs);
 
@@ -33,7 +33,7 @@ export const isOnHosts = (): boolean => process.env[programVariable] !== undefin
 
 export const addressOf = (host: string): string => rigHere().addressOf(host);
 
-/** A running host's root folder, as this machine sees it. */
+/** Returns a running host's root directory as seen from this machine. */
 export function rootOf(host: string): string {
   const root = rigHere().rootOf(host);
   if (root === undefined) throw new Error(`${host} is off`);
@@ -41,8 +41,8 @@ export function rootOf(host: string): string {
 }
 
 /**
- * Runs the benchmark `name` once more on `hosts` fresh hosts; nothing of them is left when it returns.
- * @param built the caller's bundle, for several runs
+ * Reruns the benchmark `name` on `hosts` fresh hosts, and removes them afterwards.
+ * @param built an existing bundle to reuse across runs
  */
 export async function measureOnHosts(
   name: string,
@@ -58,7 +58,7 @@ export async function measureOnHosts(
   const rigName = `b${process.pid % 100_000}`;
   process.env['RIG'] = rigName;
   process.env['RIG_SHARE'] = `${checkout} ${dirname(program)}`;
-  // Swarm refuses to work with it; it matters to neither when a host is lost.
+  // Swarm is incompatible with live-restore, which makes no difference when a host is lost.
   process.env['RIG_LIVE_RESTORE'] = 'false';
   try {
     interrupt.signal.throwIfAborted();
@@ -73,7 +73,7 @@ export async function measureOnHosts(
   }
 }
 
-/** The benchmark in the client's network; its last line is its report. */
+/** Runs the benchmark in the client's network, and parses the report from its last line. */
 async function inClient(
   name: string,
   options: BenchOptions,
@@ -106,7 +106,7 @@ async function inClient(
   return { ours, peers, samples };
 }
 
-/** Ctrl-C, TERM and HUP end the measuring; then the hosts are taken down before this process goes. */
+/** Catches SIGINT, SIGTERM and SIGHUP, so that the hosts are removed before this process exits. */
 function interruption(): { readonly signal: AbortSignal; release(): void } {
   const interrupt = new AbortController();
   const names = ['SIGINT', 'SIGTERM', 'SIGHUP'] as const;

@@ -15,7 +15,7 @@ import { addressOf, programOnHosts, rigHere, rootOf } from './rig.ts';
 
 const limits = (ms: number) => ({ signal: AbortSignal.timeout(ms), deadlineMs: ms });
 
-/** Founds the cluster and waits until all hosts are in it. */
+/** Bootstraps the cluster and waits until all hosts have joined. */
 export async function skepOnHosts(hosts: readonly string[]): Promise<Updater> {
   const cluster = await foundCluster({ rig: rigHere(), hosts, servers: 3, program: programOnHosts() });
   const { servers } = cluster;
@@ -44,7 +44,7 @@ function questions(client: (host: string) => Client): Questions {
       try {
         await client(at).call('desireLrp', { body }, limits(desireMs));
       } catch (error) {
-        // A call that was not answered may have been carried out.
+        // An earlier call that timed out may have succeeded.
         if (!String(error).includes('exists')) throw error;
       }
     },

@@ -1,4 +1,7 @@
-/** Docker Swarm on the same hosts: the first three are managers, all are workers. Asked through each Docker's socket. */
+/**
+ * Docker Swarm on the rig hosts, controlled through each Docker socket. The first three are managers, and all are
+ * workers.
+ */
 import { testImage } from '../../test/kit/e2e-cluster.ts';
 import { engineAt } from '../engine.ts';
 import { desireMs, newEnvironment, type Slot, type Updater, updateDelayMs } from './contender.ts';
@@ -38,7 +41,7 @@ const filtered = (path: string, filters: unknown): string =>
   `${path}?filters=${encodeURIComponent(JSON.stringify(filters))}`;
 const nodes = async (at: string): Promise<SwarmNode[]> => (await ask(at, 'GET', '/nodes')) as SwarmNode[];
 
-/** Makes the Swarm and waits for nothing: `checkWhole` tells. */
+/** Creates the Swarm without waiting. Use `checkWhole` to test for readiness. */
 export async function swarmOnHosts(hosts: readonly string[]): Promise<Updater> {
   const servers = hosts.slice(0, 3);
   const [first, ...others] = hosts as [string, ...string[]];
@@ -86,7 +89,7 @@ const services: Omit<Updater, 'name' | 'servers' | 'stopProcesses' | 'startProce
         RestartPolicy: { Condition: 'any', Delay: 0 },
       },
       Mode: { Replicated: { Replicas: instances } },
-      // On the host of each task: Swarm's routing mesh wants IP_VS, which not every kernel has.
+      // Publish in host mode, because Swarm's routing mesh needs IP_VS, which some kernels lack.
       EndpointSpec: { Ports: [{ Protocol: 'tcp', TargetPort: 80, PublishMode: 'host' }] },
     };
     try {
@@ -149,7 +152,7 @@ const services: Omit<Updater, 'name' | 'servers' | 'stopProcesses' | 'startProce
   async containers(service, host) {
     const label = [`com.docker.swarm.service.name=${service}`];
     const found = await ask(host, 'GET', filtered('/containers/json', { label }), undefined, 2_000);
-    // `web.3.k2x…`: service, slot, task.
+    // Task names have the form `SERVICE.SLOT.TASK`.
     return (found as { Labels: Record<string, string> }[]).map(
       ({ Labels }) =>
         Number(Labels['com.docker.swarm.task.name']?.slice(service.length + 1).split('.')[0]) - 1,

@@ -1,4 +1,4 @@
-/** What the processes on the hosts of a rig use: CPU time and memory. */
+/** Measures the CPU time and memory of processes on rig hosts. */
 import { readFileSync, writeFileSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { rootOf } from './rig.ts';
@@ -10,13 +10,13 @@ const pathOf = (host: string, program: string, file: string): string =>
 const secondsOf = (ticks: readonly (string | undefined)[]): number =>
   ticks.reduce((sum, one) => sum + Number(one), 0) / 100;
 
-/** With the children that have ended. */
+/** Includes children that have exited. */
 function cpuOf(hosts: readonly string[], program: string): number {
   const fieldsOn = (host: string) => readFileSync(pathOf(host, program, 'stat'), 'utf8').split(') ')[1] ?? '';
   return secondsOf(hosts.flatMap((host) => fieldsOn(host).split(' ').slice(11, 15)));
 }
 
-/** Returns a function that says where the time of all cores has gone since this call. */
+/** Returns a function that reports a breakdown of all CPU time since this call. */
 export function watchCpu(hosts: readonly string[]): () => string {
   const read = () => {
     const [, user, nice, system, idle, disk, hard, soft] = readFileSync('/proc/stat', 'utf8').split(/\s+/);
@@ -31,7 +31,7 @@ export function watchCpu(hosts: readonly string[]): () => string {
       .join(', ');
 }
 
-/** The most memory that the program of /run/PROGRAM.pid has had. 0 when it does not run. */
+/** Returns the peak memory of the process in /run/PROGRAM.pid, or 0 if it is not running. */
 export function peakMb(host: string, program: string): number {
   try {
     const status = readFileSync(pathOf(host, program, 'status'), 'utf8');
@@ -44,7 +44,7 @@ export function peakMb(host: string, program: string): number {
 export const forgetPeak = (host: string, program: string): void =>
   writeFileSync(pathOf(host, program, 'clear_refs'), '5');
 
-/** The same as `peakMb`, for a program that ends with the work. */
+/** Like `peakMb`, for a program that exits when `work` finishes. */
 export async function peakMbDuring(work: Promise<unknown>, host: string, program: string): Promise<number> {
   const ended = work.then(() => true);
   let peak = 0;

@@ -1,4 +1,4 @@
-/** Made-up lines of nginx, of a program that writes JSON with random ids, of PostgreSQL, and plain text. */
+/** Synthetic log lines: nginx, JSON with random IDs, PostgreSQL and plain text. */
 import { seededRng } from '../../src/base/core/rng.ts';
 
 export const containers = 20;

@@ -1,4 +1,4 @@
-/** `skep logs --grep` from the shell to the prompt, with the built program and a real agent, beside zstdgrep. */
+/** Times `skep logs --grep` end to end with the built program and a real agent, against zstdgrep. */
 import { mkdirSync, readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
@@ -12,7 +12,7 @@ import { type Measurements, median } from '../report.ts';
 const needle = 'c0ffee0123456789';
 const historyMs = 10 * 86_400_000;
 
-/** Ten days of the same lines again and again. Returns the time after which the last tenth lies. */
+/** Writes ten days of repeating lines. Returns the time at which the last tenth starts. */
 async function writeHistory(directory: string, logs: readonly string[][], bytes: number): Promise<number> {
   const from = Date.now() - historyMs;
   const rounds = Math.ceil(bytes / logs.flat().reduce((sum, line) => sum + line.length + 1, 0));
@@ -42,10 +42,7 @@ const proc = (path: string): string => {
 const mbOf = (pid: string, field: string): number =>
   Number(new RegExp(`${field}:\\s+(\\d+)`).exec(proc(`${pid}/status`))?.[1] ?? 0) / 1_024;
 
-/**
- * The agent answers a request on the same event loop as it sends a heartbeat. So no heartbeat was later than the slowest
- * answer.
- */
+/** Requests and heartbeats share the agent's event loop, so the slowest response bounds the heartbeat delay. */
 async function watched(agent: LocalAgent, ask: () => Promise<unknown>, work: Promise<unknown>) {
   const pid = String(agent.process?.pid);
   const seen = { slowestMs: 0, searchMb: 0, agentMb: 0 };

@@ -1,6 +1,7 @@
 /**
- * Stores the files of Docker's records in a directory, hides one secret in each line, and prints what that took. Like
- * journald it has a process of its own: in the benchmark's, each collection would also walk the made-up lines.
+ * Collects the Docker log files in a directory, checking each line for one secret to redact, and prints the cost. Like
+ * journald, it runs in its own process. In the benchmark's process, garbage collection would also scan the synthetic
+ * lines.
  */
 import { readdirSync } from 'node:fs';
 import { join } from 'node:path';

@@ -1,4 +1,4 @@
-/** The same lines go into the store of a cell and into a journald. Both are on the disk at the end. */
+/** Writes the same lines to a cell's log store and to journald. Both are flushed to disk at the end. */
 import { execFileSync, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
@@ -15,7 +15,7 @@ export interface Stored {
 const diskMbOf = (folder: string): number =>
   Number.parseInt(execFileSync('du', ['-sk', folder]).toString(), 10) / 1_024;
 
-/** The collector of a cell reads files as Docker writes them, with the agent's flags of Node. */
+/** Runs a cell's log collector on Docker-format files, with the agent's Node flags. */
 export function storeInSkep(folder: string, logs: readonly string[][]): Stored {
   mkdirSync(folder);
   for (const [index, lines] of logs.entries()) {
@@ -34,7 +34,7 @@ export function storeInSkep(folder: string, logs: readonly string[][]): Stored {
 const journald = '/lib/systemd/systemd-journald';
 const namespace = 'skepbench';
 
-/** It has a namespace, a /run and a directory of its own, so it never meets the journal of the machine. */
+/** Uses a separate namespace, /run and directory, so that the machine's own journal is untouched. */
 export async function storeInJournald(folder: string, logs: readonly string[][]): Promise<Stored> {
   if (!existsSync(journald)) throw new Error('journald is missing: apt-get install systemd');
   const [run, files] = [join(folder, 'run'), join(folder, 'journal')];
@@ -68,10 +68,10 @@ export async function storeInJournald(folder: string, logs: readonly string[][])
   return { cpuMs: usedMs, diskMb: diskMbOf(files), lines: Number(execFileSync('sh', ['-c', count, files])) };
 }
 
-/** As the output of a service reaches it. journald closes the connection when it has taken every line. */
+/** Sends the lines as a service's stdout would. journald closes the connection once it has read them all. */
 async function send(path: string, name: string, lines: readonly string[]): Promise<void> {
   const socket = connect(path).resume();
-  // The name, a unit, the priority, no prefixes of levels, and no copy to syslog, kmsg or the console.
+  // The stream header: name, unit, priority, no level prefixes, and no forwarding to syslog, kmsg or the console.
   socket.end([name, '', '6', '0', '0', '0', '0', ...lines, ''].join('\n'));
   await once(socket, 'close');
 }

@@ -1,6 +1,6 @@
 /**
- * Cells without containers. They report what their instances use as often as real cells do, and answer what the panes of
- * the terminal UI ask: logs, and the usage of the last minutes.
+ * Fake cells without containers. They report instance metrics as often as real cells, and serve logs and recent usage
+ * to the UI's panes.
  */
 
 import type { MeasureOrder, StreamRequest } from '../../src/api/cells/cell-protocol.ts';
@@ -14,7 +14,7 @@ import { LiveMetrics } from '../../src/server/live-metrics.ts';
 import type { ClusterState } from '../../src/store/core/state.ts';
 import { socketPair } from '../../test/kit/socket-pair.ts';
 
-/** How often a cell reports the containers that somebody looks at. */
+/** How often a cell reports the containers that are being viewed. */
 const closeEveryMs = 2_000;
 const stepMs = 100;
 const logLines = 50;
@@ -22,7 +22,7 @@ const logLines = 50;
 export interface Cells {
   readonly figures: LiveMetrics;
   readonly dispatcher: Dispatcher;
-  /** Each report has other figures than the one before. Until then all are the same. */
+  /** Makes the metrics change with every report. By default they are constant. */
   vary(isOn: boolean): void;
 }
 

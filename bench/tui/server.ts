@@ -1,7 +1,7 @@
 /**
- * A server of the API over a cluster in memory in which everything runs: what the terminal UI is measured against. A
- * process of its own, so that its work is not the UI's. `node server.ts UNITS SOCKET`; says `ready`, then takes what is
- * to happen on its standard input: a key of `happenings`, or `application`.
+ * The API server for the terminal UI benchmark, with a fully running in-memory cluster. It is a separate process, so
+ * its work is not charged to the UI. Run it as `node server.ts UNITS SOCKET`. It prints `ready`, then reads commands
+ * from stdin: a key of `happenings`, or `application`.
  */
 import { createInterface } from 'node:readline';
 import { seededRng } from '../../src/base/core/rng.ts';
@@ -25,13 +25,13 @@ const changeEveryMs = 50;
 const changesAtOnce = 100;
 
 interface Happening {
-  /** Of the changes, how many are on the screen. */
+  /** How many changes in each batch are visible on screen. */
   readonly shown: number;
-  /** All figures change each time that they come. */
+  /** Whether the metrics change with every report. */
   readonly figures: boolean;
 }
 
-/** 2,000 instances a second start again in each, and figures come. */
+/** In every mode, 2,000 instances restart per second and metrics keep arriving. */
 const happenings: Readonly<Record<string, Happening>> = {
   elsewhere: { shown: 0, figures: false },
   figures: { shown: 0, figures: true },
@@ -84,7 +84,7 @@ const listening = await listenApi(api, {
   log: silentLog,
 });
 
-/** Changes so far, and those of them that are on the screen. */
+/** The number of off-screen and on-screen changes so far. */
 let at = 0;
 let atShown = 0;
 
@@ -96,7 +96,7 @@ const actuals = records
 const shown = actuals.slice(0, 40);
 const others = actuals.slice(shown.length);
 
-/** Instances start again, as in a cluster that lives. Those on the screen have crashed before. */
+/** Restarts a batch of instances. The visible ones also get a new crash count. */
 function change({ shown: count }: Happening): void {
   const revision = state.revision + 1;
   const changes = Array.from({ length: changesAtOnce }, (_, nth) => {
@@ -112,7 +112,7 @@ function change({ shown: count }: Happening): void {
   for (const listener of listeners) listener(touched, state);
 }
 
-/** From now on the UI begins with its tree. The other LRPs stand beside this application. */
+/** Adds an application, so that the UI starts on its tree view. The other LRPs stay outside the application. */
 function addApplication(): void {
   const [at, by, revision] = [mixBuiltAt, 'bench', state.revision + 1];
   const value = encode('application', {

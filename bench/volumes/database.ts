@@ -1,7 +1,7 @@
 /**
- * A refresh of the standby copy of PostgreSQL with 5 GB, and with a tenth of that. A client changes three random rows a
- * second, and a checkpoint every second writes them, so each large file changes all the time. Measured: the pause, and
- * how many times each cell reads the bytes of the changed files.
+ * Refreshes the standby copy of a 5 GB PostgreSQL database, and of one a tenth that size. A client updates three random
+ * rows and checkpoints every second, so all large files keep changing. Measures the pause, and how many times each cell
+ * reads the changed files.
  */
 import { imageOf, loadImage } from '../../test/reliability/hosts/images.ts';
 import type { BenchOptions, Measured, Measurements } from '../report.ts';
@@ -39,7 +39,7 @@ async function fill({ rig, skep, shell }: VolumeHosts, pages: number): Promise<v
   await shell(xfsHost, inDatabase(`${psql} -c 'CREATE TABLE orders AS ${rows}' -c CHECKPOINT`));
 }
 
-/** The third copy, because the first two each fill a directory. */
+/** Measures the third sync, because the first two each populate a directory. */
 async function refresh(hosts: VolumeHosts, pages: number, home: string, cell: string): Promise<Measurements> {
   const { rig, shell, bytesRead } = hosts;
   const row = `(SELECT format('(%s,1)', floor(random() * ${pages}))::tid)`;

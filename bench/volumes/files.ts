@@ -1,14 +1,15 @@
 /**
- * A volume with 300,000 files of 1 KB in directories of 1,000, and one with a tenth of them. A container writes to ten files
- * all the time, and notes the time in one. It was away for the longest gap between two notes. Pauses are as Skep reports them.
- *
- * Beside them: the same update and move with an empty volume, one `find` that stats every file, and rsync over ssh.
+ * Uses a volume with 300,000 files of 1 KB in directories of 1,000, and one with a tenth as many. A container
+ * continuously writes to ten files, and logs timestamps to one. Downtime is the longest gap between timestamps. Pauses
+ * are as Skep reports them.
+ * The baselines are the same update and move with an empty volume, one `find` that stats every file, and rsync over
+ * SSH.
  */
 import { testImage } from '../../test/kit/e2e-cluster.ts';
 import { type BenchOptions, type Measured, type Measurements, median } from '../report.ts';
 import { ext4Host, prefixed, secondsOf, until, type VolumeHosts, xfsHost } from './hosts.ts';
 
-/** All hosts share one kernel, so the uptime is one clock. */
+/** All hosts share one kernel, so uptime serves as a common clock. */
 const writer = `trap exit TERM; cd /data
 while :; do
   read now _ </proc/uptime; echo $now >>ledger
@@ -65,16 +66,16 @@ async function measureSize(hosts: VolumeHosts): Promise<Record<'ours' | 'find' |
   return { ours, find: { xfs_s: xfsFind, ext4_s: ext4Find }, rsync };
 }
 
-/** It prints nothing. The median of five, so the inodes are in memory. */
+/** Times a `find` that prints nothing. Takes the median of five runs, so the inodes are cached. */
 async function find({ shell, folder }: VolumeHosts, host: string): Promise<number> {
   const once = `since=$(date +%s%N); find ${await folder()} -size +1G; echo $(($(date +%s%N) - since))`;
   const lines = await shell(host, `for turn in 1 2 3 4 5; do ${once}; done`);
   return median(lines.trim().split('\n').map(Number)) / 1e9;
 }
 
-/** Until the copy is on the disk. It compares nothing. */
+/** Times an rsync into an empty directory, including the sync to disk. */
 async function rsyncByHand({ shell, folder }: VolumeHosts): Promise<number> {
-  // The copy stays, because ext4 is slow to use the inodes of deleted files again.
+  // Keep the copy, because ext4 is slow to reuse the inodes of deleted files.
   const to = (await shell(ext4Host, 'mktemp -d -p /var/lib')).trim();
   const copy = `rsync -aHAX --numeric-ids ${await folder()}/ ${ext4Host}:${to}/`;
   return await secondsOf(() => shell(xfsHost, `${copy}; ssh ${ext4Host} sync -f ${to}`));

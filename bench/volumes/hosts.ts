@@ -1,4 +1,4 @@
-/** The cluster of `bench volume`: one server, and two more cells whose volumes lie on XFS and on ext4. */
+/** The cluster for `bench volume`: one server, and two more cells with volumes on XFS and ext4. */
 import type { Volume } from '../../src/model/volume.ts';
 import { foundCluster } from '../../test/kit/host-cluster.ts';
 import type { Rig } from '../../test/kit/rig.ts';
@@ -42,7 +42,7 @@ export async function volumeHosts() {
     volume,
     folder: async () => (await volume()).folder,
     peakMb: async (host: string) => (await ofAgent(host, 'status', 'VmHWM')) / 1_024,
-    /** By the agent and the programs that it has waited for, also from sockets. */
+    /** The bytes read by the agent and its exited children, including from sockets. */
     bytesRead: (host: string) => ofAgent(host, 'io', 'rchar'),
     /** Makes or refreshes the standby copy, and returns its pause in seconds. */
     async refresh(cell: string): Promise<number> {
@@ -50,7 +50,7 @@ export async function volumeHosts() {
       const { standby } = await volume();
       return ((standby && standby.pause?.ms) || Number.NaN) / 1_000;
     },
-    /** The disk of a host stays attached for as long as this one is, and that may outlast the rig. */
+    /** A host's disk stays attached while this loop device is mounted, which could outlast the rig. */
     unmountXfs: () => shell(xfsHost, `umount ${volumeFolder} && rm /var/lib/volumes.img`),
     async removeAll(): Promise<void> {
       await skep('rm db --yes');

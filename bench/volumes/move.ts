@@ -1,9 +1,8 @@
 /**
- * Moves 5 GB from one host to another while a container writes 8 KiB to a random place about 20 times a second. The
- * container notes each write with its time, and it was away from its last write on one host to its first on the other.
- *
- * Beside `skep volume move`: rsync, `docker stop`, rsync again, `docker run`, with the same container and hosts, and with
- * the data on the disk before the start. The bytes of both go straight to the other host, with TLS or over ssh.
+ * Moves 5 GB between hosts while a container writes 8 KiB at a random offset about 20 times a second. Downtime is the
+ * gap between its last write on the old host and its first on the new one.
+ * `skep volume move` is compared with rsync, `docker stop`, a second rsync and `docker run`, using the same container
+ * and hosts and syncing to disk before the start. Both transfer directly between the hosts, over TLS or SSH.
  */
 import { testImage } from '../../test/kit/e2e-cluster.ts';
 import type { Rig } from '../../test/kit/rig.ts';
@@ -12,7 +11,7 @@ import { ext4Host as from, longMs, serverHost as to, until, type VolumeHosts } f
 
 const fileMb = 16;
 
-/** All hosts share one kernel, so the uptime is one clock. */
+/** All hosts share one kernel, so uptime serves as a common clock. */
 const writer = (files: number): string => `trap exit TERM; cd /data
 [ -e ledger ] || { for f in $(seq ${files}); do head -c ${fileMb * 2 ** 20} /dev/urandom >$f; done; sync -f .; }
 while :; do
@@ -60,8 +59,8 @@ async function byHand(rig: Rig, script: string): Promise<Measurements> {
 }
 
 /**
- * Throws when the new host lacks a write.
- * @param move returns the folder on the new host
+ * Times a move. Throws if a write is missing on the new host.
+ * @param move returns the directory on the new host
  */
 async function timed(rig: Rig, old: string, move: () => Promise<string>): Promise<Measurements> {
   await until(rig, from, `[ $(wc -l <${old}/ledger) -gt 20 ]`);

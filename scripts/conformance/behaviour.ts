@@ -1,13 +1,13 @@
-/** What the table of conformance is made of: one behaviour of Diego a number, as reference/diego.md section 2 counts them. */
+/** Types for the conformance table. Diego's behaviours are numbered as in reference/diego.md section 2. */
 
 export interface Behaviour {
   /** What Diego does, in our words; at most 120 characters. */
   readonly does: string;
-  /** Skep does otherwise on purpose: what, and why. */
+  /** How and why Skep deliberately differs. */
   readonly differs?: string;
-  /** Nothing of it is there, or no test shows it: what would bring it. */
+  /** Set if the behaviour is unimplemented or untested. Describes what is needed. */
   readonly notYet?: string;
-  /** Some of it is there and tested: what is missing. */
+  /** Set if the behaviour is partly implemented and tested. Describes what is missing. */
   readonly partly?: string;
 }
 
@@ -16,6 +16,6 @@ export interface Section {
   readonly behaviours: Readonly<Record<number, Behaviour>>;
 }
 
-/** The numbers are 1 to this. */
+/** Behaviours are numbered from 1 to this. */
 export const behaviourCount = 366;
 export const doesMaxChars = 120;

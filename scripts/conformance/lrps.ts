@@ -1,4 +1,4 @@
-/** LRPs and how many of each run: reference/diego.md 2.4 and 2.5. */
+/** LRP operations and scaling: reference/diego.md 2.4 and 2.5. */
 import type { Section } from './behaviour.ts';
 
 export const lrpOperations: Section = {

@@ -1,6 +1,6 @@
 /**
- * Finds which test shows which behaviour: names of tests carry markers such as `[diego 12]`, `[diego 12, 14]`
- * or `[diego 12-14]`. Used by `npm run conformance` and by the test that checks them.
+ * Maps behaviours to tests through title markers such as `[diego 12]`, `[diego 12, 14]` or `[diego 12-14]`. Used by
+ * `npm run conformance` and its test.
  */
 import { behaviourCount } from './behaviour.ts';
 
@@ -12,13 +12,13 @@ export interface TestFile {
 
 export interface MarkedTest {
   readonly path: string;
-  /** The names of the test and of what it stands in, without markers. */
+  /** The titles of the test and its enclosing blocks, without markers. */
   readonly name: string;
 }
 
 export interface Markers {
   readonly tests: ReadonlyMap<number, readonly MarkedTest[]>;
-  /** Markers that say nothing: not in a name, not a number, out of range. */
+  /** Invalid markers: outside a title, not numeric or out of range. */
   readonly problems: readonly string[];
 }
 
@@ -26,7 +26,7 @@ const marker = /\[diego ([^\]]*)\]\s*/g;
 const literal = /(['"`])((?:\\.|(?!\1).)*)\1/g;
 const opensDescribe = /^\s*describe\b[\w.]*\(\s*(['"`])(.*?)\1/;
 
-/** Reads all markers; order of files and lines is kept. */
+/** Finds all markers, in file and line order. */
 export function findMarkers(files: readonly TestFile[]): Markers {
   const tests = new Map<number, MarkedTest[]>();
   const problems: string[] = [];
@@ -71,7 +71,7 @@ function numbersOf(list: string): { numbers: number[]; wrong: string[] } {
   return { numbers, wrong };
 }
 
-/** A name by itself may say little: those of the blocks around it, by indentation, come before it. */
+/** Prefixes a title with those of its enclosing `describe` blocks, found by indentation. */
 function fullName(lines: readonly string[], at: number, name: string): string {
   const parts = [name.replace(marker, '').trim()];
   let inner = indentOf(lines[at] ?? '');

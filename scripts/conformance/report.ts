@@ -1,4 +1,4 @@
-/** The report of conformance, from the sections and the markers, and what is wrong with them. Pure. */
+/** Pure functions that validate the conformance table and render its report. */
 import { type Behaviour, behaviourCount, doesMaxChars, type Section } from './behaviour.ts';
 import type { MarkedTest, Markers } from './markers.ts';
 
@@ -6,7 +6,7 @@ type Status = 'passes' | 'differs' | 'not yet';
 
 const testsShown = 3;
 
-/** What must not be: a number missing or twice, nothing known about one, two things that exclude each other. */
+/** Finds missing or duplicate numbers, behaviours without a status, and contradictory statuses. */
 export function problemsOf(sections: readonly Section[], markers: Markers): string[] {
   const problems = [...markers.problems];
   const seen = new Set<number>();
@@ -66,7 +66,7 @@ function totalsOf(sections: readonly Section[], { tests }: Markers): Totals {
 
 const countSentence = /\d+ are the same and \d+ differ by design(, while \d+ are not implemented)?/;
 
-/** The text of docs/internals/diego.md with the numbers of the table. Undefined: it has no such sentence. */
+/** Returns docs/internals/diego.md with updated counts, or undefined if the sentence with the counts is missing. */
 export function withCounts(page: string, sections: readonly Section[], markers: Markers): string | undefined {
   const { passes, differs, notYet } = totalsOf(sections, markers);
   const missing = notYet === 0 ? '' : `, while ${notYet} are not implemented`;
@@ -91,7 +91,7 @@ function renderSection({ title, behaviours }: Section, { tests }: Markers): stri
   return [title, '', ...rows, ''].join('\n');
 }
 
-/** What Diego does, with its status; below it the reason and the tests. */
+/** Renders a behaviour and its status, followed by the reason and the tests. */
 function renderRow(number: number, behaviour: Behaviour, tests: readonly MarkedTest[]): string {
   const status = behaviour.partly === undefined ? statusOf(behaviour) : 'in part';
   const reason = behaviour.differs ?? behaviour.notYet ?? behaviour.partly;

@@ -47,7 +47,7 @@ async function groupPage(group: string): Promise<string> {
 
 const fenced = (text: string): string => `\`\`\`text\n${text.trim()}\n\`\`\``;
 
-/** From a heading to the next empty line; '' when the text has no such heading. */
+/** Returns the text from a heading to the next blank line, or '' if the heading is missing. */
 function sectionOf(text: string, heading: string): string {
   const from = text.indexOf(`\n${heading}\n`);
   if (from < 0) return '';

@@ -1,6 +1,6 @@
 /**
- * Makes the comments in the source readable for the generator. Every module that is loaded after this one hands its
- * comments, and the names of its schemas, to comment-marks.ts. The program itself never has them.
+ * A loader hook that exposes source comments to the generator. Every module loaded after it passes its comments and
+ * schema names to comment-marks.ts. The shipped program does not include them.
  */
 import { registerHooks } from 'node:module';
 import { basename } from 'node:path';
@@ -14,7 +14,7 @@ interface Insertion {
   readonly text: string;
 }
 
-/** The text of each doc comment, by where the code below it begins. */
+/** Returns each doc comment's text, keyed by the offset of the code that follows it. */
 function commentsByPlace(source: string, comments: readonly Comment[]): Map<number, string> {
   const docs = comments.filter(({ type, value }) => type === 'Block' && value.startsWith('*'));
   return new Map(
@@ -33,7 +33,7 @@ const wrap = ({ start, end }: Expression, mark: string, argument: unknown): Inse
   { at: end, text: `, ${JSON.stringify(argument)})` },
 ];
 
-/** Properties of objects and elements of lists. */
+/** Attaches comments to object properties and array elements. */
 function markFields(program: Program, comments: ReadonlyMap<number, string>): Insertion[] {
   const insertions: Insertion[] = [];
   new Visitor({

@@ -1,7 +1,7 @@
-/** What comment-hook.ts makes the source call. Each function returns a value that behaves like the one that it got. */
+/** The functions that comment-hook.ts injects calls to. Each returns a value that behaves like its argument. */
 import { z } from 'zod';
 
-/** A constant at the top of a file. */
+/** A top-level constant. */
 export interface Constant {
   readonly name: string;
   readonly file: string;
@@ -12,7 +12,7 @@ export interface Constant {
 /** All constants whose name ends with `Schema`. */
 export const schemaConstants: Constant[] = [];
 
-/** The comments above values that are no schemas, such as routes. */
+/** The comments on values other than schemas, such as routes. */
 export const commentsOfObjects = new WeakMap<object, string>();
 
 export function describe(value: unknown, description: string): unknown {
@@ -21,7 +21,7 @@ export function describe(value: unknown, description: string): unknown {
   return value;
 }
 
-/** A schema that has a name keeps it when another constant holds it, also behind a `preprocess`. */
+/** A named schema keeps its name when another constant aliases it, even through a `preprocess`. */
 export function declare(value: unknown, constant: Constant): unknown {
   const described = constant.comment === undefined ? value : describe(value, constant.comment);
   if (!(described instanceof z.ZodType) || !constant.name.endsWith('Schema')) return described;
@@ -32,7 +32,7 @@ export function declare(value: unknown, constant: Constant): unknown {
   }));
 }
 
-/** It marks what is inside `optional` and `default`, so that `unwrap` keeps the marks. */
+/** Sets the metadata inside `optional` and `default`, so that it survives `unwrap`. */
 function withMeta(schema: z.ZodType, metaOf: (before: z.GlobalMeta) => z.GlobalMeta): z.ZodType {
   const def: z.core.$ZodTypeDef & { innerType?: z.ZodType } = schema.def;
   if (def.innerType === undefined) return schema.meta(metaOf(schema.meta() ?? {}));

@@ -1,21 +1,21 @@
-/** Gives shapes the names of their constants, and keeps each once: `lrpViewSchema` becomes `LrpView`. */
+/** Deduplicates shapes and names them after their constants: `lrpViewSchema` becomes `LrpView`. */
 import { stepTreeSchema } from '../../src/model/step.ts';
 import { type Constant, schemaConstants } from './comment-marks.ts';
 import { mapShape, type Shape, shapeOf, without } from './shape.ts';
 
-/** One use of schemas, such as requests or answers. */
+/** A context in which schemas are used, such as requests or responses. */
 export interface Dialect {
   readonly io: 'input' | 'output';
-  /** Ends the names of its objects. */
+  /** Appended to the names of its object types. */
   readonly suffix: string;
-  /** Changes each shape, from the inside out. */
+  /** Transforms each shape, innermost first. */
   adapt(shape: Shape): Shape;
 }
 
 const capitalized = (text: string): string =>
   text.replace(/(?:^|[^a-zA-Z\d]+)(.?)/g, (_, letter: string) => letter.toUpperCase());
 
-/** A name that says little outside its file, or that another file has too, begins with the topic of the file. */
+/** Vague or conflicting names are prefixed with the file's topic. */
 function nameOf({ name, file, isExported }: Constant): string {
   const own = capitalized(name.replace(/Schema$/, ''));
   const topic = capitalized(file.replace(/(-shapes|-routes)?\.ts$/, ''));
@@ -29,7 +29,7 @@ export class Components {
   readonly #prefix: string;
   readonly #shapes = new Map<string, Shape>();
 
-  /** @param prefix of references, such as `#/definitions/` */
+  /** @param prefix the prefix of references, such as `#/definitions/` */
   constructor(prefix: string) {
     this.#prefix = prefix;
   }
@@ -38,7 +38,7 @@ export class Components {
     return Object.fromEntries([...this.#shapes].toSorted(([a], [b]) => (a < b ? -1 : 1)));
   }
 
-  /** Returns the shape with a reference in place of everything that has a name. */
+  /** Returns the shape with every named schema replaced by a reference. */
   share(shape: Shape, dialect: Dialect): Shape {
     return mapShape(shape, (one) => this.#shareOne(one, dialect));
   }
@@ -57,10 +57,10 @@ export class Components {
     };
   }
 
-  /** Undefined: the shape stays where it is. */
+  /** Returns undefined if the shape should stay inline. */
   #reference(body: Shape, constant: Constant | undefined, dialect: Dialect): Shape | undefined {
     if (constant?.name === 'stepSchema' && constant.file === 'step.ts') return this.#steps(dialect);
-    // The tree of steps is the only schema that holds itself.
+    // The step tree is the only recursive schema.
     if (body.$ref === '#') return { $ref: `${this.#prefix}Step${dialect.suffix}` };
     if (constant === undefined || !(body.properties ?? body.oneOf ?? body.enum)) return undefined;
     const name = constant.name === 'stepTreeSchema' ? 'Step' : nameOf(constant);

@@ -1,4 +1,4 @@
-/** JSON schemas for the files that people write: `x-skep` in a Compose file, and `agent.yaml`. */
+/** JSON schemas for user-edited files: `x-skep` in a Compose file, and `agent.yaml`. */
 import type { z } from 'zod';
 import {
   contentExtensionSchema,
@@ -11,7 +11,7 @@ import { desiredLrpSpecSchema } from '../../src/model/desired-lrp.ts';
 import { Components, type Dialect } from './components.ts';
 import { mapValues, type Shape, shapeOf, without } from './shape.ts';
 
-/** The newest draft that all editors know. */
+/** The newest draft that all editors support. */
 const draft = 'http://json-schema.org/draft-07/schema#';
 const prefix = '#/definitions/';
 
@@ -36,7 +36,7 @@ const variable: Shape = {
 };
 const word: Shape = { type: ['string', 'integer', 'boolean'] };
 
-/** Nobody can check a value before its variables are replaced. */
+/** Also accepts a variable, because a value cannot be validated before interpolation. */
 function withVariables(shape: Shape): Shape {
   const types = [shape.type].flat();
   const isChecked =
@@ -64,7 +64,7 @@ const compose: Dialect = {
     shape.properties ? withWords({ additionalProperties: false, ...shape }) : withVariables(shape),
 };
 
-/** Each field may be left out, and null removes it. */
+/** Makes every field optional and nullable. Null removes the field. */
 function overrides(shape: Shape): Shape {
   const properties = mapValues(shape.properties ?? {}, (field) => ({
     ...(field.description !== undefined && { description: field.description }),
@@ -73,7 +73,9 @@ function overrides(shape: Shape): Shape {
   return { ...without(shape, 'constant', 'required'), properties };
 }
 
-/** The reader checks the fields of `lrp` only when it has the whole LRP. `placement` and `service` are merged. */
+/**
+ * The Compose reader validates `lrp` fields only once the whole LRP is assembled. `placement` and `service` are merged.
+ */
 function serviceShape(): Shape {
   const service = shapeOf(serviceExtensionSchema, 'input');
   const { lrp = {} } = service.properties ?? {};
@@ -84,7 +86,7 @@ function serviceShape(): Shape {
   return { ...service, properties: { ...service.properties, lrp: overrides({ ...lrp, properties }) } };
 }
 
-/** It says nothing about the keys of Compose itself, so it works beside the schema of Compose. */
+/** Leaves Compose's own keys unconstrained, so that it can be used alongside the Compose schema. */
 export function composeSchema(): object {
   const components = new Components(prefix);
   const input = (schema: z.ZodType): Shape => shapeOf(schema, 'input');

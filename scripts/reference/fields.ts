@@ -1,11 +1,11 @@
 /**
- * Tables of fields: name, type, default and limits from a zod schema, the meaning from the comment above the field in
- * the source. So a comment is written once, and whoever changes a field changes its documentation.
+ * Builds field tables. The name, type, default and limits come from the zod schema, and the description from the
+ * field's source comment, so the docs change with the code.
  */
 import type { z } from 'zod';
 import { type Shape, shapeOf } from './shape.ts';
 
-/** One row: `cell.hostPorts.from`. */
+/** One table row, such as `cell.hostPorts.from`. */
 export interface Field {
   readonly path: string;
   readonly type: string;
@@ -13,7 +13,10 @@ export interface Field {
   readonly meaning: string;
 }
 
-/** The fields of a schema in its own order; those of an object inside follow it. Only schema-pages.ts gets meanings. */
+/**
+ * Returns a schema's fields in order, with nested fields after their parent. Descriptions are only available in
+ * schema-pages.ts.
+ */
 export const fieldsOf = (schema: z.ZodType): Field[] => fieldsIn(shapeOf(schema, 'input'), '');
 
 export const fieldOf = (path: string, shape: Shape, isRequired: boolean): Field => ({
@@ -28,7 +31,7 @@ export function fieldTable(fields: readonly Field[]): string {
   return table(['field', 'type', 'default', 'meaning'], rows);
 }
 
-/** Of a record that is only read: without defaults, and without what its objects hold. */
+/** A table for a read-only record, without defaults or nested fields. */
 export function recordTable(fields: readonly Field[]): string {
   const rows = fields
     .filter(({ path }) => path !== 'v' && !/[.[]/.test(path))
@@ -48,7 +51,7 @@ function fieldsIn(shape: Shape, prefix: string): Field[] {
     // docs/reference/sidecars.md has the few fields that the main container does not have.
     if (path === 'sidecars') return [row];
     const within = field.items ? fieldsIn(field.items, `${path}[].`) : fieldsIn(field, `${path}.`);
-    // An object that says nothing itself is told by its fields.
+    // For an object without a description, list only its fields.
     return within.length > 0 && row.meaning === '' ? within : [row, ...within];
   });
 }
@@ -59,7 +62,7 @@ function defaultOf({ default: value }: Shape): string {
   return text === '{}' || text === '[]' || text === '""' ? 'none' : `\`${text}\``;
 }
 
-/** `1 to 65535`, `text`, `list of text`, `tcp | http`. */
+/** Describes a type, such as `1 to 65535`, `text`, `list of text` or `tcp | http`. */
 export function typeOf(shape: Shape): string {
   if (shape.$ref !== undefined) return shape.$ref.replace(/.*\//, '');
   if (typeof shape.type === 'object') return eitherType(shape.type.map((type) => ({ type })));

@@ -1,4 +1,4 @@
-/** The page of the HTTP API. Its routes come from the OpenAPI document. */
+/** Generates the HTTP API page from the OpenAPI document. */
 import { streamRights } from '../../src/api/access.ts';
 import { openApiPath, socketPaths, ticketHeader } from '../../src/api/paths.ts';
 import { errorCatalogue } from '../../src/base/core/errors.ts';
@@ -96,7 +96,7 @@ ${sections(true)}
 
 function section(endpoint: Endpoint, { components }: OpenApi): string {
   const resolve = (shape: Shape): Shape => components.schemas[shape.$ref?.replace(/.*\//, '') ?? ''] ?? shape;
-  // A named type explains the field that has no comment. The values of an enum say more than its name.
+  // A field without a comment uses its type's description. Enums show their values instead of their name.
   const field = (name: string, shape: Shape, isRequired: boolean): Field => {
     const { description = resolve(shape).description } = shape;
     const shown = resolve(shape).enum ? { ...resolve(shape), default: shape.default } : shape;

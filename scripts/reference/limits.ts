@@ -1,4 +1,4 @@
-/** Timers and caps, with the values of the constants in the source. */
+/** Generates the limits and timeouts page from the constants in the source. */
 import { table } from './fields.ts';
 import { clusterTopics } from './limits/cluster.ts';
 import { dataTopics } from './limits/data.ts';

@@ -1,4 +1,4 @@
-/** Every metric, from the catalogue; every alert, from the file that Prometheus reads. */
+/** Generates the metrics page from the metric catalogue and the Prometheus rules file. */
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { parse } from 'yaml';
@@ -77,7 +77,7 @@ const reasons: readonly (readonly string[])[] = [
   [code('no cells'), 'the cluster had no hosts'],
 ];
 
-/** Prometheus fills in what stands in braces, with its unit. */
+/** Replaces Prometheus template expressions, and their unit, with an ellipsis. */
 const withoutValues = (text: string): string => text.replace(/\{\{.*?\}\}B?/g, '…');
 
 const alertRow = ({ alert, expr, for: lasts, labels, annotations }: Alert): string[] => [

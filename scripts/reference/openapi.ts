@@ -55,14 +55,14 @@ interface Route extends Path {
   readonly query?: z.ZodType;
   readonly body?: z.ZodType;
   readonly response?: z.ZodType;
-  /** The answer of a route that has no `response`. */
+  /** The response content of a route that has no `response` schema. */
   readonly content?: Content;
 }
 
 export const json = 'application/json';
 const bytes = { schema: { type: 'string', format: 'binary' } };
 
-/** What the server answers beside the table of routes. */
+/** Endpoints that are not in the route table. */
 const otherRoutes: readonly Route[] = [
   {
     name: 'getOpenApi',
@@ -89,18 +89,18 @@ const otherRoutes: readonly Route[] = [
     path: backupPath,
     right: 'admin',
     isInternal: true,
-    // Generators know only the second name for bytes.
+    // Client generators recognise only application/octet-stream as binary.
     content: { [backupMime]: bytes, 'application/octet-stream': bytes },
   },
 ];
 
-/** Without a format, generators choose 32 bits, which hold no time in ms. */
+/** Without a format, generators use 32 bits, which is too small for a timestamp in ms. */
 function withNumberFormat(shape: Shape): Shape {
   if (shape.type === 'integer') return { ...shape, format: 'int64' };
   return shape.type === 'number' ? { ...shape, format: 'double' } : shape;
 }
 
-/** Generated clients try the first constant of a union, and then give up. So such a union becomes one type. */
+/** Collapses a union with constants into one type, because generated clients try only the first constant. */
 function withoutConstants(shape: Shape): Shape {
   const { anyOf = [], ...rest } = shape;
   const values = anyOf.flatMap((one) => one.const ?? []);
@@ -120,7 +120,7 @@ function withoutConstants(shape: Shape): Shape {
 
 const forGenerators = (shape: Shape): Shape => withNumberFormat(withoutConstants(shape));
 
-/** The server refuses a field that it does not know, also where the schema would only drop it. */
+/** The server rejects unknown fields, even where the schema would just strip them. */
 const requests: Dialect = {
   io: 'input',
   suffix: 'Input',
@@ -129,7 +129,7 @@ const requests: Dialect = {
 
 const limits = 'minimum exclusiveMinimum maximum minLength maxLength pattern maxItems propertyNames format';
 
-/** Answers have types and no limits: a later release adds fields, and a viewer gets masks in place of some texts. */
+/** Responses have types but no constraints, because later releases add fields and viewers get some values masked. */
 const answers: Dialect = {
   io: 'output',
   suffix: '',
@@ -140,7 +140,7 @@ const answers: Dialect = {
   },
 };
 
-/** `withoutValues` and `withEnvSince` add these to whatever has variables. */
+/** `withoutValues` and `withEnvSince` add these fields to any object with `env`. */
 function withHiddenValues(shape: Shape): Shape {
   if (shape.properties?.['env']?.type !== 'array' || 'kind' in shape.properties) return shape;
   const envHidden = {
@@ -203,7 +203,7 @@ const headers = {
   [staleHeader]: 'Indicates that the response may be stale. The value is the percent-encoded reason.',
 };
 
-/** Their values travel as text. So the types are those that the server makes of it. */
+/** Parameters are sent as strings, so document the types that the server parses them into. */
 function parametersOf(schema: z.ZodType | undefined, place: Parameter['in'], components: Components) {
   if (schema === undefined) return [];
   const { required = [] } = shapeOf(schema, 'input');

@@ -1,4 +1,4 @@
-/** Every code of a problem, from their table. */
+/** Generates the problem codes page from the problem table. */
 import { listedMax } from '../../src/api/status/problem.ts';
 import { problemKinds } from '../../src/api/status/problem-codes.ts';
 import { table } from './fields.ts';

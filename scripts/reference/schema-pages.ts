@@ -1,6 +1,6 @@
 /**
- * Prints the files that come from schemas, as one JSON object by their paths. It is a process of its own, because the
- * hook must see each module before it is loaded.
+ * Prints the schema-derived files as one JSON object, keyed by path. It runs as a separate process, because the comment
+ * hook must be installed before any module loads.
  */
 import './comment-hook.ts';
 import { jsonText } from './shape.ts';

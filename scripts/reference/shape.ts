@@ -1,4 +1,4 @@
-/** JSON Schema, as far as Skep's schemas use it. It keeps to what draft 7 and 2020-12 have in common. */
+/** The subset of JSON Schema that Skep uses, limited to what draft 7 and 2020-12 have in common. */
 import { z } from 'zod';
 import type { Constant } from './comment-marks.ts';
 
@@ -28,9 +28,9 @@ export interface Shape {
   readonly anyOf?: readonly Shape[];
   readonly allOf?: readonly Shape[];
   readonly discriminator?: { readonly propertyName: string; readonly mapping?: Record<string, string> };
-  /** Ours: the constant that holds the schema. */
+  /** Skep extension: the constant that holds the schema. */
   readonly constant?: Constant;
-  /** Ours: what a `z.preprocess` takes besides. */
+  /** Skep extension: the shorthand that a `z.preprocess` also accepts. */
   readonly shortForm?: Shape;
 }
 
@@ -40,7 +40,7 @@ export const without = (shape: Shape, ...keys: readonly (keyof Shape)[]): Shape 
 export const mapValues = <A, B>(record: Readonly<Record<string, A>>, change: (value: A, key: string) => B) =>
   Object.fromEntries(Object.entries(record).map(([key, value]) => [key, change(value, key)]));
 
-/** Changes a shape and all that it holds, from the inside out. */
+/** Transforms a shape and its nested shapes, innermost first. */
 export function mapShape(shape: Shape, change: (shape: Shape) => Shape): Shape {
   const each = (inner: Shape): Shape => mapShape(inner, change);
   const { properties, additionalProperties, propertyNames, items, prefixItems, oneOf, anyOf, allOf } = shape;
@@ -57,23 +57,23 @@ export function mapShape(shape: Shape, change: (shape: Shape) => Shape): Shape {
   });
 }
 
-/** What a schema takes (`input`), or what it has then (`output`). */
+/** Returns the JSON Schema of a zod schema's input or parsed output. */
 export function shapeOf(schema: z.ZodType, io: 'input' | 'output'): Shape {
   const { $schema: _draft, ...shape } = z.toJSONSchema(schema, { io, unrepresentable: 'any', override });
   return mapShape(shape as Shape, (one) => steps.reduce((changed, step) => step(changed), one));
 }
 
-/** Mends what only zod's own schema knows. */
+/** Applies fixes that need access to the original zod schema. */
 function override({ zodSchema, jsonSchema }: { zodSchema: z.core.$ZodTypes; jsonSchema: object }): void {
   const { def } = zodSchema._zod;
   if ('discriminator' in def)
     Object.assign(jsonSchema, { discriminator: { propertyName: def.discriminator } });
-  // A pattern of JSON Schema has no flags, so it would refuse what Skep takes.
+  // JSON Schema patterns have no flags, so a case-insensitive pattern would reject valid input.
   const patterns = (def.checks ?? []).map((check) => (check._zod.def as { pattern?: RegExp }).pattern);
   if (patterns.some((pattern) => pattern?.ignoreCase)) Reflect.deleteProperty(jsonSchema, 'pattern');
 }
 
-/** Zod gives every whole number these limits. */
+/** Removes the safe-integer bounds that zod adds to every integer. */
 const withoutEndlessLimits = (shape: Shape): Shape =>
   without(
     shape,
@@ -82,7 +82,7 @@ const withoutEndlessLimits = (shape: Shape): Shape =>
     ),
   );
 
-/** Python's and Java's regular expressions lack some escapes of JavaScript. `\p{Cc}` must be inside brackets. */
+/** Rewrites JavaScript regex escapes that Python and Java lack. `\p{Cc}` must be inside a character class. */
 function withPortableText(shape: Shape): Shape {
   const known = shape.format === 'uri' ? shape : without(shape, 'format');
   if (shape.pattern === undefined) return known;
@@ -94,7 +94,7 @@ function withPortableText(shape: Shape): Shape {
   return { ...known, pattern };
 }
 
-/** Generators of clients know no tuples, and ours have one type. */
+/** Converts tuples to arrays, because client generators do not support them. Skep's tuples have a single item type. */
 function withTupleAsList(shape: Shape): Shape {
   const [first, ...others] = shape.prefixItems ?? [];
   if (first === undefined) return shape;
@@ -103,7 +103,7 @@ function withTupleAsList(shape: Shape): Shape {
   return { ...without(shape, 'prefixItems'), items: first };
 }
 
-/** The description of a field that may be null belongs to the field. */
+/** Moves a nullable field's description from the inner type to the field. */
 function withOuterDescription(shape: Shape): Shape {
   const [value, other] = shape.anyOf ?? [];
   if (value?.description === undefined || other?.type !== 'null') return shape;
@@ -112,7 +112,7 @@ function withOuterDescription(shape: Shape): Shape {
 
 const steps = [withoutEndlessLimits, withPortableText, withTupleAsList, withOuterDescription];
 
-/** JSON with one line for each small value, so that a field is one line of a diff. */
+/** Formats JSON with each small value on one line, so that a field takes one line in a diff. */
 export function jsonText(value: unknown, indent = ''): string {
   const line = JSON.stringify(value);
   if (typeof value !== 'object' || value === null) return line;

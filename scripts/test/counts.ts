@@ -1,9 +1,8 @@
 /**
- * Reads Vitest's JSON report and prints "PASSED FAILED SKIPPED". A file that could not be loaded is one failure, and so
- * is a run that failed outside any test. Standard error gets a line for each file with skipped tests, with the reasons
- * that test/kit/skips.ts has left beside the report. A file that this machine cannot even load counts as one skipped.
- *
- *     node scripts/test/counts.ts REPORT EXIT_STATUS
+ * Reads Vitest's JSON report and prints "PASSED FAILED SKIPPED". A file that fails to load counts as one failure, as
+ * does a run that fails outside any test. Each file with skipped tests gets a line on stderr, with the reasons recorded
+ * by test/kit/skips.ts. A file excluded for missing prerequisites counts as one skip.
+ * node scripts/test/counts.ts REPORT EXIT_STATUS
  */
 import { existsSync, readFileSync } from 'node:fs';
 import { dirname, join, relative } from 'node:path';
@@ -32,7 +31,7 @@ for (const file of report.testResults) {
   const statuses = file.assertionResults.map((test) => test.status);
   if (file.status === 'failed' && !statuses.includes('failed')) failed++;
   const given = new Set(skips.filter((skip) => skip.file === file.name).map(({ reason }) => reason));
-  // A skipped table may have no rows, because its data is what is missing.
+  // A skipped `test.each` may have no cases, because its data is the missing prerequisite.
   const isEmpty = statuses.length === 0 && given.size > 0;
   const count = isEmpty ? 1 : statuses.filter((one) => one !== 'passed' && one !== 'failed').length;
   if (count === 0) continue;

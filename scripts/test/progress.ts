@@ -1,4 +1,4 @@
-/** A reporter for Vitest: how far the run is, and each failure at once. */
+/** A Vitest reporter that prints progress, and each failure immediately. */
 import { relative } from 'node:path';
 import type { Reporter, TestCase, TestModule, TestSpecification } from 'vitest/node';
 

@@ -1,4 +1,7 @@
-/** A long call to a server that hangs ends after seconds; one that is worked on is waited for, and said so. */
+/**
+ * A long call fails within seconds if the server hangs. If the server is responsive, the CLI waits and reports
+ * progress.
+ */
 
 import { expect, test } from 'vitest';
 import { fakeClient } from '../../test/kit/fake-client.ts';
@@ -17,7 +20,7 @@ function fixture(version: () => unknown) {
   return { clock, notes, client, signal, io: { clock }, note: (line: string) => void notes.push(line) };
 }
 
-test('a server that hangs is told of long before the deadline of the call', async () => {
+test("reports a hung server long before the call's deadline", async () => {
   const s = fixture(() => never);
   const saved = whileAnswering(s, 'Saving', (limits) =>
     s.client.call('saveBackup', {}, { ...limits, deadlineMs: 600_000 }),
@@ -29,7 +32,7 @@ test('a server that hangs is told of long before the deadline of the call', asyn
   expect(s.clock.pendingTimers).toBe(0);
 });
 
-test('a server that works on it is waited for, and the operator is told', async () => {
+test('waits for a responsive server and prints the elapsed time', async () => {
   const s = fixture(() => ({ version: '1', api: 1, server: 'h1' }));
   const saved = whileAnswering(s, 'Saving', async ({ signal }) => {
     await s.clock.sleep(12_000, signal);

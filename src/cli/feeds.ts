@@ -1,4 +1,4 @@
-/** Feeds and long calls of a command, while the server may go away. */
+/** Handles server outages during feeds and long-running calls. */
 
 import { pause } from '../base/clock.ts';
 import { SkepError } from '../base/core/errors.ts';
@@ -14,16 +14,16 @@ export const retryOf = ({ client, signal, io, note }: Cli): Retry => ({
   note,
 });
 
-// A call may take minutes. Meanwhile it asks every few seconds whether the server still answers. So a server that
-// hangs is reported within seconds, and the operator sees that the work continues.
+// How often to ping the server during a call that may take minutes. This detects a hung server within seconds and shows
+// the operator that work is in progress.
 
 const askEveryMs = 5_000;
-/** A server that was slower than another one may only be busy, and gets this long to finish. */
+/** Grace period after the client switches servers, since the original server may only be busy. */
 const slowServerMs = 15_000;
 
 /**
- * Throws `Unavailable` when the server stops answering. The server may or may not have done the work.
- * @param doing the message while it takes long, such as `Making the backup`
+ * Throws `Unavailable` if the server stops responding, in which case the outcome is unknown.
+ * @param doing the progress message, such as `Making the backup`
  */
 export async function whileAnswering<T>(
   cli: Pick<Cli, 'client' | 'note' | 'signal'> & { readonly io: Pick<Cli['io'], 'clock'> },

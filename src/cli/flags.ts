@@ -1,4 +1,4 @@
-/** The flags that many commands share, and how to read them. */
+/** Defines and parses the flags shared by many commands. */
 import { type Command, Option } from './command.ts';
 import type { ColourMode } from './core/format.ts';
 import { parseDurationMs, parseOneOf } from './core/quantity.ts';
@@ -15,7 +15,7 @@ export function withWaitFlags(command: Command): Command {
   return withTimeoutFlag(command.option('-d, --detach', 'return immediately without waiting'));
 }
 
-/** For a command that only waits. */
+/** Adds `--timeout` without `--detach`, for commands that always wait. */
 export function withTimeoutFlag(command: Command): Command {
   return command.addOption(
     new Option('--timeout <duration>', 'how long to wait, such as 90s or 1h30m')
@@ -35,7 +35,7 @@ export interface GlobalFlags {
   readonly yes?: boolean | undefined;
 }
 
-/** Flags of every command may also stand before the verb. These take a value. */
+/** Global flags may also precede the command name. These ones take a value. */
 export const valuedGlobals = ['--server', '--context', '-o', '--output', '--color'] as const;
 export const plainGlobals = ['--no-headers', '-q', '--quiet', '--no-input', '-y', '--yes'] as const;
 
@@ -46,7 +46,7 @@ const colourModes: readonly ColourMode[] = ['auto', 'always', 'never'];
 
 export const everyCommand = 'Global options:';
 
-/** Adds the flags that every command has, as a group at the end of its help. */
+/** Adds the global flags as a group at the end of the command's help. */
 export function withGlobals(command: Command, more: readonly Format[] = []): Command {
   const choices = [...formats, ...more].join(', ');
   command
@@ -72,19 +72,19 @@ export function withGlobals(command: Command, more: readonly Format[] = []): Com
     .option('--no-input', 'disable prompts (same as SKEP_NO_INPUT=1)')
     .option('-y, --yes', 'answer yes to all prompts');
 
-  // A flag that is meant for the program in the container must stay an error.
+  // A `--json` meant for the container's program must remain an error instead of being consumed here.
   const runsProgram = command.registeredArguments.some((one) => one.name() === 'command');
   if (runsProgram || command.options.some((option) => option.is('--json'))) return command;
   return command.addOption(new Option('--json').hideHelp().implies({ output: 'json' }));
 }
 
-/** A flag whose value is one of a few words. The error for another value lists them. */
+/** Creates a flag with a fixed set of choices. The error for an invalid value lists them. */
 export function choiceOption(flags: string, description: string, choices: readonly string[]): Option {
   const option = new Option(flags, description).choices(choices);
   return option.argParser((text) => parseOneOf(option.long ?? flags, text, choices));
 }
 
-/** The output format. Throws `InvalidRequest` for a format that the command does not have. */
+/** Returns the output format. Throws `InvalidRequest` if the command does not support it. */
 export function formatOf(flags: GlobalFlags, more: readonly Format[] = []): Format {
   return parseOneOf('-o', flags.output ?? 'table', [...formats, ...more]);
 }

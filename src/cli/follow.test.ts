@@ -1,4 +1,4 @@
-/** Every command that follows a change outlasts a lost server, and ends in the same way. */
+/** Commands that watch a change all survive a server outage and exit consistently. */
 import { expect, test } from 'vitest';
 import { virtualClock } from '../../test/kit/virtual-clock.ts';
 import type { Lack } from '../api/status/in-force.ts';
@@ -10,7 +10,7 @@ import { settle, settleServices } from './in-force.ts';
 const away = new SkepError('Unavailable', 'h1 is away');
 const erase = '\r\u001b[1A\u001b[J';
 
-/** The last of the answers repeats. */
+/** The last entry of `answers` repeats indefinitely. */
 function fixture<T>(answers: (T | Error)[], isTTY = false) {
   const clock = virtualClock();
   const interrupt = new AbortController();
@@ -40,7 +40,7 @@ function fixture<T>(answers: (T | Error)[], isTTY = false) {
   return { clock, interrupt, err, cli, ask, start };
 }
 
-test('it outlasts a server that is away, also at the first look, and says so once', async () => {
+test('retries an unavailable server, even on the first poll, and reports the outage once', async () => {
   const s = fixture([away, away, 'copies', 'copies', 'done']);
   const end = s.start();
   await s.clock.advance(5_000);
@@ -49,14 +49,14 @@ test('it outlasts a server that is away, also at the first look, and says so onc
   expect(s.clock.pendingTimers).toBe(0);
 });
 
-test('so does the wait for a change of the network', async () => {
+test('waiting for a network change survives a server outage', async () => {
   const s = fixture<{ lacks: Lack[] }>([{ lacks: [{ text: 'h2', isUnderWay: true }] }, away, { lacks: [] }]);
   const end = settle(s.cli, 'skep routes', s.ask);
   await s.clock.advance(5_000);
   expect(await end).toEqual({ lacks: [] });
 });
 
-test('a server of release 0.1 cannot say what its hosts lack, and that fails no command', async () => {
+test('tolerates a 0.1 server that cannot report pending network changes', async () => {
   const refusing = (field: string): Cli => {
     const s = fixture([new SkepError('InvalidRequest', `${field}: is not a known field`, { field })]);
     return { ...s.cli, client: { call: s.ask } } as unknown as Cli;
@@ -66,7 +66,7 @@ test('a server of release 0.1 cannot say what its hosts lack, and that fails no 
   await expect(settleServices(refusing('domain'), { domain: 'shop' })).rejects.toThrow('domain');
 });
 
-test('a terminal gets a picture, which never covers a note and is gone at the end', async () => {
+test('shows live progress on a terminal, clearing it before notes and at the end', async () => {
   const s = fixture(['copies', 'copies', away, 'compares', 'done'], true);
   const end = s.start();
   await s.clock.advance(5_000);
@@ -76,7 +76,7 @@ test('a terminal gets a picture, which never covers a note and is gone at the en
   );
 });
 
-test('after a minute without a server it says how to look later', async () => {
+test('gives up after a minute without a server and shows how to check later', async () => {
   const s = fixture(['copies', away]);
   const end = s.start();
   await s.clock.advance(70_000);
@@ -86,14 +86,14 @@ test('after a minute without a server it says how to look later', async () => {
   });
 });
 
-test('with patience it tries until its time is over', async () => {
+test('retries until the timeout when patienceMs allows it', async () => {
   const s = fixture(['copies', away]);
   const end = s.start({ timeoutMs: 200_000, patienceMs: 200_000 });
   await s.clock.advance(210_000);
   expect(await end).toMatchObject({ code: 'Timeout' });
 });
 
-test('a refusal and a verdict of the command are not tried again', async () => {
+test('does not retry an authorization error or an error thrown by isDone', async () => {
   const refusal = new SkepError('Unauthorized', 'no');
   expect(await fixture([refusal, 'done']).start()).toBe(refusal);
   const conflict = new SkepError('ResourceConflict', 'taken over');
@@ -103,7 +103,7 @@ test('a refusal and a verdict of the command are not tried again', async () => {
   expect(await fixture(['copies']).start({ isDone })).toBe(conflict);
 });
 
-test.each([['copies'], [away]])('the time-out ends it, whatever the server says: %s', async (next) => {
+test.each([['copies'], [away]])("times out regardless of the server's response: %s", async (next) => {
   const s = fixture(['copies', next]);
   const end = s.start({ timeoutMs: 3_000 });
   await s.clock.advance(3_000);
@@ -115,14 +115,14 @@ test.each([['copies'], [away]])('the time-out ends it, whatever the server says:
   expect(s.clock.pendingTimers).toBe(0);
 });
 
-test('even the shortest time allows one look', async () => {
+test('waits for one response even with the shortest timeout', async () => {
   const s = fixture([away, 'done']);
   const end = s.start({ timeoutMs: 1 });
   await s.clock.advance(1_000);
   expect(await end).toBe('done');
 });
 
-test('Ctrl-C ends only the watching', async () => {
+test('Ctrl-C stops watching and reports that the change continues', async () => {
   const s = fixture(['copies']);
   const end = s.start({ afterInterrupt: 'To end it: skep volume cancel' });
   await s.clock.advance(1_000);

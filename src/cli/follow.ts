@@ -1,6 +1,6 @@
 /**
- * How a command follows a change. The cluster carries the change out, so Ctrl-C, a time-out or a lost server ends only
- * the watching. The command then says so, and how to watch again.
+ * Watches a change that the cluster carries out. Ctrl-C, a timeout or a lost server only stops the watch, and the
+ * command prints how to resume it.
  */
 
 import { pause } from '../base/clock.ts';
@@ -17,38 +17,38 @@ import { redrawer } from './redraw.ts';
 export interface Change {
   /** The subject of "… continues", such as `the drain`. */
   readonly what: string;
-  /** The command that shows how far it is. */
+  /** The command that shows the change's progress. */
   readonly howToWatch: string;
-  /** One more line after Ctrl-C, such as how to cancel the change. */
+  /** An extra line printed after Ctrl-C, such as how to cancel the change. */
   readonly afterInterrupt?: string;
 }
 
-/** The state, again and again: by asking, or from a feed that ends only when the signal aborts. */
+/** The source of state updates: polling, or a feed that runs until the signal aborts. */
 type Source<T> =
   | { readonly ask: () => Promise<T>; readonly everyMs: number }
   | { readonly answers: (retry: Retry) => AsyncIterable<T> };
 
 export type Following<T> = Change &
   Source<T> & {
-    /** May throw, for a change that will never be done. */
+    /** May throw if the change can never complete. */
     readonly isDone: (answer: T, waitedMs: number) => boolean;
-    /** The picture that a terminal shows until the end. */
+    /** The live progress lines shown on a terminal. */
     readonly lines?: (answer: T) => readonly string[];
-    /** What is new in this answer. It is printed where there is no picture. */
+    /** Describes what changed in this response. Printed when there is no live display. */
     readonly news?: (answer: T) => readonly string[];
     readonly timeoutMs?: number;
-    /** How long it tries without a server. Absent: a minute. */
+    /** How long to retry while no server is reachable. Defaults to one minute. */
     readonly patienceMs?: number;
   };
 
-/** Asks at once, and again `everyMs` after each answer. */
+/** Polls immediately, then `everyMs` after each response. */
 export const polled = <T>(retry: Retry, everyMs: number, ask: () => Promise<T>): AsyncIterable<T> =>
   retried(retry, async function* () {
     do yield await ask();
     while (await pause(retry.clock, everyMs, retry.signal));
   });
 
-/** For `news`: a line when it differs from the one before. */
+/** Builds a `news` callback that emits a line only when it changes. */
 export function whenChanged<T>(lineOf: (answer: T) => string): (answer: T) => string[] {
   let told = '';
   return (answer) => {
@@ -58,7 +58,10 @@ export function whenChanged<T>(lineOf: (answer: T) => string): (answer: T) => st
   };
 }
 
-/** Returns the answer that is done. Throws at Ctrl-C, at the time-out, and after a minute without a server. */
+/**
+ * Returns the first response that satisfies `isDone`. Throws on Ctrl-C, on timeout, or after `patienceMs` without a
+ * server.
+ */
 export async function follow<T>(cli: Cli, following: Following<T>): Promise<T> {
   const { clock } = cli.io;
   const { timeoutMs, patienceMs, lines } = following;
@@ -68,7 +71,7 @@ export async function follow<T>(cli: Cli, following: Following<T>): Promise<T> {
   const retry = { ...followingRetry(cli, picture, stop.signal), ...(patienceMs && { patienceMs }) };
   let hasLooked = false;
   let isLate = false;
-  // Even the shortest time allows one look.
+  // Wait for at least one response, however short the timeout.
   const onLate = (): void => {
     isLate = true;
     if (hasLooked) stop.abort();
@@ -104,16 +107,16 @@ async function* answersOf<T>(following: Following<T>, retry: Retry): AsyncGenera
   }
 }
 
-// The parts below also serve the waits for an LRP and a task, whose verdicts depend on timers of their own.
+// The helpers below are also used to wait for LRPs and tasks, whose outcomes depend on their own timers.
 
 export interface Picture {
   /** False without a terminal, and with -q. */
   readonly isShown: boolean;
-  /** No lines: erases it. */
+  /** An empty array clears the display. */
   draw(lines: readonly string[]): void;
 }
 
-/** Progress on standard error, drawn over what was drawn before. */
+/** Creates a progress display that redraws in place on stderr. */
 export function pictureOf({ io: { stderr, env }, flags }: Cli): Picture {
   const isShown = stderr.isTTY === true && env['TERM'] !== 'dumb' && flags.quiet !== true;
   const draw = redrawer(stderr);
@@ -128,7 +131,7 @@ export function pictureOf({ io: { stderr, env }, flags }: Cli): Picture {
   };
 }
 
-/** A note erases the picture first. Otherwise the next picture would be drawn over the note. */
+/** Clears the progress display before each note, so the next redraw does not overwrite the note. */
 export const followingRetry = (cli: Cli, picture: Picture | undefined, stop: AbortSignal): Retry => ({
   ...retryOf(cli),
   signal: AbortSignal.any([cli.signal, stop]),

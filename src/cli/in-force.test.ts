@@ -1,4 +1,4 @@
-/** Commands that change the network end with 0 only when the hosts, which the test plays, have put the change in force. */
+/** Network commands exit 0 only once the change has taken effect on the hosts, which the tests simulate. */
 
 import { afterEach, beforeEach, expect, test } from 'vitest';
 import { type ApiServer, startApiServer } from '../../test/kit/api-server.ts';
@@ -40,7 +40,7 @@ const dispatcher: Partial<Dispatcher> = {
   },
 };
 
-/** A pause between two looks takes no time, and counts as two seconds. */
+/** Skips each pause between polls and advances the clock by two seconds instead. */
 function hurriedClock(): Clock {
   let skipped = 0;
   return {
@@ -91,14 +91,14 @@ test.each([
   'route front -y',
   'update web --route new.test',
   'run api api:1 -d -p 80 --route new.test',
-])('%s fails with the cause while a proxy does not work', async (line) => {
+])('%s fails with the cause while a proxy is broken', async (line) => {
   report = () => ({ ...well, gaps: [{ reason: 'HAProxy 2.4.22 is too old' }] });
   expect(await skep(line)).toMatch(
     /^9: .*not taken effect:\n {2}edge host c-2: HAProxy 2.4.22 is too old\n/s,
   );
 });
 
-test('a closed route fails its own command, and no other', async () => {
+test('a broken route fails only the command that changes it', async () => {
   const gaps = [
     { port: 51_266, reason: 'port 51266 belongs to an outgoing connection' },
     { route: 'other.test', reason: 'HAProxy rejected the configuration of other.test' },
@@ -114,11 +114,11 @@ test('a closed route fails its own command, and no other', async () => {
   );
 });
 
-test('skep up fails when a route of the application is closed', async () => {
+test("skep up fails when one of the application's routes cannot be served", async () => {
   const file = 'services: { web: { image: "web:1", expose: [80], x-skep: { routes: [":5432"] } } }';
   const up = skep('up -f - shop --yes', file);
   const stored = await until(() => api.replica.state.applications.get('shop')?.value);
-  // The test plays the leader, which makes the route and ends the apply.
+  // Act as the leader: create the route and finish the deployment.
   await skep('route add :5432 web');
   report = () => ({ ...well, gaps: [{ port: 5_432, reason: 'port 5432 belongs to postgres' }] });
   const apply = { ...stored.apply, steps: [], endedAt: stored.apply.at };
@@ -130,19 +130,22 @@ test('skep up fails when a route of the application is closed', async () => {
 test.each([
   ['own.test', /^0: .*is up/s],
   ['ok.test/admin', /^9: .*not taken effect:.*gone: .*may still be serving/s],
-])('skep up of a guard for %s while an edge host is away', async (name, result) => {
-  await api.seed({ puts: [edge(first, 'gone')] });
-  const routes = `[{ name: ${name}, allowFrom: [10.9.9.9] }]`;
-  const file = `services: { web: { image: "web:1", expose: [80], x-skep: { routes: ${routes} } } }`;
-  const up = skep('up -f - shop --yes', file);
-  const stored = await until(() => api.replica.state.applications.get('shop')?.value);
-  await skep(`route add ${name} web --allow-from 10.9.9.9`);
-  const apply = { ...stored.apply, steps: [], endedAt: stored.apply.at };
-  await api.seed({ puts: [put(applicationKey('shop'), { ...stored, apply })] });
-  expect(await up).toMatch(result);
-});
+])(
+  'skep up restricting %s with an edge host offline fails only if the URL was already served',
+  async (name, result) => {
+    await api.seed({ puts: [edge(first, 'gone')] });
+    const routes = `[{ name: ${name}, allowFrom: [10.9.9.9] }]`;
+    const file = `services: { web: { image: "web:1", expose: [80], x-skep: { routes: ${routes} } } }`;
+    const up = skep('up -f - shop --yes', file);
+    const stored = await until(() => api.replica.state.applications.get('shop')?.value);
+    await skep(`route add ${name} web --allow-from 10.9.9.9`);
+    const apply = { ...stored.apply, steps: [], endedAt: stored.apply.at };
+    await api.seed({ puts: [put(applicationKey('shop'), { ...stored, apply })] });
+    expect(await up).toMatch(result);
+  },
+);
 
-test('a command waits for a slow edge host, but not for ever', async () => {
+test('waits for a slow edge host but eventually times out', async () => {
   let looks = 0;
   report = () => ({ ...well, isCurrent: ++looks > 12 });
   expect(await skep('route set ok.test --sticky')).toMatch(/^0: /);
@@ -153,7 +156,7 @@ test('a command waits for a slow edge host, but not for ever', async () => {
 });
 
 test('a command waits for its own change, and not for those that come after it', async () => {
-  // The host is never current, and serves what was stored three looks ago.
+  // The host always lags, serving the revision from three polls ago.
   const seen = [0, 0, 0].map(() => api.replica.state.revision);
   report = () => {
     seen.push(api.replica.state.revision);
@@ -165,7 +168,7 @@ test('a command waits for its own change, and not for those that come after it',
   expect(await skep('route add next.test web')).toMatch(/^6: /);
 });
 
-test('an edge host that is away may go on without the new guard, but holds up no new route', async () => {
+test('an offline edge host fails a new access restriction but not a new route', async () => {
   await api.seed({ puts: [edge(first, 'gone')] });
   expect(await skep('route add new.test web')).toMatch(/^0: .*gone: its agent is down/s);
   expect(await skep('route add own.test web --allow-from 10.9.9.9')).toMatch(/^0: /);
@@ -177,7 +180,7 @@ test('an edge host that is away may go on without the new guard, but holds up no
   );
 });
 
-test('a host of the last release tells a taken port as its trouble', async () => {
+test('detects a port conflict reported by a host on the previous release', async () => {
   report = () => ({ rows: [], isCurrent: true });
   await seed({
     cells: [cell(second, { troubles: [{ code: 'network.route-port', figure: 81, reason: 'nginx' }] })],
@@ -186,7 +189,7 @@ test('a host of the last release tells a taken port as its trouble', async () =>
   expect(await skep('route add :82 web')).toMatch(/^0: /);
 });
 
-test('a certificate that an edge host lacks concerns only who has added it', async () => {
+test('a certificate missing on an edge host affects only the command that added it', async () => {
   report = () => ({
     ...well,
     gaps: [{ certificate: 'ok.test', reason: 'HAProxy refuses it', isUnderWay: false }],
@@ -198,7 +201,7 @@ test('a certificate that an edge host lacks concerns only who has added it', asy
   ]);
 });
 
-test('a published port and its guard must be in force on every host', async () => {
+test('waits for a published port and its --allow-from to take effect on every host', async () => {
   expect(await skep('update web -p 8080:80 -y')).toMatch(/^0: /);
   behind = [second];
   expect(await skep('update web -p 8080:80 --allow-from 10.0.0.0/8 -y')).toMatch(
@@ -211,13 +214,13 @@ test('a published port and its guard must be in force on every host', async () =
   expect(await skep('update web -p 8081:80 -y')).toMatch(/^9: .*c-2: published port 8081 .*nginx/s);
 });
 
-test('the headers of one route cannot swell the buffers of all', async () => {
+test("limits a route's headers to 8 KiB", async () => {
   const header = (name: string) => `--response-header ${name}:${'x'.repeat(4_000)}`;
   expect(await skep(`route set ok.test ${header('A')} ${header('B')}`)).toMatch(/^0: /);
   expect(await skep(`route set ok.test ${header('C')}`)).toMatch(/^2: .*exceed 8 KiB/s);
 });
 
-test('why names a host that does not answer', async () => {
+test('why reports an unresponsive host', async () => {
   unreached.set(first, [second]);
   expect(await skep('why web:80')).toMatch(
     /^1: .*web\/0 receives no new connections from c-2: its host, c-1, is not/s,
@@ -226,7 +229,7 @@ test('why names a host that does not answer', async () => {
   expect(await skep('why http://ok.test')).toContain('web/0 receives no new connections from other hosts');
 });
 
-test('why names the other version of HTTP when requests fail', async () => {
+test('why suggests switching the HTTP version when requests fail', async () => {
   const row = { guid: 'web' as ProcessGuid, rate: 2, errorRate: 2, latencyMs: 1, open: 0 };
   await skep('route add :5432 web');
   report = () => ({ ...well, rows: ['ok.test', ':5432'].map((route) => ({ ...row, route })) });
@@ -237,7 +240,7 @@ test('why names the other version of HTTP when requests fail', async () => {
   expect(steps.at(-1)?.hint).toBe('skep logs web');
 });
 
-test('a service that started before its host had service addresses is not in force', async () => {
+test('suggests restarting a service that started before its host had service addresses', async () => {
   await seed({ cells: [cell(second, { troubles: [{ code: 'network.restart', reason: 'other' }] })] });
   expect(await skep('update web -p 8080:80 -y')).toMatch(/^0: /);
   await seed({ cells: [cell(second, { troubles: [{ code: 'network.restart', reason: 'web' }] })] });
@@ -246,7 +249,7 @@ test('a service that started before its host had service addresses is not in for
   );
 });
 
-test('status says that routes do not answer on 127.0.0.1, and names the cure', async () => {
+test('status reports routes as unreachable on a host advertising 127.0.0.1 and shows the fix', async () => {
   expect(await skep('status')).not.toContain('127.0.0.1');
   const knows = wordsOf('cells').filter((word) => word !== 'services');
   await seed({ cells: [first, second].map((id) => buildCell(id, { knows })) });
@@ -259,11 +262,11 @@ test('status says that routes do not answer on 127.0.0.1, and names the cure', a
   expect(await skep('status')).toContain('c-1 advertises the address 127.0.0.1');
 });
 
-test('a range that holds every address is not shown as a limit', async () => {
+test('shows a /0 range as "from anywhere"', async () => {
   expect(await skep('route set ok.test --allow-from 10.9.9.9/0')).toContain('from anywhere (10.9.9.9/0)');
 });
 
-test('port 80 is said to be taken by a web route, also beside a TCP route', async () => {
+test('attributes a port 80 conflict to an HTTP route even when a TCP route exists', async () => {
   await skep('route add :40000 web');
   expect(await skep('run q q:1 -d -p 80:80')).toMatch(/in use by route \w+\.test/);
 });

@@ -1,4 +1,4 @@
-/** Ends a command that has changed the network: with status 0 only when the hosts have put the change in force. */
+/** Finishes a network command, exiting 0 only once the change has taken effect on the hosts. */
 import type { RouteList } from '../api/routes/edge-routes.ts';
 import { type EdgeChange, edgeLacks, type Lack } from '../api/status/in-force.ts';
 import { SkepError } from '../base/core/errors.ts';
@@ -6,13 +6,13 @@ import type { Cli } from './cli.ts';
 import { exitCodes } from './core/exit-codes.ts';
 import { follow } from './follow.ts';
 
-/** A busy host needs its time. */
+/** Allows time for a busy host. */
 export const patienceMs = 45_000;
-/** Hosts try again every 2 s, and a port may be just changing hands. */
+/** Hosts retry every 2 s, and a port may be about to be released. */
 const retriesMs = 5_000;
 const lookEveryMs = 200;
 
-/** Looks until nothing lacks, something has failed for a while, or the time is over. */
+/** Polls until the change takes effect, a failure persists, or the timeout expires. */
 export function settle<T extends { readonly lacks: readonly Lack[] }>(
   cli: Cli,
   howToWatch: string,
@@ -32,8 +32,8 @@ export function settle<T extends { readonly lacks: readonly Lack[] }>(
 }
 
 /**
- * Names what lacks, and returns the exit status.
- * @param hint the command that shows the state later
+ * Reports what has not taken effect and returns the exit status.
+ * @param hint the command for checking progress later
  */
 export function tellLacks(cli: Cli, lacks: readonly Lack[], hint: string): number {
   if (lacks.length === 0) return exitCodes.done;
@@ -50,8 +50,8 @@ export interface SettledEdge extends RouteList {
 }
 
 /**
- * Waits for what is stored at the first look. Later changes, such as the certificates of other names, do not hold it up.
- * @param changeOf picks what must be in force from the routes of `query`
+ * Waits for the revision seen on the first poll. Later changes, such as certificates for other names, do not delay it.
+ * @param changeOf selects what to wait for from the routes matching `query`
  */
 export function settleEdge(
   cli: Cli,
@@ -76,7 +76,7 @@ export function settleEdge(
 export const edgeInForce = async (cli: Cli, change: EdgeChange): Promise<number> =>
   tellLacks(cli, (await settleEdge(cli, () => change)).lacks, 'skep routes');
 
-/** For the published ports and the rights of one LRP, or of all in an application. */
+/** Waits for the published ports and access rules of one LRP or a whole application. */
 export async function settleServices(
   cli: Cli,
   which: { readonly guid: string } | { readonly domain: string },
@@ -87,7 +87,7 @@ export async function settleServices(
       const list = await cli.client.call('listServices', { query }, { signal: cli.signal });
       return { lacks: list.lacks ?? [] };
     } catch (error) {
-      // A server of release 0.1 knows neither field. The change is made, and nobody can say more about it.
+      // A 0.1 server supports neither field. The change is saved but cannot be verified.
       if (error instanceof SkepError && (error.field === 'lacks' || error.field === 'guid'))
         return { lacks: [] };
       throw error;

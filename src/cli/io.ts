@@ -1,6 +1,6 @@
 /**
- * What a command gets from outside: streams, environment, signals, time and a way to connect. Tests pass their own
- * and run commands in the same process.
+ * A command's external dependencies: streams, environment, signals, clock and network. Tests inject their own to run
+ * commands in-process.
  */
 
 import type { Clock } from '../base/clock.ts';
@@ -40,12 +40,12 @@ export interface ContextFiles {
   /** Only the owner can read the file. */
   write(name: string, text: string): void;
   remove(name: string): void;
-  /** The context that commands use by default; undefined: none. */
+  /** The default context, if any. */
   readonly current: string | undefined;
   use(name: string | undefined): void;
 }
 
-/** An image of this machine's engine, or an archive. The file `-` is the input. */
+/** An image in the local engine, or an archive. The file `-` means stdin. */
 export type ImageSource = { readonly image: string } | { readonly file: string };
 
 export type SignalName = 'SIGINT' | 'SIGTERM' | 'SIGHUP' | 'SIGQUIT' | 'SIGWINCH' | 'SIGUSR1' | 'SIGUSR2';
@@ -54,10 +54,10 @@ export interface Io {
   readonly stdout: OutStream;
   readonly stderr: OutStream;
   readonly stdin: InStream;
-  /** Whether standard input is a pipe or a file. It reads nothing. */
+  /** Whether stdin is a pipe or a file. Does not read from it. */
   hasPipedInput(): boolean;
   readonly env: Readonly<Record<string, string | undefined>>;
-  /** Calls `run` on each such signal instead of the default action. Returns a function that stops this. */
+  /** Handles the signal with `run` instead of the default action. Returns a function that removes the handler. */
   onSignal(name: SignalName, run: () => void): () => void;
   /** Whether a path exists. */
   exists(path: string): boolean;
@@ -67,42 +67,42 @@ export interface Io {
   newRequestId(): string;
   /** The version of this program. */
   readonly version: string;
-  /** Makes the file that proves to the agent of this host which user we are. */
+  /** Creates the file that proves the user's identity to the local agent. */
   readonly prove: Prove;
   readonly contexts: ContextFiles;
-  /** Makes a new key and a certificate request signed with it, both as PEM. */
+  /** Generates a private key and a certificate signing request, both as PEM. */
   makeRequest(name: string): Promise<{ readonly key: string; readonly request: string }>;
-  /** Writes a new file that only its owner can read. Throws as Node does, also when the file exists. */
+  /** Writes a new file readable only by its owner. Throws Node's errors, including when the file exists. */
   writeSecret(path: string, text: string): void;
   /**
-   * Has the raw terminal pass newlines as they are, until raw mode ends. Node leaves it to begin a line with each, which
-   * misplaces what programs draw that mean "one down".
+   * Disables newline translation until raw mode ends. Node leaves it on, which garbles programs that use a line feed to
+   * move the cursor straight down.
    */
   passNewlines(): void;
   /** Reads and checks images. The caller closes the archive. */
   openImages(from: ImageSource, signal: AbortSignal): Promise<ImageArchive>;
-  /** Opens the backups of a cluster that is lost. */
+  /** Opens the backups of a lost cluster. */
   backups(): Promise<Backups>;
-  /** The Docker of this machine. Its calls end with the signal. */
+  /** The local Docker engine. The signal aborts its calls. */
   localEngine(signal: AbortSignal): Promise<LocalEngine>;
-  /** `Date.getTimezoneOffset` at a time. */
+  /** Returns `Date.getTimezoneOffset` for the given time. */
   offsetMinutes(at: number): number;
 }
 
 /** Another command to run in place of this one, as `skep show h1` runs `skep host show h1`. */
 interface Delegation {
   readonly words: readonly string[];
-  /** It inherits the flags of this command, except these. */
+  /** Flags of this command that are not passed on. */
   readonly without?: readonly string[];
 }
 
 /** How a command ends: with an exit status, or by delegating. */
 export type Exit = number | Delegation;
 
-/** What a command is built with: the outside world, and a place for its exit status. */
+/** What every command is constructed with: its I/O and a callback for the exit status. */
 export interface Host {
   readonly io: Io;
-  /** Compose's flags, if they stand before the command. */
+  /** Compose flags given before the command name. */
   readonly project?: ProjectFlags | undefined;
   setExit(exit: Exit): void;
 }

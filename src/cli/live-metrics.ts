@@ -1,4 +1,4 @@
-/** CPU and memory for a table that is drawn again and again. The watch of its rows tells only changes of records. */
+/** Supplies CPU and memory usage for live tables, since the row watch reports only record changes. */
 
 import type { ContainerMetrics, HostMetrics } from '../api/cells/usage-shapes.ts';
 import type { WatchQuery } from '../api/endpoints.ts';
@@ -13,8 +13,8 @@ const againMs = 3_000;
 export type RowMetrics = ContainerMetrics | HostMetrics;
 
 /**
- * Fills the map, by the key of the row, until the signal aborts. While there is no connection the map is empty, and the
- * watch of the rows says why.
+ * Keeps `metrics` updated by row key until the signal aborts. While disconnected, the map is empty and the row watch
+ * reports the error.
  */
 export async function followMetrics(
   { client, io, signal }: Cli,
@@ -22,7 +22,7 @@ export async function followMetrics(
   metrics: Map<string, RowMetrics>,
   onChange: () => void,
 ): Promise<void> {
-  // Only what is on the screen, because cells measure it more often.
+  // Request only visible rows, because cells sample those more often.
   const count = Math.min(windowRowsMax, Math.max(1, io.stdout.rows ?? 24));
   const scope = guid === undefined ? {} : { guid };
   do {

@@ -1,7 +1,4 @@
-/**
- * `-w`: draws a table again when something changes. Without a terminal, or as JSON lines, it prints only the rows
- * that changed.
- */
+/** `-w`: redraws a table on changes. Without a terminal, or with JSON Lines output, prints only the changed rows. */
 import type { WatchQuery } from '../api/endpoints.ts';
 import { SkepError } from '../base/core/errors.ts';
 import { watchRows } from '../client/retry.ts';
@@ -14,7 +11,7 @@ import { redrawer } from './redraw.ts';
 
 /** Changes within this time are drawn together. */
 const redrawMs = 100;
-/** Ages grow even when nothing changes. */
+/** Redraw interval for ages, which increase even when nothing changes. */
 const ageMs = 1_000;
 
 export interface LiveTable<T> {
@@ -68,7 +65,7 @@ async function redraw<T>(cli: Cli, query: WatchQuery, table: LiveTable<T>): Prom
     tick = io.clock.after(ageMs, age);
   };
   age();
-  // Loaded only here, because it needs packages that would slow down a simple list.
+  // Imported lazily, because its dependencies would slow down plain lists.
   const { followMetrics: followFigures } = await import('./live-metrics.ts');
   const following = followFigures(cli, query, metrics, () => soon(redrawMs));
   try {

@@ -1,11 +1,11 @@
-/** Reads a context and checks it. */
+/** Loads and validates a context. */
 
 import { SkepError } from '../base/core/errors.ts';
 import type { NamedContext } from './core/context.ts';
 import { checkContextName, parseContext } from './core/context.ts';
 import type { ContextFiles } from './io.ts';
 
-/** Throws `ResourceNotFound` with the names that exist, and `InvalidConfig` for a broken file. */
+/** Throws `ResourceNotFound` listing the available contexts, or `InvalidConfig` for a corrupt file. */
 export function loadContext(files: ContextFiles, name: string): NamedContext {
   const text = files.read(checkContextName(name));
   if (text !== undefined) return { name, context: parseContext(text, `context ${name}`) };
@@ -15,10 +15,10 @@ export function loadContext(files: ContextFiles, name: string): NamedContext {
   });
 }
 
-/** @param data the JSON of a context, or that in base64 */
+/** @param data a context as JSON, optionally base64-encoded */
 export function contextIn(variable: string, data: string): NamedContext {
   const hint = "set this CI secret to the full line printed by 'skep user add NAME --app APP'";
-  // CI systems give an empty text for a missing secret. The job must not deploy with the runner's own context then.
+  // CI systems expand a missing secret to an empty string. Fail instead of deploying with the runner's own context.
   if (data.trim() === '')
     throw new SkepError('InvalidConfig', `${variable} is set, but empty`, {
       hint: `${hint}, or unset the variable`,

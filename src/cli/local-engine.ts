@@ -14,7 +14,7 @@ export interface LocalEngine {
   get<T>(path: string): Promise<T>;
   /** Fails when the service has changed since it was read. */
   updateService(service: SwarmService, spec: ServiceSpec): Promise<void>;
-  /** Returns when it has ended. `isForGood`: it also stays so when the engine starts again. */
+  /** Resolves once the container has stopped. With `isForGood`, it stays stopped when the engine restarts. */
   stop(id: string, isForGood: boolean): Promise<void>;
   start(id: string): Promise<void>;
 }
@@ -52,7 +52,7 @@ export interface Listed {
 export const listContainers = (engine: LocalEngine): Promise<Listed[]> =>
   engine.get('/containers/json?all=1');
 
-/** The containers that belong neither to Swarm nor to Skep, also those that have ended. */
+/** Returns containers not managed by Swarm or Skep, including stopped ones. */
 export async function readContainers(engine: LocalEngine): Promise<Container[]> {
   const containers: Container[] = [];
   for (const { Id, Labels, State } of await listContainers(engine)) {

@@ -1,7 +1,4 @@
-/**
- * Finds the LRP, task or instance that a name on the command line means. The beginning of a name is enough if only
- * one fits.
- */
+/** Resolves a name or unique prefix on the command line to an LRP, task or instance. */
 
 import type { InstanceView, LrpView } from '../api/endpoints.ts';
 import { nameAmong } from '../api/names.ts';
@@ -30,7 +27,7 @@ export function listTasks({ client, signal }: Cli): Promise<Task[]> {
   return allPages((after) => client.call('listTasks', { query: pageQuery(after) }, { signal }));
 }
 
-/** The instances of one LRP, sorted by index. The ordinary one of an index comes first. */
+/** Lists an LRP's instances by index, with the ordinary record first within each index. */
 export async function listInstances({ client, signal }: Cli, guid: string): Promise<InstanceView[]> {
   const rows = await allPages((after) =>
     client.call('listInstances', { query: { guid, ...pageQuery(after) } }, { signal }),
@@ -40,10 +37,10 @@ export async function listInstances({ client, signal }: Cli, guid: string): Prom
 
 const rank = ({ presence }: ActualLrp): number => (presence === 'ORDINARY' ? 0 : 1);
 
-/** Text that cannot be a guid is not worth a request of its own. */
+/** Avoids a request for text that cannot be a guid. */
 const mayBeGuid = (name: string): boolean => /^[a-zA-Z0-9_-]{1,128}$/.test(name);
 
-/** Throws `ResourceNotFound`, or `InvalidRequest` when several names fit. */
+/** Throws `ResourceNotFound`, or `InvalidRequest` if the name is ambiguous. */
 export async function findLrp(cli: Cli, name: string): Promise<LrpView> {
   const { view, sidecar } = await findContainer(cli, name);
   if (sidecar === undefined) return view;
@@ -60,11 +57,11 @@ export async function findLrp(cli: Cli, name: string): Promise<LrpView> {
 
 export interface FoundContainer {
   readonly view: LrpView;
-  /** Absent: the main container. */
+  /** Absent for the main container. */
   readonly sidecar?: string | undefined;
 }
 
-/** The same, but `shop_proxy` may also be a service of a Compose file that runs as a sidecar. */
+/** Like `findLrp`, but also accepts a Compose service that runs as a sidecar, such as `shop_proxy`. */
 export async function findContainer(cli: Cli, name: string): Promise<FoundContainer> {
   const { client, signal } = cli;
   const exact = await orUndefined(name, () =>
@@ -89,10 +86,10 @@ export async function findContainer(cli: Cli, name: string): Promise<FoundContai
   return { view: views.find((view) => view.desired.guid === guid) ?? gone('LRP', guid) };
 }
 
-/** A container of an LRP that a restored state does not know. */
+/** A container whose LRP is missing from the restored state. */
 export type Stray = NonNullable<Status['strays']>[number];
 
-/** For what only adds to an answer. A user for one application may not ask about the whole cluster. */
+/** Ignores `Unauthorized` for optional details, since application-scoped users cannot query the whole cluster. */
 export function ifAllowed<T>(answer: Promise<T>): Promise<T | undefined> {
   return answer.catch((error: unknown) => {
     if (error instanceof SkepError && error.code === 'Unauthorized') return undefined;
@@ -100,7 +97,7 @@ export function ifAllowed<T>(answer: Promise<T>): Promise<T | undefined> {
   });
 }
 
-/** None when the server is older and does not tell. */
+/** Returns an empty list for older servers, which do not report strays. */
 export async function straysOf({ client, signal }: Cli, guid: string): Promise<readonly Stray[]> {
   const { strays = [] } = (await ifAllowed(client.call('status', {}, { signal }))) ?? {};
   return strays.filter((stray) => stray.guid === guid && stray.index !== undefined);
@@ -110,7 +107,10 @@ export async function straysOf({ client, signal }: Cli, guid: string): Promise<r
 export const placesOf = (strays: readonly Stray[]): string =>
   strays.map(({ guid, index = 0, cellId }) => `${instanceName(guid, index)} on ${cellId}`).join(', ');
 
-/** After a restore there may be containers of an LRP that the state does not know: it is no name that was mistyped. */
+/**
+ * Throws a specific error if the LRP is missing from the restored state but still has containers, since the name is not
+ * a typo.
+ */
 async function refuseUnknown(cli: Cli, name: string): Promise<void> {
   const strays = await straysOf(cli, name);
   if (strays.length === 0) return;
@@ -123,7 +123,10 @@ async function refuseUnknown(cli: Cli, name: string): Promise<void> {
   );
 }
 
-/** The name may be that of a service of this directory: mistyped, gone after `skep down`, or in an unreadable file. */
+/**
+ * Throws a specific error for a service of the current directory that is mistyped, removed by `skep down`, or in an
+ * unreadable file.
+ */
 async function refuseService(cli: Cli, name: string, views: readonly LrpView[]): Promise<void> {
   const refusal = (hint: string, why = ''): SkepError =>
     new SkepError('ResourceNotFound', `${why}service "${escapeText(name)}" not found`, {
@@ -147,7 +150,7 @@ async function refuseService(cli: Cli, name: string, views: readonly LrpView[]):
   if (meant !== undefined) throw refusal(meant);
 }
 
-/** Throws `ResourceNotFound`, or `InvalidRequest` when several names fit. */
+/** Throws `ResourceNotFound`, or `InvalidRequest` if the name is ambiguous. */
 export async function findTask(cli: Cli, name: string): Promise<Task> {
   const { client, signal } = cli;
   const exact = await orUndefined(name, () =>
@@ -174,8 +177,8 @@ async function orUndefined<T>(name: string, ask: () => Promise<T>): Promise<T | 
 }
 
 /**
- * Commands that change something need the whole name. Otherwise, if somebody has just removed `web`, the name `web`
- * would mean `web-admin`. Throws `InvalidRequest`.
+ * Throws `InvalidRequest` for a prefix. Mutating commands need the full name, or `web` would match `web-admin` once
+ * `web` is removed.
  */
 export function requireWholeName(given: string, guid: string): void {
   if (given === guid) return;

@@ -1,4 +1,4 @@
-/** The CLI as a whole, in this process: usage, what is listed, and the cluster. */
+/** In-process tests of CLI usage errors, listings and cluster commands. */
 import { describe, expect, test } from 'vitest';
 import { buildActual, buildCell, buildTask } from '../../test/kit/builders.ts';
 import { cliFixture, runningPut } from '../../test/kit/cli/cli-fixture.ts';
@@ -51,19 +51,19 @@ describe('usage', () => {
     [['server', 'auto', '4'], /^skep: WHAT: "4" is not one of on, off, 1, 3, 5\n$/],
     [['agent', '--server', 'maybe'], /--server: "maybe" is not one of true, false, auto/],
     [['dev', '--cells', '99'], /--cells: "99" is not a whole number from 1 to 20/],
-  ])('%j is refused with status 2', async (args, message) => {
+  ])('rejects %j with status 2', async (args, message) => {
     await seedLrp('web', 1);
     const { code, out, err } = await skep(args);
     expect(err).toMatch(message);
     expect({ code, out }).toEqual({ code: 2, out: '' });
   });
 
-  test('help COMMAND is COMMAND --help', async () => {
+  test('help COMMAND is equivalent to COMMAND --help', async () => {
     expect(await skep(['help', 'run'])).toEqual(await skep(['run', '--help']));
     expect(await skep(['help'])).toEqual(await skep([]));
   });
 
-  test('flags of every command may stand before the verb', async () => {
+  test('accepts global flags before the command', async () => {
     await seedLrp('web', 1);
     expect(await skep(['--no-headers', '-o', 'name', 'ps'])).toEqual({ code: 0, out: 'web\n', err: '' });
     await fixture.api.seed({
@@ -72,7 +72,7 @@ describe('usage', () => {
     expect(await skep(['-o', 'name', 'task', 'ls'])).toMatchObject({ code: 0, out: 't\n' });
   });
 
-  test('nobody answers: status 7, with how to start the agent', async () => {
+  test('exits 7 and shows how to start the agent when no server responds', async () => {
     const { code, err } = await skep(['ps'], { server: '/nonexistent/skep.sock' });
     expect(code).toBe(7);
     expect(err).toMatch(/skep agent/);
@@ -80,7 +80,7 @@ describe('usage', () => {
 });
 
 describe('ps', () => {
-  test('an LRP whose instances run between two crashes is not called running', async () => {
+  test('does not show a crash-looping LRP as running', async () => {
     await seedLrp('web', 2);
     const crashed = { crashCount: 4, crashReason: 'Exited with status 1', since: Date.now() };
     await fixture.api.seed({ puts: [runningPut('web', 1, crashed)] });
@@ -89,7 +89,7 @@ describe('ps', () => {
     expect((await skep(['ps'])).out).toMatch(/^web +2\/2 +running /m);
   });
 
-  test('lists LRPs, and the instances of one with the reason', async () => {
+  test("lists LRPs, or an LRP's instances with their failure reasons", async () => {
     await seedLrp('web', 2);
     const crashed = buildActual({
       index: 1,
@@ -121,7 +121,7 @@ describe('ps', () => {
     expect((await skep(['ps', 'web'])).out).toContain('(being replaced)');
   });
 
-  test('while two definitions run, each instance tells its own', async () => {
+  test("shows each instance's definition while two are running", async () => {
     await seedLrp('web', 2);
     expect((await skep(['ps', 'web'])).out).not.toContain('DEFINITION');
     await fixture.api.seed({ puts: [runningPut('web', 1, { definition: 2 })] });
@@ -131,13 +131,13 @@ describe('ps', () => {
     expect(out).toMatch(/^web\/1 +running +2 +c-1/m);
   });
 
-  test('as JSON and YAML', async () => {
+  test('prints JSON and YAML', async () => {
     await seedLrp('web', 1);
     expect(JSON.parse((await skep(['ps', '-o', 'json'])).out)).toMatchObject([{ desired: { guid: 'web' } }]);
     expect((await skep(['ps', '-o', 'yaml'])).out).toMatch(/guid: web/);
   });
 
-  test('finds by the beginning of a name, and names candidates and neighbours', async () => {
+  test('resolves prefixes, lists ambiguous matches and suggests similar names', async () => {
     await seedLrp('web', 1);
     await seedLrp('web-admin', 1);
     await seedLrp('worker', 1);
@@ -163,8 +163,8 @@ describe('ps', () => {
   });
 });
 
-describe('the cluster', () => {
-  test('cells, status, events, why and version', async () => {
+describe('cluster commands', () => {
+  test('cells, status, events, why and version report the cluster state', async () => {
     await seedLrp('web', 1);
     const value = encode(
       'presence',
@@ -184,7 +184,7 @@ describe('the cluster', () => {
     );
   });
 
-  test('events -f goes on until Ctrl-C', async () => {
+  test('events -f streams until terminated', async () => {
     await seedLrp('web', 1);
     const run = start(['events', '-f', '-o', 'jsonl']);
     await eventually(() => expect(fixture.api.replica.state.events.size).toBe(0));
@@ -201,7 +201,7 @@ test.each([
   [{ isTTY: true, columns: 0, rows: 0 }, [80, 24]],
   [{ isTTY: true, columns: 120, rows: 40 }, [120, 40]],
   [{ columns: undefined, rows: undefined }, [undefined, undefined]],
-])('only a terminal without a size gets the usual one: %j', (given, size) => {
+])('defaults to 80×24 only for a terminal that reports no size: %j', (given, size) => {
   const { columns, rows } = withSize({ ...given, write: () => true, once: () => undefined });
   expect([columns, rows]).toEqual(size);
 });

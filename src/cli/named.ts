@@ -1,4 +1,4 @@
-/** What a name means that is no LRP. An LRP counts first, as in every release, also by the beginning of its name. */
+/** Resolves names of resources other than LRPs. For compatibility, an LRP takes precedence, even on a prefix match. */
 import type { Named, NameKind } from '../api/names.ts';
 import { SkepError } from '../base/core/errors.ts';
 import { resolveName } from '../client/names.ts';
@@ -6,7 +6,7 @@ import { ifAny } from './applications/find.ts';
 import { applicationHere } from './applications/here.ts';
 import type { Cli } from './cli.ts';
 
-/** By its whole name, or by its short one in the directory of its application. */
+/** Finds a resource by its full name, or by its short name when run in its application's directory. */
 export async function namedIfAny(
   cli: Cli,
   name: string,
@@ -16,6 +16,6 @@ export async function namedIfAny(
   return await ifAny(resolveName(cli.client, name, { kinds, application, isWhole: true }, cli));
 }
 
-/** No LRP has the name, several begin so, or it cannot be that of an LRP. */
+/** True if the name matches no LRP, is an ambiguous prefix, or is not a valid LRP name. */
 export const isUnclearName = (error: unknown): error is SkepError =>
   error instanceof SkepError && ['InvalidRequest', 'ResourceNotFound'].includes(error.code);

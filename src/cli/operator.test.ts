@@ -1,4 +1,4 @@
-/** What a tired operator sees: warnings, refusals and exit statuses that must not mislead. */
+/** Warnings, errors and exit statuses must not mislead a tired operator. */
 import { expect, test } from 'vitest';
 import { buildActual } from '../../test/kit/builders.ts';
 import { cliFixture } from '../../test/kit/cli/cli-fixture.ts';
@@ -11,7 +11,7 @@ const fixture = cliFixture();
 const { skep } = fixture;
 const seedLrp = (guid: string) => fixture.seedLrp(guid, 1);
 
-test('what a server without quorum answers is said to be old, once, on standard error', async () => {
+test('warns once on stderr that responses may be stale without quorum', async () => {
   await seedLrp('web');
   await fixture.api.loseQuorum();
   try {
@@ -28,7 +28,7 @@ test('what a server without quorum answers is said to be old, once, on standard 
 });
 
 test.each([[['rm', 'web', '--yes']], [['stop', 'web']], [['stop', 'web/0']], [['scale', 'web', '0']]])(
-  '%j of somebody who meant an LRP that has gone does not touch web-admin',
+  '%j does not affect web-admin when web does not exist',
   async (args) => {
     await seedLrp('web-admin');
     const { code, err } = await skep(args);
@@ -41,7 +41,7 @@ test.each([[['rm', 'web', '--yes']], [['stop', 'web']], [['stop', 'web/0']], [['
   },
 );
 
-test('an instance that does not exist is not found, as by every other command', async () => {
+test('ps and logs exit 3 for an unknown instance', async () => {
   await seedLrp('web');
   for (const verb of ['ps', 'logs']) {
     const { code, err } = await skep([verb, 'web/7']);
@@ -63,7 +63,7 @@ test('ps -w NAME/INDEX shows that instance only', async () => {
   expect(run.out.text).not.toContain('web/0');
 });
 
-test('a refusal names what was typed, once', async () => {
+test('validation errors name the argument or flag once', async () => {
   expect((await skep(['run', '', 'busybox'])).err).toBe('skep: NAME: must not be empty (got "")\n');
   expect((await skep(['run', 'web', ''])).err).toBe('skep: IMAGE: must not be empty (got "")\n');
   expect((await skep(['run', 'web', 'busybox', '-m', '99999T'])).err).toMatch(
@@ -74,18 +74,18 @@ test('a refusal names what was typed, once', async () => {
   );
 });
 
-test('exec without a command and without a terminal is refused, not silently done', async () => {
+test('exec requires a command when there is no terminal', async () => {
   await seedLrp('web');
   const { code, err } = await skep(['exec', 'web']);
   expect(code).toBe(2);
   expect(err).toMatch(/a command is required/);
 });
 
-test('events of a name without any say so', async () => {
+test('events reports when a name has no events', async () => {
   expect((await skep(['events', 'nobody'])).err).toMatch(/No events for nobody/);
 });
 
-test('of three hundred instances the progress tells how many are how, not each', async () => {
+test('summarizes progress for 300 instances instead of listing each', async () => {
   await seedLrp('web');
   const run = runCli(['scale', 'web', '300', '--timeout', '2m'], { server: fixture.api.socketPath });
   await expect
@@ -103,12 +103,12 @@ test('of three hundred instances the progress tells how many are how, not each',
   for (const index of indexes) await fixture.api.seed({ puts: [put(index, 'RUNNING')] });
   expect(await run.code).toBe(0);
   expect(run.err.text).toMatch(/^web: \d+ of 300 ready/m);
-  // One line a second, however long it takes; told each, they would be 600.
+  // At most one line per second. Reporting each change would print 600.
   expect(run.err.text.split('\n').length).toBeLessThan(150);
   expect(run.out.text).toBe('web: 300 of 300 ready\n');
 });
 
-test('a watch says when what it shows may be old, and when it is current again', async () => {
+test('a watch reports when its data is stale and when it is current again', async () => {
   await seedLrp('web');
   const run = runCli(['ps', '-w', 'web'], { server: fixture.api.socketPath });
   await expect.poll(() => run.out.text).toContain('web/0');
@@ -120,7 +120,7 @@ test('a watch says when what it shows may be old, and when it is current again',
   expect(await run.code).toBe(130);
 });
 
-test('who waits for six instances while somebody else scales to none is told so', async () => {
+test('scale exits 4 if someone else scales the service while it waits', async () => {
   await seedLrp('web');
   const run = runCli(['scale', 'web', '6'], { server: fixture.api.socketPath });
   await expect

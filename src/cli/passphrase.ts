@@ -1,4 +1,4 @@
-/** Reads the passphrase of the backups. */
+/** Reads the backup passphrase. */
 import { messageOf, SkepError } from '../base/core/errors.ts';
 import type { Cli } from './cli.ts';
 import { mayAsk, readPassword } from './prompt.ts';
@@ -7,7 +7,7 @@ export interface PassphraseFlags {
   readonly passphraseFile?: string;
 }
 
-/** From the file, or else from the terminal. Undefined: there is neither. */
+/** Reads the passphrase from a file or prompts for it. Returns undefined if neither is possible. */
 export async function readPassphrase(
   cli: Cli,
   { passphraseFile }: PassphraseFlags,
@@ -25,7 +25,7 @@ export function readPassphraseFile(cli: Cli, field: string, path: string): strin
   } catch (cause) {
     throw new SkepError('InvalidRequest', `${field}: ${messageOf(cause)}`, { field, cause });
   }
-  // An editor adds these, and nobody would type them at a restore.
+  // Strip the BOM and trailing newlines that editors add, since the user would not type them during a restore.
   const passphrase = oneLine(text.replace(/^\ufeff|[\r\n]+$/g, ''));
   if (passphrase !== passphrase.trim())
     cli.warn(
@@ -34,7 +34,7 @@ export function readPassphraseFile(cli: Cli, field: string, path: string): strin
   return passphrase;
 }
 
-/** An arrow key would become part of it unseen. */
+/** Rejects control characters, so an arrow key cannot silently become part of the passphrase. */
 function oneLine(passphrase: string): string {
   if (!/[\p{Cc}\ufffd]/u.test(passphrase)) return passphrase;
   throw new SkepError('InvalidRequest', 'the passphrase must be a single line without control characters');

@@ -1,4 +1,4 @@
-/** Standard input and output for much data: each waits for its reader. */
+/** Streams large amounts of data through stdin and stdout with backpressure. */
 import { PassThrough } from 'node:stream';
 import type { Cli } from './cli.ts';
 

@@ -1,7 +1,4 @@
-/**
- * Asks the operator questions, and prints plans. Questions go to standard error, so that standard output stays clean.
- * The default answer is no.
- */
+/** Prompts the operator and prints plans. Prompts go to stderr to keep stdout clean, and default to no. */
 
 import type { Plan } from '../api/status/plan-shapes.ts';
 import { SkepError } from '../base/core/errors.ts';
@@ -34,9 +31,9 @@ export async function printPlan(cli: Cli, plan: Plan): Promise<void> {
 }
 
 /**
- * Resolves when the operator answers yes. Throws `Cancelled` for another answer, and `InvalidRequest` with the right
- * flag when there is nobody to ask.
- * @param lines the question, as one line or several
+ * Resolves if the operator answers yes. Throws `Cancelled` otherwise, or `InvalidRequest` suggesting `--yes` if
+ * prompting is not possible.
+ * @param lines the question, as one or more lines
  */
 export async function confirm(cli: Cli, lines: string | readonly string[]): Promise<void> {
   const question = [lines].flat().map(escapeText).join('\n');
@@ -59,8 +56,8 @@ export async function confirmSurprise(
 }
 
 /**
- * For what cannot be undone: the operator types the name, and --yes is not enough.
- * @param flag the one that agrees without a question
+ * Confirms an irreversible action by having the operator type the name. --yes is not enough.
+ * @param flag the flag that skips the prompt
  */
 export async function confirmName(cli: Cli, name: string, { flag }: { flag: string }): Promise<void> {
   const question = `To continue, type the name ${escapeText(name)}:`;
@@ -82,7 +79,7 @@ async function ask(cli: Cli, question: string): Promise<string> {
   return ((await readUntil(cli, /\n/)).split('\n')[0] ?? '').trim();
 }
 
-/** @param flag the one that answers without a question */
+/** @param flag the flag that supplies the answer without a prompt */
 export async function askFor(cli: Cli, line: string, flag: string): Promise<string> {
   const question = escapeText(line);
   if (!mayAsk(cli)) throw nobodyAnswers(question, flag, `add ${flag}`);
@@ -91,7 +88,7 @@ export async function askFor(cli: Cli, line: string, flag: string): Promise<stri
   return answer;
 }
 
-/** All of standard input, without its last newline. A terminal is asked for one line, and does not show it. */
+/** Reads all of stdin without the trailing newline. On a terminal, prompts for one line with echo off. */
 export async function readPassword(cli: Cli, what = 'Password'): Promise<string> {
   const { stdin, stderr } = cli.io;
   if (stdin.isTTY !== true) return (await readUntil(cli)).replace(/\r?\n$/, '');
@@ -117,7 +114,7 @@ const cancelKeys = '\x03\x04';
 const ctrlU = '\x15';
 const answerMaxChars = 65_536;
 
-/** Reads standard input until it matches or ends, or until Ctrl-C. */
+/** Reads stdin until the text matches `end`, the input ends, or Ctrl-C is pressed. */
 async function readUntil({ io, signal }: Cli, end?: RegExp): Promise<string> {
   const { promise, resolve } = Promise.withResolvers<void>();
   const decoder = new TextDecoder();

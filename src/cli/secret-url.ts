@@ -4,7 +4,7 @@ import type { Cli } from './cli.ts';
 import { mayAsk, readPassword } from './prompt.ts';
 import { readFile } from './workloads/spec-flags.ts';
 
-/** @param oneHint what to do about a second URL */
+/** @param oneHint the hint shown if more than one URL is given */
 export async function readSecretUrl(
   cli: Cli,
   command: string,

@@ -1,17 +1,16 @@
 /**
- * Lets the terminal UI, if it began on the local socket, change to another server. The first server gives it a
- * certificate for that.
+ * Lets a terminal UI that started on the local socket fail over to another server, using a certificate from the first.
  */
 import type { Client } from '../client/client.ts';
 import { type Address, anotherServer, type Cli } from './cli.ts';
 import { tlsOf } from './contexts.ts';
 
 export interface ServerPass {
-  /** The way to another server. While there is none, it is the first server again. */
+  /** Returns the address of another server, or the first server's until failover is available. */
   addressOf(apiAddress: string): Address;
 }
 
-/** Asks for a certificate in the background, if it is needed. Without one the UI stays with its server. */
+/** Requests a certificate in the background if needed. Without one, the UI cannot switch servers. */
 export function serverPass(
   { address: first, io, signal }: Pick<Cli, 'address' | 'io' | 'signal'>,
   client: Client,
@@ -29,10 +28,10 @@ export function serverPass(
     other = (apiAddress) => ({ servers: [apiAddress], tls });
   }
 
-  // Making a key takes a moment, and the first screen is more important.
+  // Delay key generation, so it does not slow down the first screen.
   if ('socketPath' in first) {
     io.clock.after(askAfterMs, () => {
-      // If this fails, the UI stays with its server, and says so when that is away.
+      // On failure, the UI stays on its server and reports if that server goes down.
       ask().catch(() => undefined);
     });
   }

@@ -1,4 +1,7 @@
-/** What a user of Compose types every day, in the directory of an application. No leader runs, so nothing waits. */
+/**
+ * Everyday Compose-style commands, run in an application's directory. No leader is running, so the tests do not wait
+ * for changes.
+ */
 import { beforeEach, expect, test } from 'vitest';
 import { knowingCell } from '../../test/kit/applications/application-world.ts';
 import { buildCell, buildDesired, buildTask } from '../../test/kit/builders.ts';
@@ -25,7 +28,7 @@ async function seedService(name: string, instances: number): Promise<void> {
   await fixture.api.seed({ puts: Array.from({ length: instances }, (_, index) => runningPut(guid, index)) });
 }
 
-// Only `up` has the variable that the file demands: the other commands must not need it.
+// Only `up` gets the variable that the file requires. Other commands must work without it.
 beforeEach(async () => {
   inDirectory(
     { 'compose.yml': file, 'src/main.js': '', '../other/x.yml': 'name: blog\nservices: {}' },
@@ -65,11 +68,11 @@ test.each([
   ['scale web 3 -d -o name', 'shop_web\n'],
   ['history db -o name', '1\n'],
   ['history -o name', '1\n'],
-])('skep %s', async (line, out) => {
+])('skep %s resolves names using the Compose project', async (line, out) => {
   expect(await skep(line)).toMatchObject({ code: 0, out });
 });
 
-test('every command of the table exists, with its flags', async () => {
+test('every command and flag in namePlaces exists', async () => {
   for (const [path, places] of Object.entries(namePlaces)) {
     const [verb, sub] = path.split(' ');
     const top = (await verbs.find(({ name }) => name === verb)?.load())?.({ io: {} as never, setExit() {} });
@@ -81,7 +84,7 @@ test('every command of the table exists, with its flags', async () => {
   }
 });
 
-test('a name keeps the meaning that it has in other directories', async () => {
+test("a name's cluster-wide meaning takes precedence over a short service name", async () => {
   await fixture.seedLrp('dbadmin', 1);
   expect(await skep('ps db -o name')).toEqual({
     code: 0,
@@ -97,7 +100,7 @@ test('a name keeps the meaning that it has in other directories', async () => {
   expect((await skep('ps web -o name')).out).toContain('shop_web/0');
 });
 
-test('stop asks, and goes against the dependencies; start brings the numbers of the file back', async () => {
+test("stop prompts and runs in reverse dependency order, and start restores the file's replica counts", async () => {
   expect(await skep('stop')).toMatchObject({
     code: 2,
     err: expect.stringContaining('Stop shop_db, shop_web?'),
@@ -112,7 +115,7 @@ test('stop asks, and goes against the dependencies; start brings the numbers of 
   expect(['shop_db', 'alone'].map((guid) => lrp(guid)?.instances)).toEqual([0, 1]);
 });
 
-test('start of a service starts what it depends on, and nothing else', async () => {
+test('starting a service also starts only its dependencies', async () => {
   await skep('stop --yes -d');
   await skep('start db -d');
   expect(['shop_db', 'shop_web'].map((guid) => lrp(guid)?.instances)).toEqual([1, 0]);
@@ -120,14 +123,14 @@ test('start of a service starts what it depends on, and nothing else', async () 
   expect((await skep('start web -d')).err).toMatch(/Scaling shop_db to 1 instance.*Scaling shop_web to 2/s);
 });
 
-test('stop names start, and so does each command that needs an instance', async () => {
+test('stop and commands that need a running instance suggest skep start', async () => {
   expect((await skep('stop web -d')).err).toMatch(/To start the service again: skep start shop_web\n/);
   await fixture.seed({ desired: [buildDesired({ guid: 'shop_idle', domain: 'shop', instances: 0 })] });
   for (const line of ['exec idle id', 'cp idle:/etc/hosts .', 'forward idle :80'])
     expect((await skep(line)).err, line).toMatch(/shop_idle is stopped\n.*skep start shop_idle/);
 });
 
-test('an unknown name says that the application is down', async () => {
+test('the error for an unknown name mentions that the application is down', async () => {
   expect((await skep('exec cache id')).err).not.toContain('is down');
   const record = fixture.api.replica.state.applications.get('shop')!.value;
   const value = encode('application', { ...record, apply: { ...record.apply, kind: 'down' } });
@@ -138,7 +141,7 @@ test('an unknown name says that the application is down', async () => {
   });
 });
 
-test('an unknown name is answered with the nearest service, or with the file that cannot be read', async () => {
+test('the error for an unknown name suggests a similar service or points to an unreadable Compose file', async () => {
   expect(await skep('exec wbe id')).toMatchObject({ code: 3, err: expect.stringContaining('mean "web"?') });
   expect((await skep('-f gone.yml exec db id')).err).toContain('skep up --check');
   inDirectory({ 'compose.yml': 'name: [' });
@@ -151,7 +154,7 @@ test('an unknown name is answered with the nearest service, or with the file tha
   expect((await skep('exec db id')).err).not.toContain('skep up --check');
 });
 
-test('run with the name of a service asks a person, and only warns a script', async () => {
+test("run with an existing service's name prompts on a terminal and only warns otherwise", async () => {
   const run = fixture.start('run web migrate -d'.split(' '), { terminal: true });
   await expect.poll(() => run.err.text).toMatch(/task run --like web.*image migrate.*\[y\/N\]/s);
   run.signal('SIGINT');
@@ -165,7 +168,7 @@ test('run with the name of a service asks a person, and only warns a script', as
   expect((await skep('run other web:2 -d')).err).not.toContain('--like');
 });
 
-test('forward to a sidecar does not take the port of the main container', async () => {
+test("forward to a sidecar does not default to the main container's port", async () => {
   const sidecars = sidecarsSchema.parse([{ name: 'cache', image: 'cache:1' }]);
   await fixture.seed({
     desired: [buildDesired({ guid: 'shop_db', domain: 'shop', instances: 1, sidecars })],
@@ -177,7 +180,7 @@ test('forward to a sidecar does not take the port of the main container', async 
   expect(run.err.text).toContain('which port belongs to sidecar cache');
 });
 
-test('forward without a port takes the only one, and lists several', async () => {
+test('forward defaults to the only TCP port, or lists the ports if there are several', async () => {
   const withPorts = (...ports: number[]) => {
     const exposed = [53, ...ports].map((containerPort, at) => ({
       containerPort,
@@ -195,7 +198,7 @@ test('forward without a port takes the only one, and lists several', async () =>
   expect(await execRequest('forward db')).toMatchObject({ kind: 'forward', port: 5_432 });
 });
 
-test('exec enters a task, and still the sidecar of an LRP named task', async () => {
+test('exec accepts task:NAME, but treats it as a sidecar if an LRP is named task', async () => {
   const running = { state: 'RUNNING', cellId: 'c-1', attempt: 'a-1' } as const;
   await fixture.seed({ tasks: [buildTask({ guid: 'long', ...running })] });
   for (const name of ['long', 'task:long'])
@@ -205,7 +208,7 @@ test('exec enters a task, and still the sidecar of an LRP named task', async () 
   expect((await skep('exec task:proxy id')).err).toMatch(/task\/0 has no sidecar/);
 });
 
-test('a shell in a sidecar says which instance it is in', async () => {
+test('a sidecar shell prints which instance it is in', async () => {
   const sidecars = sidecarsSchema.parse([{ name: 'tools', image: 'tools:1' }]);
   await fixture.seed({
     desired: [buildDesired({ guid: 'shop_web', domain: 'shop', instances: 2, sidecars })],
@@ -213,16 +216,16 @@ test('a shell in a sidecar says which instance it is in', async () => {
   expect((await execRequest('exec shop_web:tools', true)).err).toContain('-- shell in shop_web/0:tools --');
 });
 
-test('rollback without a name means the application', async () => {
+test('rollback defaults to the current application', async () => {
   expect((await skep('rollback')).err).toContain('shop has no successful revision before 1');
 });
 
-test('rollback of an application names the service that somebody has changed', async () => {
+test('an application rollback points out a service that was updated separately', async () => {
   await fixture.seed({ desired: [buildDesired({ guid: 'shop_web', domain: 'shop', generation: 2 })] });
   expect((await skep('rollback shop --plan')).err).toMatch(/a single service: skep rollback shop_web\n/);
 });
 
-test('restart without a name begins one for each service, and --stop ends them', async () => {
+test('restart without a name restarts every service, and --stop cancels the restarts', async () => {
   const run = fixture.start(['restart']);
   const open = () =>
     [...fixture.api.replica.state.rollouts.values()].filter(({ value }) => value.ended === undefined);
@@ -234,26 +237,30 @@ test('restart without a name begins one for each service, and --stop ends them',
   );
 });
 
-test.each(['logs', 'logs shop', 'logs .'])('skep %s reads the whole application', async (line) => {
-  const run = fixture.start(line.split(' '));
-  await eventually(() => {
-    // A name may also be that of a removed LRP, so the command first searches the stored logs.
-    for (const { request, cell } of fixture.api.opened) if (request.kind !== 'logs') cell.close(1011, 'none');
-    const logs = fixture.api.opened.filter(({ request }) => request.kind === 'logs');
-    expect(logs, run.err.text).toHaveLength(3);
-  });
-  for (const { cell } of fixture.api.opened) cell.close(1011, 'over');
-  await run.code;
-  expect(run.err.text).not.toContain('alone');
-});
+test.each(['logs', 'logs shop', 'logs .'])(
+  'skep %s reads the logs of the whole application',
+  async (line) => {
+    const run = fixture.start(line.split(' '));
+    await eventually(() => {
+      // The name could also be a removed LRP, so the command searches the stored logs first.
+      for (const { request, cell } of fixture.api.opened)
+        if (request.kind !== 'logs') cell.close(1011, 'none');
+      const logs = fixture.api.opened.filter(({ request }) => request.kind === 'logs');
+      expect(logs, run.err.text).toHaveLength(3);
+    });
+    for (const { cell } of fixture.api.opened) cell.close(1011, 'over');
+    await run.code;
+    expect(run.err.text).not.toContain('alone');
+  },
+);
 
-test('down means the application, and refuses a service', async () => {
+test('down defaults to the current application and rejects a service name', async () => {
   expect((await skep('down db --yes')).err).toContain('skep stop db');
   expect((await skep('down --remove-orphans --yes -d')).code).toBe(0);
   expect((await skep('stop --yes')).err).toContain('shop has a deployment in progress');
 });
 
-test('elsewhere, no name is an error, also beside a file that cannot be read', async () => {
+test('requires a name outside a project directory or with an unreadable Compose file', async () => {
   for (const files of [{ note: '' }, { 'compose.yml': 'name: [' }]) {
     inDirectory(files);
     for (const verb of ['logs', 'stop', 'start', 'restart', 'down', 'history', 'rollback'])
@@ -266,7 +273,7 @@ test('elsewhere, no name is an error, also beside a file that cannot be read', a
   }
 });
 
-test('exec behaves like Compose with a short name, and as before with a whole one', async () => {
+test("exec uses Compose's defaults with a short name and its original defaults with a full name", async () => {
   expect(await execRequest('exec db sh', true)).toMatchObject({ args: ['sh'], tty: true, stdin: true });
   expect(await execRequest('exec db ls -l')).toMatchObject({ args: ['ls', '-l'], tty: false, stdin: true });
   expect(await execRequest('exec -T shop_db cat', true)).toMatchObject({ tty: false, stdin: true });
@@ -281,7 +288,7 @@ test('exec behaves like Compose with a short name, and as before with a whole on
 });
 
 test.each(['sed -i s/a/b/ f', 'nginx -t', 'pg_dump -h localhost', 'grep -q x f'])(
-  'with a short name, exec runs no changed command: %s',
+  "exec with a short name requires -- if Skep would consume the command's flags: %s",
   async (line) => {
     const err = expect.stringMatching(/put -- before the command.*was not run/s);
     expect(await skep(`exec db ${line}`)).toEqual({ code: 2, out: '', err });
@@ -290,12 +297,12 @@ test.each(['sed -i s/a/b/ f', 'nginx -t', 'pg_dump -h localhost', 'grep -q x f']
   },
 );
 
-test('with a whole name, -h behind the command still prints the help', async () => {
+test('exec with a full name still treats a trailing -h as help', async () => {
   expect(await skep('exec shop_db df -h')).toMatchObject({ code: 0, out: expect.stringContaining('Usage:') });
   expect(fixture.api.opened).toEqual([]);
 });
 
-test('exec takes -u, -e and -w; the audit gets no value, and an older cell refuses', async () => {
+test('exec supports -u, -e and -w, keeps values out of the audit log, and fails on an older cell', async () => {
   expect(await execRequest('exec -u 70 -e KEY=s3cret -e FROM_SHELL -w /srv db env')).toMatchObject({
     args: ['env'],
     user: '70',
@@ -318,7 +325,7 @@ test.each([
   ['up -p second --plan', 'second', ['db', 'web']],
   ['-p second up db --plan', 'second', ['db']],
   ['--file=../compose.yml up db --plan', 'shop', ['db']],
-])('skep %s', async (line, name, changed) => {
+])('skep %s plans the selected project and services', async (line, name, changed) => {
   const { out } = await fixture.skep([...line.split(' '), '-o', 'json'], { env: { ZONE: 'CET' } });
   const plan = JSON.parse(out) as { name: string; services: { name: string; action: string }[] };
   expect([plan.name, plan.services.flatMap((one) => (one.action === 'keep' ? [] : one.name))]).toEqual([
@@ -350,6 +357,6 @@ test.each([
   ['pause', 'skep stop'],
   ['watch', 'skep up'],
   ['constructor', 'to list the commands'],
-])('skep %s names %s', async (line, way) => {
+])('skep %s fails and mentions %s', async (line, way) => {
   expect(await skep(line)).toMatchObject({ code: 2, err: expect.stringContaining(way) });
 });

@@ -1,4 +1,4 @@
-/** In the directory of an application, this gives the services of a command line their whole names before it runs. */
+/** Expands short service names to full names before a command runs in an application's directory. */
 
 import { SkepError } from '../base/core/errors.ts';
 import { lrpNameOf } from '../model/application-names.ts';
@@ -37,7 +37,7 @@ async function rewrite(cli: Cli, command: Command, places: NamePlaces): Promise<
       cli.note(`${name} refers to ${other}. For the service in this directory, use ${whole}.`);
       return word;
     }
-    // A program dials the short name, so only its application is missing.
+    // Programs connect using the short name, so keep it and only supply the application.
     if (command.name() === 'why' && rest?.startsWith(':')) {
       command.setOptionValue('from', command.getOptionValue('from') ?? application);
       return word;
@@ -58,7 +58,7 @@ const namesOf = (lrps: readonly DesiredLrp[]): string[] =>
     ...sidecars.map(({ name }) => lrpNameOf(domain, name)),
   ]);
 
-/** What the name means in every other directory. */
+/** Describes what the name would refer to outside this directory. */
 async function otherMeaning(
   cli: Cli,
   name: string,

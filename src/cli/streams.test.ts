@@ -1,4 +1,4 @@
-/** `skep exec`, `attach` and `logs`, in this process, with cells in the test's hands. */
+/** In-process tests of `skep exec`, `attach` and `logs` with simulated cells. */
 import { describe, expect, test } from 'vitest';
 import { buildActual, buildDesired, buildTask } from '../../test/kit/builders.ts';
 import { cliFixture, runningPut } from '../../test/kit/cli/cli-fixture.ts';
@@ -59,7 +59,7 @@ describe('streams', () => {
     expect([run.out.text, run.err.text]).toEqual(['out', 'err']);
   });
 
-  test('logs says why a log broke off, even if nobody gave a reason', async () => {
+  test('logs reports a stream that closes without a reason', async () => {
     await seedLrp('web', 1);
     const run = start(['logs', 'web']);
     const [cell] = await opened(1);
@@ -72,7 +72,7 @@ describe('streams', () => {
     [Date.UTC(2020, 0, 3), true],
     [Date.UTC(2020, 0, 1), false],
     [undefined, false],
-  ])('logs --since says when the container is younger: %s', async (startedAt, isSaid) => {
+  ])('logs --since notes only a container that started later: %s', async (startedAt, isSaid) => {
     await seedLrp('web', 1);
     const run = start(['logs', 'web', '--since', '2020-01-02T00:00Z']);
     const [cell] = await opened(1);
@@ -82,7 +82,7 @@ describe('streams', () => {
     expect(/web\/0: logs begin at 2020-01-0.*Earlier containers/.test(run.err.text)).toBe(isSaid);
   });
 
-  test('console opens in an LRP, in a task where no LRP has the name, and in task:NAME', async () => {
+  test('console prefers an LRP, falls back to a task and accepts task:NAME', async () => {
     const task = buildTask({ guid: 'night', state: 'RUNNING', cellId: 'c-1', attempt: 'try-1' as never });
     const both = buildTask({ guid: 'web', state: 'RUNNING', cellId: 'c-1', attempt: 'try-2' as never });
     const web = buildActual({
@@ -113,7 +113,7 @@ describe('streams', () => {
     expect(err).toContain('and no task has that name');
   });
 
-  test('exec -it has the size of the terminal, follows it, and leaves the terminal as it was', async () => {
+  test('exec -it forwards the terminal size and resizes, and restores the terminal on exit', async () => {
     await seedLrp('web', 1);
     const run = start(['exec', 'web'], { terminal: true });
     const [cell] = await opened(1);
@@ -135,7 +135,7 @@ describe('streams', () => {
     expect([run.stdin.rawModes[0], run.stdin.rawModes.at(-1)]).toEqual([true, false]);
   });
 
-  test('exec without a terminal passes Ctrl-C on', async () => {
+  test('exec without a terminal forwards Ctrl-C', async () => {
     await seedLrp('web', 1);
     const run = start(['exec', 'web', '--', 'sleep', '9']);
     const [cell] = await opened(1);
@@ -148,7 +148,7 @@ describe('streams', () => {
     expect(await run.code).toBe(130);
   });
 
-  test('three times Ctrl-C give up on a command that does not care', async () => {
+  test('exec gives up after three ignored Ctrl-Cs', async () => {
     await seedLrp('web', 1);
     const run = start(['exec', 'web', '--', 'sleep', '9']);
     const [cell] = await opened(1);
@@ -158,7 +158,7 @@ describe('streams', () => {
     expect(await run.code).toBe(130);
   });
 
-  test('logs mark a line that was cut, and say so in JSON', async () => {
+  test('logs marks a split line in both text and JSON output', async () => {
     await seedLrp('web', 1);
     for (const [flags, line] of [
       [['--no-prefix'], 'one …'],
@@ -175,7 +175,7 @@ describe('streams', () => {
     }
   });
 
-  test('exec carries arguments that no URL could, with what is typed after them', async () => {
+  test('exec passes arguments too long for a URL, followed by stdin', async () => {
     await seedLrp('web', 1);
     const script = 'echo "ö"\n'.repeat(12_000);
     const run = start(['exec', '-i', 'web', '--', 'sh', '-c', script]);
@@ -188,13 +188,13 @@ describe('streams', () => {
     expect(await run.code).toBe(4);
   });
 
-  test('exec refuses an argument that Linux would not take', async () => {
+  test('exec rejects an argument over the Linux size limit', async () => {
     await seedLrp('web', 1);
     const { code, err } = await skep(['exec', 'web', '--', 'sh', '-c', 'x'.repeat(131_072)]);
     expect([code, err]).toEqual([2, expect.stringMatching(/131072 bytes.*131071[\s\S]*exec -i/)]);
   });
 
-  test('exec into what does not run is refused with its state and reason', async () => {
+  test('exec into a crashed instance fails with its state and reason', async () => {
     const crashed = buildActual({ state: 'CRASHED', crashCount: 3, crashReason: 'Exited with status 17' });
     await seedLrp('web', 0);
     await fixture.api.seed({
@@ -205,7 +205,7 @@ describe('streams', () => {
     expect(err).toMatch(/is not running: it crashed[\s\S]*17/);
   });
 
-  test('attach shows output; Ctrl-] leaves', async () => {
+  test('attach shows output and detaches on Ctrl-]', async () => {
     await seedLrp('web', 1);
     const run = start(['attach', '-i', 'web/0']);
     const [cell] = await opened(1);
@@ -215,7 +215,7 @@ describe('streams', () => {
     expect(await run.code).toBe(0);
   });
 
-  test('logs come merged in the order of time, prefixed and escaped', async () => {
+  test('logs merges lines chronologically, with prefixes and escaping', async () => {
     await seedLrp('web', 2);
     const run = start(['logs', 'web', '-n', '5']);
     const [a, b] = await opened(2);
@@ -235,7 +235,7 @@ describe('streams', () => {
     expect(run.out.text).toBe(`${first} c-1 | one\n${second} c-1 | two\n${first} c-1 | three ^[[2J\n`);
   });
 
-  test('logs of what never ran say why there are none', async () => {
+  test('logs explains why an instance that never ran has no logs', async () => {
     const reason = 'failed to create container: cannot pull image a/b:1: no such host';
     const crashed = { state: 'CRASHED', crashCount: 3, crashReason: reason } as const;
     await fixture.seed({
@@ -254,7 +254,7 @@ describe('streams', () => {
     );
   });
 
-  test('logs -f joins new instances and tells the end of old ones', async () => {
+  test('logs -f picks up new instances and reports when old ones exit', async () => {
     await seedLrp('web', 1);
     const run = start(['logs', '-f', 'web', '--no-prefix']);
     const [cell] = await opened(1);
@@ -266,7 +266,7 @@ describe('streams', () => {
         runningPut('web', 0, { instanceGuid: 'next', crashReason: 'Exited with status 137 (out of memory)' }),
       ],
     });
-    // The record comes by another way than the end of the log: what it says is known once the next one has joined.
+    // The record and the end of the log arrive separately. The new instance's note shows that the record has arrived.
     await eventually(() => expect(run.err.text).toMatch(/-- new instance: web\/0 on c-1 --/));
     await cell!.send(control({ kind: 'exit', code: 137 }));
     await eventually(() => expect(run.err.text).toMatch(/-- web\/0 exit 137 \(out of memory\) on c-1 --/));
@@ -278,7 +278,7 @@ describe('streams', () => {
     expect(await run.code).toBe(130);
   });
 
-  test('logs -f goes on over a lost connection without saying anything twice', async () => {
+  test('logs -f resumes after a lost connection without duplicates', async () => {
     await seedLrp('web', 1);
     const run = start(['logs', '-f', 'web', '-o', 'jsonl']);
     const [cell] = await opened(1);

@@ -1,5 +1,5 @@
 /**
- * Prints how to write a command, and turns the errors of commander into ours, which name the wrong word and the right
+ * Formats command usage and converts Commander errors into Skep errors that show the bad argument and the correct
  * usage.
  */
 import { type CommanderError } from 'commander';
@@ -13,7 +13,7 @@ export function pathOf(command: Command): string {
   return command.parent === null ? command.name() : `${pathOf(command.parent)} ${command.name()}`;
 }
 
-/** The same without the program: `task run`. */
+/** Like `pathOf`, but without the program name: `task run`. */
 export const wordsOf = (command: Command): string => pathOf(command).slice('skep '.length);
 
 export const allCommands = (command: Command): Command[] => [
@@ -24,7 +24,7 @@ export const allCommands = (command: Command): Command[] => [
 export const subcommandOf = ({ commands }: Command, word: string): Command | undefined =>
   commands.find((sub) => sub.name() === word || sub.aliases().includes(word));
 
-/** Makes `show NAME` of a list that shows one thing when it gets a name. */
+/** Turns a list command that accepts a name into a `show NAME` command. */
 export function asShow(list: Command, what: string): Command {
   list.registeredArguments[0]?.argRequired();
   return list
@@ -34,7 +34,7 @@ export function asShow(list: Command, what: string): Command {
     .description(`Shows ${what}.`);
 }
 
-/** The usage as in manuals: `skep stop [OPTIONS] NAME`. */
+/** Formats the usage in man page style: `skep stop [OPTIONS] NAME`. */
 export function usageOf(command: Command): string {
   return `${pathOf(command)} ${command.usage()}`
     .replace(
@@ -44,7 +44,7 @@ export function usageOf(command: Command): string {
     .replace(/\[[a-z]+(\.\.\.)?\]/g, (part) => part.toUpperCase().replace('...', '…'));
 }
 
-/** Turns commander's errors into `InvalidRequest`. Help and version also end a command, and stay as they are. */
+/** Converts Commander errors to `InvalidRequest`. Exits for help and version pass through unchanged. */
 export function wrongUse(command: Command, error: CommanderError): Error {
   if (error.exitCode === 0 || error.code === 'commander.help') return error;
   const [said = '', suggestion = ''] = error.message.replace(/^error: /, '').split('\n');

@@ -1,6 +1,5 @@
 /**
- * The commands that talk to a cluster, in the order of the help. Each names its module, and only the module of the
- * typed command is loaded, so that `skep ps` starts fast.
+ * The cluster commands, in help order. Each module is loaded only when its command runs, so `skep ps` starts quickly.
  */
 
 import { accessVerbs } from './access-verbs.ts';
@@ -19,11 +18,11 @@ export interface Verb {
   readonly plural?: string;
   /** Kept for older scripts, and left out of the help. */
   readonly isHidden?: true;
-  /** What its next word may be, if that is a command too. */
+  /** The names of its subcommands. */
   readonly commands?: readonly string[];
-  /** What changes nothing: the command itself, or only these of its commands. */
+  /** True if the whole command is read-only, or a list of its read-only subcommands. */
   readonly reads?: true | readonly string[];
-  /** It is a program of its own, and the terminal UI does not run it. */
+  /** A standalone program, which the terminal UI does not run. */
   readonly isProgram?: true;
   load(): Promise<(host: Host) => Command>;
 }

@@ -3,7 +3,7 @@ import { virtualClock } from '../../test/kit/virtual-clock.ts';
 import { waitLimit } from './wait-limit.ts';
 
 test.each([false, true])(
-  'a pull counts only against a time that somebody typed: %s',
+  'pull time counts only against an explicit timeout (explicit: %s)',
   async (isTimeoutTyped) => {
     const [clock, end] = [virtualClock(), vi.fn<() => void>()];
     const limit = waitLimit({ io: { clock }, isTimeoutTyped } as never, 10_000, end);

@@ -1,15 +1,15 @@
-/** How long a command waits for something that may need an image first. */
+/** A timeout for waits that may include an image pull. */
 import type { Timer } from '../base/clock.ts';
 import type { Cli } from './cli.ts';
 
 export interface WaitLimit extends Timer {
-  /** Tells whether a cell pulls now. */
+  /** Reports whether a cell is currently pulling. */
   see(isPulling: boolean): void;
 }
 
 /**
- * The time stands still during a pull, because the cell itself ends one that makes no progress. A time that somebody
- * typed runs on: scripts rely on it.
+ * The default timeout pauses during a pull, since the cell aborts stalled pulls itself. An explicit timeout keeps
+ * running, because scripts rely on it.
  */
 export function waitLimit({ io: { clock }, isTimeoutTyped }: Cli, ms: number, onEnd: () => void): WaitLimit {
   let leftMs = ms;

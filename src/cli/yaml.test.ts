@@ -3,7 +3,7 @@ import { expect, test } from 'vitest';
 import { isUnsafe } from './core/escape.ts';
 import { parse, stringify } from './yaml.ts';
 
-test('every text is read back as it was written, and no control character is written', () => {
+test('round-trips strings without emitting control characters', () => {
   const text = fc.string({
     unit: fc.constantFrom('a', ' ', '\n', '\t', '#', ':', '\u001b', '\u009b'),
     maxLength: 6,
@@ -23,7 +23,7 @@ test.each([
   ['a: 1\nb:\u00a02\nc: 3', 2, 'a non-breaking space'],
   ['```\na: 1\n```', 1, 'Markdown code fences'],
   ['a: 1\nb\nc: 3', 2, '": " after a key'],
-])('a mistake in %j is told in plain words', (text, line, words) => {
+])('explains the syntax error in %j', (text, line, words) => {
   expect(() => parse(text)).toThrow(
     expect.objectContaining({ line, message: expect.stringContaining(words) }),
   );

@@ -1,6 +1,6 @@
 /**
- * YAML for `-o yaml` and the terminal UI. It is a module of ours because the bundler gives a package that is imported
- * at run time no named exports.
+ * YAML for `-o yaml` and the terminal UI. This wrapper exists because the bundler provides no named exports for
+ * dynamically imported packages.
  */
 import { Document, type Pair, parse as parseYaml, Scalar, visit, YAMLParseError } from 'yaml';
 import { pastedIn, reasonOf } from '../compose/read/yaml-words.ts';
@@ -20,7 +20,7 @@ export function parse(text: string): unknown {
   }
 }
 
-/** Writes control characters as escapes, because a terminal would obey them. The data stay the same. */
+/** Escapes control characters so a terminal does not interpret them. The parsed data is unchanged. */
 export function stringify(data: unknown): string {
   const document = new Document(data);
   visit(document, {
@@ -30,7 +30,7 @@ export function stringify(data: unknown): string {
   return escapeData(document.toString());
 }
 
-/** The package loses the spaces of a text that has only blank lines, unless it has quotes. */
+/** The yaml package drops spaces from whitespace-only strings unless they are quoted. */
 function quote(node: unknown): void {
   if (!(node instanceof Scalar) || typeof node.value !== 'string') return;
   if (isUnsafe(node.value) || /^\s+$/.test(node.value)) node.type = Scalar.QUOTE_DOUBLE;

@@ -12,7 +12,10 @@ const names = ['host-01', 'host-02', 'host-03'] as const;
 const addressOf = (at: number): string => `10.0.0.${at + 1}:7400`;
 const refused = new SkepError('Unavailable', 'connection refused');
 
-/** Three servers that know each other, and a UI that was told of the first as `first`; it says that at the beginning. */
+/**
+ * Creates three servers and a UI connected to the first through `first`. `beginning` sets that server's initial
+ * response.
+ */
 function world(beginning: (well: Status) => FakeClient['status'] = (well) => well) {
   const clock = virtualClock();
   const stop = new AbortController();
@@ -24,7 +27,7 @@ function world(beginning: (well: Status) => FakeClient['status'] = (well) => wel
     now: clock.now(),
     servers: clusterStatus.servers.map((each, index) => ({ ...each, apiAddress: addressOf(index) })),
   });
-  /** Both ways to the first server, and those to the others. */
+  /** Sets a server's response. The first server has two clients: socket and TCP. */
   const say = (at: number, status: FakeClient['status']): void => {
     for (const client of at === 0 ? [first, servers[0]] : [servers[at]])
       if (client !== undefined) client.status = status;
@@ -53,7 +56,7 @@ function world(beginning: (well: Status) => FakeClient['status'] = (well) => wel
   return { clock, stop, servers, first, statusOf, say, told, moves, skews, asked, connection };
 }
 
-test('it is connected after the first answer and asks every two seconds', async () => {
+test('connects on the first response and polls every two seconds', async () => {
   const { clock, told, first } = world();
   await clock.settle();
   expect(told).toEqual([{ server: 'host-01', state: 'connected', since: clock.now(), reason: '' }]);
@@ -62,7 +65,7 @@ test('it is connected after the first answer and asks every two seconds', async 
   expect(told).toHaveLength(1);
 });
 
-test('when its server refuses it is on the next one within the same moment, and says so once', async () => {
+test('fails over immediately when the connection is refused and reports it once', async () => {
   const { clock, say, moves, told, connection, servers } = world();
   await clock.settle();
   say(0, refused);
@@ -78,7 +81,7 @@ test('when its server refuses it is on the next one within the same moment, and 
   ]);
 });
 
-test('a move names the failure of the server that it left, and not that of one between', async () => {
+test("reports the original server's error after trying several servers", async () => {
   const { clock, say, moves } = world();
   await clock.settle();
   say(0, refused);
@@ -87,7 +90,7 @@ test('a move names the failure of the server that it left, and not that of one b
   expect(moves).toEqual(['host-01 → host-03: connection refused']);
 });
 
-test('a server that hangs is given up after three seconds, and not asked a second time before the others', async () => {
+test('gives up on a hung server after three seconds and tries the others first', async () => {
   const { clock, say, moves, asked } = world();
   await clock.settle();
   say(0, undefined);
@@ -95,14 +98,14 @@ test('a server that hangs is given up after three seconds, and not asked a secon
   expect(asked).toEqual([addressOf(1)]);
 });
 
-test('with no server at all it goes around with pauses, for ever, and is back by itself', async () => {
+test('keeps retrying with backoff when all servers are down and reconnects automatically', async () => {
   const { clock, say, told, moves, statusOf, asked } = world();
   await clock.settle();
   for (const at of [0, 1, 2]) say(at, refused);
   await clock.advance(3_600_000);
   expect(told.at(-1)).toMatchObject({ state: 'lost', server: 'host-01', reason: 'connection refused' });
   expect(told).toHaveLength(2);
-  // A round without pauses, then one try each three seconds and not more.
+  // One round without delay, then backoff of up to three seconds.
   expect(asked.length).toBeGreaterThan(500);
   expect(asked.length).toBeLessThan(3_600);
   say(2, statusOf(2));
@@ -111,7 +114,7 @@ test('with no server at all it goes around with pauses, for ever, and is back by
   expect(moves).toEqual(['host-01 → host-03: connection refused']);
 });
 
-test('the server that it was on is tried again when no other one answers', async () => {
+test('retries the last server when no other responds', async () => {
   const { clock, say, told, statusOf, moves } = world();
   await clock.settle();
   say(0, refused);
@@ -125,7 +128,7 @@ test('the server that it was on is tried again when no other one answers', async
   expect(moves).toHaveLength(1);
 });
 
-test('a server that is late at the beginning is no move', async () => {
+test('does not report a failover when the first server starts late', async () => {
   const { clock, say, told, moves, statusOf } = world(() => refused);
   await clock.advance(5_000);
   expect(told.at(-1)).toMatchObject({ state: 'connecting', reason: 'connection refused' });
@@ -135,7 +138,7 @@ test('a server that is late at the beginning is no move', async () => {
   expect(moves).toEqual([]);
 });
 
-test('it says since when, and why, what the server shows may be old', async () => {
+test('reports why and since when the data may be stale', async () => {
   const { clock, say, told, statusOf } = world();
   await clock.settle();
   say(0, { ...statusOf(0), stale: 'etcd is not responding' });
@@ -147,13 +150,13 @@ test('it says since when, and why, what the server shows may be old', async () =
   ]);
 });
 
-test('a clock that is wrong is known by how much', async () => {
+test('measures clock skew', async () => {
   const { clock, skews } = world((well) => ({ ...well, now: well.now - 7_000 }));
   await clock.settle();
   expect(skews).toEqual([-7_000]);
 });
 
-test('a feed that breaks has the server asked at once, but never more often while it is lost', async () => {
+test('polls immediately when a feed breaks, unless already disconnected', async () => {
   const { clock, say, connection, first, servers } = world();
   await clock.settle();
   connection.suspect();
@@ -170,7 +173,7 @@ test('a feed that breaks has the server asked at once, but never more often whil
   expect(count()).toBe(before);
 });
 
-test('whoever waits for a change hears that it is back, is not late, and can stop waiting', async () => {
+test('change resolves on reconnection, timeout or abort', async () => {
   const { clock, say, connection, statusOf } = world();
   await clock.settle();
   const order: string[] = [];
@@ -188,7 +191,7 @@ test('whoever waits for a change hears that it is back, is not late, and can sto
   expect(order).toEqual(['time', 'stopped', 'back']);
 });
 
-test('an address that makes no sense is as a server that does not answer', async () => {
+test('treats an invalid address as an unreachable server', async () => {
   const servers = clusterStatus.servers.map((each) => ({ ...each, apiAddress: 'no address' }));
   const { clock, say, statusOf, told } = world((well) => ({ ...well, servers }));
   await clock.settle();
@@ -199,7 +202,7 @@ test('an address that makes no sense is as a server that does not answer', async
   expect(told.at(-1)).toMatchObject({ state: 'connected', server: 'host-01' });
 });
 
-test('a host that has not finished its join is not asked', async () => {
+test('skips a server that has not finished joining', async () => {
   const servers = clusterStatus.servers.map((each) => ({ ...each, apiAddress: '' }));
   const { clock, say, asked } = world((well) => ({ ...well, servers }));
   await clock.settle();
@@ -208,7 +211,7 @@ test('a host that has not finished its join is not asked', async () => {
   expect(asked).toEqual([]);
 });
 
-test('nothing is left when it ends', async () => {
+test('leaves no timers after stopping', async () => {
   const { clock, stop } = world();
   await clock.advance(10_000);
   stop.abort();
@@ -219,7 +222,7 @@ test('nothing is left when it ends', async () => {
 test.each([
   [true, addressOf(1)],
   [false, '203.0.113.2:7400'],
-])('in a mesh, a client that is on a host (%s) changes to %s', async (isOnHost, expected) => {
+])('in a mesh, a client with isOnHost %s fails over to %s', async (isOnHost, expected) => {
   const clock = virtualClock();
   const stop = new AbortController();
   const first = Object.assign(fakeClient({ clock, address: addressOf(0) }), { isOnHost });

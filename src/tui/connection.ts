@@ -1,6 +1,6 @@
 /**
- * Chooses the server that the terminal UI talks to. It begins with the given one. When that does not answer, it tries
- * the other servers of the cluster, for ever. It notices this by asking for the status regularly.
+ * Chooses the server for the terminal UI. It starts with the given server and polls its status. If that fails, it
+ * cycles through the cluster's servers indefinitely.
  */
 
 import { addressFrom } from '../api/mesh/server-addresses.ts';
@@ -12,36 +12,36 @@ import type { Rng } from '../base/core/rng.ts';
 import type { Client } from '../client/client.ts';
 import type { Connection } from './core/page.ts';
 
-/** While all is well. */
+/** The poll interval while connected. */
 const statusEveryMs = 2_000;
-/** A server that takes longer is as good as gone: another may be better. */
+/** A slower server is treated as down, since another may respond faster. */
 const statusDeadlineMs = 3_000;
 const retry = { firstMs: 250, maxMs: 3_000 };
 
 export interface ConnectionOptions {
-  /** Where the operator said that the cluster is. */
+  /** The client for the address that the operator specified. */
   readonly first: Client;
-  /** A client for another server, by the address that the cluster knows it under. */
+  /** Creates a client for another server's advertised address. */
   connect(apiAddress: string): Client;
   readonly clock: Clock;
   readonly rng: Rng;
   readonly signal: AbortSignal;
   onStatus(status: Status, skewMs: number): void;
   onConnection(connection: Connection): void;
-  /** Another server answers than before. */
+  /** Called after failing over to another server. */
   onMoved(from: string, to: string, reason: string): void;
 }
 
 export interface ClusterConnection {
   /** The client in use. */
   readonly client: Client;
-  /** A feed broke: the heartbeat is done at once instead of in its time. */
+  /** Triggers an immediate heartbeat after a feed breaks. */
   suspect(): void;
-  /** Resolves when the server answers again or another one does, or after `ms`. */
+  /** Resolves on reconnection to any server, or after `ms`. */
   change(ms: number, signal: AbortSignal): Promise<void>;
 }
 
-/** Begins at once; ends with the signal. */
+/** Starts polling immediately and runs until the signal aborts. */
 export function startConnection(options: ConnectionOptions): ClusterConnection {
   const { clock, rng, signal } = options;
   const servers = new Servers(options);
@@ -77,7 +77,7 @@ export function startConnection(options: ConnectionOptions): ClusterConnection {
       return servers.client;
     },
     suspect() {
-      // Who is known to be lost is asked again in its time, however many feeds break meanwhile.
+      // While disconnected, keep to the backoff schedule however many feeds break.
       if (servers.failures === 0) wake();
     },
     change: (ms, stop) => changed(clock, waiting, ms, stop),
@@ -99,12 +99,12 @@ async function changed(clock: Clock, waiting: Set<() => void>, ms: number, stop:
   });
 }
 
-/** Which servers there are, which one is spoken to, and what was said of that last. */
+/** Tracks the known servers, the one in use and the last reported connection state. */
 class Servers {
   readonly #options: ConnectionOptions;
   #client: Client;
   #name: string;
-  /** The addresses that are tried one after another: the other servers, this one again, then where we began. */
+  /** Failover order: the other servers, then the current one. The initial client is tried after these. */
   #ring: readonly string[] = [];
   #next = 0;
   #failures = 0;
@@ -123,7 +123,7 @@ class Servers {
   get client(): Client {
     return this.#client;
   }
-  /** In a row. */
+  /** The number of consecutive failures. */
   get failures(): number {
     return this.#failures;
   }
@@ -131,7 +131,7 @@ class Servers {
     return this.#ring.length;
   }
 
-  /** True when it answers again, or another one does instead. */
+  /** Records a response. Returns true if it ends a run of failures. */
   heard(status: Status, askedAt: number): boolean {
     const { clock, onStatus, onMoved } = this.#options;
     const isBack = this.#failures > 0;
@@ -148,7 +148,7 @@ class Servers {
     return isBack;
   }
 
-  /** Continues to the next server; to the same one when no other is known. */
+  /** Records a failure and moves to the next server, if another is known. */
   failed(error: unknown): void {
     if (this.#failures === 0) this.#firstFailure = messageOf(error);
     this.#failures += 1;
@@ -159,7 +159,7 @@ class Servers {
     this.#client = address === undefined ? this.#options.first : this.#clientFor(address);
   }
 
-  /** The server of an address that makes no sense is one that cannot be reached: the one it began with is tried. */
+  /** Treats an invalid address as unreachable and falls back to the initial client. */
   #clientFor(address: string): Client {
     try {
       return this.#options.connect(address);
@@ -179,7 +179,7 @@ class Servers {
   }
 }
 
-/** The others first: the one that does not answer is the last to be asked again, but it is. */
+/** Lists the other servers first, so the current one is retried last. */
 function ringOf({ server: own, servers }: Status, isOnHost: boolean): readonly string[] {
   const ordered = [
     ...servers.filter(({ server }) => server !== own),

@@ -1,7 +1,4 @@
-/**
- * One console stream that survives lost connections. It opens again through any server that answers, until the
- * program ends or nobody wants it any more.
- */
+/** A console stream that reconnects through any responsive server until the program exits or the user detaches. */
 
 import { cellOfConsole } from '../api/cells/console-shapes.ts';
 import type { Control } from '../api/cells/stream-frames.ts';
@@ -19,9 +16,9 @@ import type { Size } from './core/screen/key.ts';
 import { instanceNamed, problemText } from './core/subject.ts';
 
 const retry = { firstMs: 300, maxMs: 5_000 };
-/** A cell that does not open the stream by then is tried through another server. */
+/** If the cell does not open the stream in time, the attempt is retried, possibly through another server. */
 const openDeadlineMs = 15_000;
-/** What another try can mend by itself. A container without a shell is not among it. */
+/** Transient errors worth retrying, unlike a container without a shell. */
 const passing: ReadonlySet<ErrorCode> = new Set<ErrorCode>(['Unavailable', 'Timeout', 'Busy']);
 
 export interface ConsoleLinkOptions {
@@ -29,27 +26,27 @@ export interface ConsoleLinkOptions {
   readonly clock: Clock;
   readonly rng: Rng;
   readonly request: ConsoleRequest;
-  /** What the terminal has room for now. */
+  /** The current terminal size. */
   size(): Size;
-  /** Awaited before more is read: that is the backpressure. */
+  /** Awaited before reading more, to apply backpressure. */
   onOutput(bytes: Uint8Array): Promise<void>;
-  /** It is open; `resumed` means that the whole screen is painted next. `size` is what it is painted for. */
+  /** The stream has opened. If `resumed`, a full repaint follows, drawn for `size`. */
   onOpen(resumed: boolean, size: Size | undefined, acksInput: boolean): void;
   /** The cell has received the input up to this offset. */
   onInputAck(offset: number): void;
-  /** Another client decided on the size of the session's terminal. */
+  /** Another client set the session's terminal size. */
   onSize(size: Size): void;
   onNotice(message: string): void;
-  /** Not open, and tried again. */
+  /** The stream is disconnected and will be retried. */
   onLost(message: string): void;
 }
 
 export interface ConsoleEnd {
-  /** Undefined when it did not end by itself. */
+  /** The exit code, or undefined if the program did not exit on its own. */
   readonly code: number | undefined;
-  /** The program ended by itself and with success, as a shell does after `exit`. */
+  /** The program exited successfully, as a shell does after `exit`. */
   readonly isLeft: boolean;
-  /** Why, in a sentence. */
+  /** Explains why the console ended. */
   readonly message: string;
 }
 
@@ -86,7 +83,7 @@ export class ConsoleLink implements PaneLink {
     return this.#socket !== undefined;
   }
 
-  /** Until the program has ended, or cannot be had; undefined when the signal ended it, which only detaches. */
+  /** Runs until the program exits or a permanent error occurs. Aborting only detaches, and returns undefined. */
   async run(signal: AbortSignal): Promise<ConsoleEnd | undefined> {
     const { clock, connection, rng, onLost } = this.#options;
     for (let failures = 1; !signal.aborted; failures += 1) {
@@ -107,17 +104,17 @@ export class ConsoleLink implements PaneLink {
     return undefined;
   }
 
-  /** Tries at once what is waited for. */
+  /** Skips the current retry delay. */
   retryNow(): void {
     this.#retryNow?.();
   }
 
-  /** What is typed; resolves when the line has taken it. Rejects with `Unavailable` when it is not open. */
+  /** Sends input and resolves once it is written. Rejects with `Unavailable` while disconnected. */
   send(bytes: Uint8Array): Promise<void> {
     return this.#socket === undefined ? this.#refused() : sendInput(this.#socket, bytes);
   }
 
-  /** Tells the cell something. Rejects with `Unavailable` when it is not open. */
+  /** Sends a control message to the cell. Rejects with `Unavailable` while disconnected. */
   control(message: Control): Promise<void> {
     return this.#socket === undefined ? this.#refused() : sendControl(this.#socket, message);
   }
@@ -196,7 +193,7 @@ export class ConsoleLink implements PaneLink {
       case 'error':
         throw errorFromBody(control);
       default:
-        // Only clients say the others.
+        // The remaining message kinds are sent only by clients.
         return undefined;
     }
   }
@@ -226,7 +223,7 @@ export class ConsoleLink implements PaneLink {
       );
       return rows[0]?.cellId;
     } catch {
-      // It only tells more about what is known already.
+      // Best effort: this only adds detail to the error message.
       return undefined;
     }
   }

@@ -12,7 +12,7 @@ export interface FoundConsoles {
   readonly silent: readonly { readonly cell: string; readonly reason: string }[];
 }
 
-/** Throws `Unavailable` when no server answers; a cell that does not is among the silent ones. */
+/** Throws `Unavailable` if no server responds. Unresponsive cells are listed in `silent`. */
 export async function findConsoles(asking: Asking, subject: Subject | undefined): Promise<FoundConsoles> {
   const { lists, failures } = await listConsoles(asking, await cellsOf(asking, subject));
   return {

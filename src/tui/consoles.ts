@@ -1,6 +1,6 @@
 /**
- * Runs the console panes, each with an emulator and a stream. `sync` opens panes that are new in the workspace, and
- * leaves those that are gone.
+ * Runs the console panes, each with an emulator and a stream. `sync` opens panes added to the workspace and detaches
+ * from removed ones.
  */
 import type { Clock } from '../base/clock.ts';
 import { messageOf } from '../base/core/errors.ts';
@@ -16,20 +16,20 @@ import { PaneSession } from './pane-session.ts';
 import type { RunProgram } from './program-link.ts';
 import type { TerminalWire } from './terminal.ts';
 
-/** Of a pane that opens where it is not seen. */
+/** The initial size of a pane that is not visible. */
 const unseenSize: Size = { columns: 80, rows: 24 };
-/** However often programs ring. */
+/** Rate limit for the terminal bell. */
 const bellEveryMs = 1_000;
 
 export interface Consoles {
   readonly screens: PaneScreens;
   sync(workspace: Workspace, sizes: ReadonlyMap<PaneId, Size>): void;
   run(effect: Exclude<WorkspaceEffect, { do: 'flash' }>): void;
-  /** A console over the whole screen; resolves when it has ended or was left. */
+  /** Runs a full-screen console. Resolves when it ends or the user detaches. */
   handOver(wire: TerminalWire, request: ConsoleRequest, prefix: string): Promise<void>;
-  /** The sessions that panes hold: the list of consoles marks them. */
+  /** The sessions open in panes, which the console list highlights. */
   sessions(): readonly string[];
-  /** Leaves all sessions; they stay on their cells for their grace time. */
+  /** Detaches from all sessions. They keep running on their cells for the grace period. */
   closeAll(): void;
 }
 
@@ -39,11 +39,11 @@ export interface ConsolesOptions {
   readonly rng: Rng;
   readonly createEmulator: CreatePaneEmulator;
   readonly runProgram: RunProgram;
-  /** Writes a file of that name's stem; resolves with its path. */
+  /** Saves the text in a file named after `name` and resolves with its path. */
   saveText(name: string, text: string): Promise<string>;
-  /** A pane that is seen looks different. */
+  /** Called when a visible pane needs redrawing. */
   onDirty(): void;
-  /** Rings at the operator's terminal. */
+  /** Rings the operator's terminal bell. */
   bell(): void;
   send(message: AppMessage): void;
 }

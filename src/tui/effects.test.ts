@@ -43,7 +43,7 @@ function world(change: Partial<EffectsOptions> = {}) {
   return { run, clock, terminal, sent, quits: () => quits };
 }
 
-test('a wait is answered when its time is over', async () => {
+test('a wait effect responds after its delay', async () => {
   const { run, clock, sent } = world();
   expect(await run({ do: 'wait', id: 'rest', ms: 300 })).toEqual([]);
   await clock.advance(299);
@@ -52,37 +52,37 @@ test('a wait is answered when its time is over', async () => {
   expect(sent).toMatchObject([{ kind: 'answer', page: 'p3', id: 'rest' }]);
 });
 
-test('a call is answered to the page that asked', async () => {
+test("sends a call's response to the requesting page", async () => {
   const sent = await world().run(call('record', 'getLrp', { params: { guid: 'web' } }));
   expect(sent).toEqual([{ kind: 'answer', page: 'p3', id: 'record', value: { spec: 'web' } }]);
 });
 
-test('a context that cannot be read is told', async () => {
+test('reports a context that cannot be loaded', async () => {
   const sent = await world().run({ do: 'context', name: 'staging' });
   expect(sent).toMatchObject([{ kind: 'flash', level: 'error', text: 'there is no context staging' }]);
 });
 
-test('a call that fails tells the page why', async () => {
+test("sends a failed call's error to the page", async () => {
   const sent = await world().run(call('record', 'getCell', { params: { id: 'x' } }));
   expect(sent).toMatchObject([
     { kind: 'failed', page: 'p3', id: 'record', error: { code: 'ResourceNotFound' } },
   ]);
 });
 
-test('the editor has the terminal while it runs, and what it saved goes to the page', async () => {
+test('hands the terminal to the editor and sends the saved text to the page', async () => {
   const { run, terminal } = world();
   const sent = await run({ do: 'edit', id: 'spec', text: 'a: 1', suffix: '.yaml' });
   expect(terminal.said).toEqual(['lend']);
   expect(sent).toEqual([{ kind: 'answer', page: 'p3', id: 'spec', value: 'a: 1, edited' }]);
 });
 
-test('an editor that gives up changes nothing, and the page hears it', async () => {
+test('notifies the page when the editor is cancelled', async () => {
   const { run } = world({ editText: () => Promise.reject(new SkepError('Cancelled', 'status 1')) });
   const sent = await run({ do: 'edit', id: 'spec', text: 'a: 1', suffix: '.yaml' });
   expect(sent).toMatchObject([{ kind: 'failed', id: 'spec', error: { code: 'Cancelled' } }]);
 });
 
-test('what is saved says where', async () => {
+test('reports the path of a saved file', async () => {
   const sent = await world().run({ do: 'save', id: 'save', name: 'cells', text: 'x' });
   expect(sent).toMatchObject([
     { kind: 'answer', value: '/dumps/cells.txt' },
@@ -90,13 +90,13 @@ test('what is saved says where', async () => {
   ]);
 });
 
-test('what cannot be saved says why', async () => {
+test('reports why saving failed', async () => {
   const { run } = world({ saveText: () => Promise.reject(new Error('read-only file system')) });
   const sent = await run({ do: 'save', id: 'save', name: 'cells', text: 'x' });
   expect(sent).toMatchObject([{ kind: 'flash', level: 'error', text: 'read-only file system' }]);
 });
 
-test('a copy says what was sent, and when it is too long', async () => {
+test('confirms a clipboard copy and warns if it is too large', async () => {
   const { run, sent } = world();
   await run({ do: 'copy', text: 'web/0', what: 'web/0' });
   await run({ do: 'copy', text: 'x'.repeat(100_000), what: 'all' });
@@ -106,7 +106,7 @@ test('a copy says what was sent, and when it is too long', async () => {
   ]);
 });
 
-test('a console over the whole screen that cannot be opened says why', async () => {
+test('reports why a full-screen console could not be opened', async () => {
   const fullConsole = () =>
     Promise.reject(new SkepError('NotRunning', 'web/0 does not run', { hint: 'skep why web/0' }));
   const open = { target: 'web/0', kind: 'shell', full: true } as const;
@@ -116,7 +116,7 @@ test('a console over the whole screen that cannot be opened says why', async () 
   ]);
 });
 
-test('suspending and leaving are done', async () => {
+test('suspends and quits', async () => {
   const { run, terminal, quits } = world();
   await run({ do: 'suspend' });
   await run({ do: 'quit' });
@@ -124,7 +124,7 @@ test('suspending and leaving are done', async () => {
   expect(quits()).toBe(1);
 });
 
-test('a form learns why its forward was refused', async () => {
+test('sends a port forward error to the requesting form', async () => {
   const start = () => Promise.reject(new SkepError('InvalidRequest', 'port 80 is in use'));
   const { run } = world({ forwards: { start, stop: () => undefined, list: () => [] } });
   const request = { target: 'web', task: false, local: 80, remote: 80 };

@@ -1,7 +1,4 @@
-/**
- * Does what pages ask for outside the UI: calls of the API, the clipboard, the editor, files. The result goes back to
- * the page.
- */
+/** Runs page effects outside the UI (API calls, clipboard, editor, files) and sends the results back to the page. */
 
 import type { RouteInput, RouteName } from '../api/endpoints.ts';
 import { type Clock, pause } from '../base/clock.ts';
@@ -22,19 +19,19 @@ export interface EffectsOptions {
   readonly signal: AbortSignal;
   /** The text as it was saved in the operator's editor; undefined when it was not changed. */
   editText(text: string, suffix: string): Promise<string | undefined>;
-  /** Writes a file of that name's stem in the directory of dumps; resolves with its path. */
+  /** Writes a file based on `name` to the dumps directory and resolves with its path. */
   saveText(name: string, text: string): Promise<string>;
-  /** A console over the whole screen, until it ends or is left. */
+  /** Runs a full-screen console until it ends or is detached. */
   fullConsole(open: Extract<Effect, { do: 'console' }>['open']): Promise<void>;
   send(message: AppMessage): void;
-  /** To the cluster of that context. Throws when there is none, or it makes no sense. */
+  /** Switches to the context's cluster. Throws if the context is missing or invalid. */
   switchContext(name: string): void;
   quit(): void;
 }
 
 type PageEffect = Extract<ShellEffect, { page: PageKey }>;
 
-/** Never throws: what fails is told to the page that asked, or to the operator. */
+/** Never throws. Errors are reported to the requesting page or to the operator. */
 export function runPageEffect(options: EffectsOptions, { page, effect }: PageEffect): void {
   const { send, terminal } = options;
   switch (effect.do) {
@@ -67,7 +64,7 @@ export function runPageEffect(options: EffectsOptions, { page, effect }: PageEff
       return;
     case 'copy': {
       const sent = terminal.copy(effect.text);
-      // Whether the terminal took it, nobody can know.
+      // There is no way to tell whether the terminal accepted the text.
       const text = sent
         ? `sent to your terminal's clipboard: ${effect.what}`
         : 'too large for the clipboard: save it to a file instead';
@@ -121,7 +118,7 @@ function call(
   { route, input }: Extract<Effect, { do: 'call' }>,
 ): Promise<unknown> {
   const limits = slowRoutes.has(route) ? { signal, deadlineMs: slowDeadlineMs } : { signal };
-  // The page made the input with the route's own type: core/page.ts `call`.
+  // `call` in core/page.ts has already type-checked the input against the route.
   return connection.client.call(route, input as RouteInput<RouteName>, limits);
 }
 

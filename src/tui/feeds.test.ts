@@ -91,7 +91,7 @@ const cellPoll: Want = {
 };
 const one = (want: Want): readonly PageWant[] => [wantOf('p0', want)];
 
-test('what is wanted begins, what is wanted no more ends, what stays is left alone', async () => {
+test('opens new feeds, closes removed ones and leaves unchanged ones open', async () => {
   const { clock, feeds, client } = world();
   feeds.sync(one(view('cells')));
   await clock.settle();
@@ -106,7 +106,7 @@ test('what is wanted begins, what is wanted no more ends, what stays is left alo
   expect(client.open).toBe(0);
 });
 
-test('rows that may be old have the header asked for at once', async () => {
+test('refreshes the cluster status as soon as rows become stale', async () => {
   const { clock, feeds, client } = world();
   const open = client.view;
   const old = async function* (messages: AsyncIterable<ViewMessage>) {
@@ -126,7 +126,7 @@ test('rows that may be old have the header asked for at once', async () => {
   expect(asked()).toBe(before + 1);
 });
 
-test('a window that moves is asked for on the same view, also while that is being opened', async () => {
+test('reuses the view when its window moves, even while it is still opening', async () => {
   const { clock, feeds, client, got } = world();
   feeds.sync(one(view('instances')));
   feeds.sync(one(view('instances', 100)));
@@ -143,7 +143,7 @@ test('a window that moves is asked for on the same view, also while that is bein
   expect(last?.kind === 'view' && last.message.type === 'rows' && last.message.start).toBe(200);
 });
 
-test('a poll is asked at once and again after its pause, and not after it ends', async () => {
+test('polls immediately, then at each interval, until the feed is removed', async () => {
   const { clock, feeds, client } = world();
   feeds.sync(one(cellPoll));
   await clock.advance(10_000);
@@ -154,7 +154,7 @@ test('a poll is asked at once and again after its pause, and not after it ends',
   expect(asked()).toBe(3);
 });
 
-test('what writes too fast for a pane is looked at from time to time', async () => {
+test('samples logs periodically if they are too fast for a pane', async () => {
   const { clock, feeds, got, logsOpen } = world();
   const request = { target: { lrp: 'web' }, tail: 50, previous: false, isBrief: true } as const;
   feeds.sync(one({ kind: 'logs', id: 'lines', request }));
@@ -165,20 +165,20 @@ test('what writes too fast for a pane is looked at from time to time', async () 
   expect(got[before]?.data).toMatchObject({ kind: 'logs', anew: true });
 });
 
-test('logs begin anew once, then go on', async () => {
+test('sets anew only on the first batch of log lines', async () => {
   const { clock, feeds, got } = world();
   feeds.sync(one({ kind: 'logs', id: 'lines', request: { subject: { kind: 'lrp', guid: 'web' } } as never }));
   await clock.settle();
   expect(got.map(({ data }) => data.kind === 'logs' && data.anew)).toEqual([true, false]);
 });
 
-describe('what breaks', () => {
+describe('feed errors', () => {
   const wants: readonly (readonly [string, Want])[] = [
     ['a view', view('cells')],
     ['measurements', { kind: 'stats', id: 'load', target: { cell: 'host-05' } }],
     ['the journal', { kind: 'events', id: 'events' }],
   ];
-  test.each(wants)('%s says so, and is begun again', async (_, want) => {
+  test.each(wants)('%s: reports the error and reconnects', async (_, want) => {
     const { clock, feeds, client, kinds } = world();
     feeds.sync(one(want));
     await clock.settle();
@@ -192,7 +192,7 @@ describe('what breaks', () => {
     expect(client.open).toBe(1);
   });
 
-  test('a poll says why, goes on asking with pauses, and is well again', async () => {
+  test('a failing poll reports the error, retries with backoff and recovers', async () => {
     const { clock, feeds, refuse, got, kinds } = world();
     refuse(new SkepError('ResourceNotFound', 'there is no cell host-05'));
     feeds.sync(one(cellPoll));
@@ -207,7 +207,7 @@ describe('what breaks', () => {
     expect(kinds()).toEqual(['answer']);
   });
 
-  test('a feed that is wanted no more says nothing when it breaks', async () => {
+  test('a removed feed reports no errors', async () => {
     const { clock, feeds, client, got } = world();
     feeds.sync(one(view('cells')));
     await clock.settle();
@@ -219,7 +219,7 @@ describe('what breaks', () => {
   });
 });
 
-test('a refresh begins all of them once more', async () => {
+test('refresh restarts every feed', async () => {
   const { clock, feeds, client, kinds } = world();
   feeds.sync([wantOf('p0', view('cells')), wantOf('p0', cellPoll)]);
   await clock.settle();
@@ -230,7 +230,7 @@ test('a refresh begins all of them once more', async () => {
   expect(client.open).toBe(1);
 });
 
-test('a thousand changes of page leave no feed and no timer behind', async () => {
+test('a thousand page changes leak no feeds or timers', async () => {
   const { clock, stop, feeds, client, logsOpen, got } = world();
   await clock.settle();
   for (let page = 0; page < 1_000; page += 1) {
@@ -243,7 +243,7 @@ test('a thousand changes of page leave no feed and no timer behind', async () =>
       { kind: 'logs', id: 'lines', request: {} as never },
     ];
     feeds.sync(wants.slice(page % 5).map((want) => wantOf(`p${page}`, want)));
-    // Some are taken back before they are open.
+    // Remove some feeds before they have opened.
     if (page % 3 !== 0) await clock.advance(page % 7);
     got.splice(0);
   }

@@ -1,6 +1,6 @@
 /**
- * Keeps exactly those feeds open that the pages want. A broken feed says so, and is opened again while somebody wants
- * it.
+ * Keeps open exactly the feeds that pages request. A failed feed reports its error and reconnects while it is still
+ * needed.
  */
 
 import { statsSampleSchema } from '../api/cells/stats-shapes.ts';
@@ -26,37 +26,37 @@ import { mergedLogs, type OpenLogs } from './merged-logs.ts';
 import { storedPage } from './stored-logs.ts';
 
 const retry = { firstMs: 200, maxMs: 3_000 };
-/** A feed that lived this long broke by itself, not because it never worked. */
+/** A feed that ran this long before failing was working, so its backoff is reset. */
 const settledMs = 5_000;
-/** Each cell is asked. */
+/** Each poll queries every cell. */
 const consolesEveryMs = 3_000;
 const forwardsEveryMs = 500;
-/** A pane keeps wanting its stored lines, and the past changes little. */
+/** A pane stays subscribed to its stored lines, but they rarely change. */
 const storedEveryMs = 60_000;
-/** Events that a page begins with. */
+/** Number of past events that a page loads initially. */
 const firstEvents = 50;
 
 export interface FeedsOptions {
   readonly connection: ClusterConnection;
   readonly clock: Clock;
   readonly rng: Rng;
-  /** Lines of the output of instances, in batches, until the signal aborts. */
+  /** Streams batches of instance log lines until the signal aborts. */
   openLogs(
     connection: ClusterConnection,
     request: LogRequest,
     signal: AbortSignal,
   ): AsyncIterable<readonly LogLine[]>;
-  /** The sessions that panes hold. */
+  /** Returns the console sessions that are open in panes. */
   ownConsoles(): readonly string[];
-  /** Absent: there are none. */
+  /** Omit if there are no port forwards. */
   readonly forwards?: Pick<Forwards, 'list'>;
   deliver(page: PageKey, want: string, data: Data): void;
 }
 
 export interface Feeds {
-  /** Makes what is open what is wanted. Cheap when nothing has changed. */
+  /** Opens and closes feeds to match `wants`. Cheap when nothing has changed. */
   sync(wants: readonly PageWant[]): void;
-  /** Begins every feed anew. */
+  /** Restarts every feed. */
   refresh(): void;
   stop(): void;
 }
@@ -65,7 +65,7 @@ interface Feed {
   readonly page: PageKey;
   want: Want;
   readonly stop: AbortController;
-  /** Only of a view that is open: takes another query. */
+  /** Set while a view is open, so its query can be changed. */
   view?: ViewFeed | undefined;
 }
 
@@ -108,7 +108,7 @@ export function createFeeds(options: FeedsOptions): Feeds {
       for (const key of feeds.keys()) if (!keys.has(key)) end(key);
     },
     refresh() {
-      // What is begun anew is put at the end: a walk over the map itself would never end.
+      // Iterate over a copy: restarted feeds are appended to the map, which would loop forever.
       for (const [key, { page, want }] of Array.from(feeds)) {
         end(key);
         begin(key, page, want);
@@ -140,7 +140,7 @@ async function keepOpen(options: FeedsOptions, feed: Feed): Promise<void> {
   }
 }
 
-/** Delivers until the signal aborts; throws when it breaks. */
+/** Delivers data until the signal aborts. Throws if the feed fails. */
 async function runFeed(options: FeedsOptions, feed: Feed, client: Client): Promise<void> {
   const { want } = feed;
   const { signal } = feed.stop;
@@ -209,8 +209,8 @@ async function followLogs(
   }
 }
 
-// Nobody reads a flood in a pane, and it would keep the list waiting on a bad line. Its newest lines are looked at from
-// time to time instead.
+// A log flood is unreadable in a pane and would delay the list on a slow connection, so its latest lines are sampled at
+// this interval instead.
 
 const floodPauseMs = 2_000;
 const floodLines = 1_000;
@@ -227,7 +227,7 @@ async function runView(
   const opened = await connection.client.view(asked.query, { signal: feed.stop.signal });
   feed.view = opened;
   try {
-    // It may have moved on while the view was opened.
+    // The query may have changed while the view was opening.
     const now: Want = feed.want;
     if (now !== asked && now.kind === 'view') opened.change(now.query);
     let wasOld = false;
@@ -235,7 +235,7 @@ async function runView(
       deliver({ kind: 'view', message });
       if (message.type !== 'rows' || (message.stale !== '') === wasOld) continue;
       wasOld = message.stale !== '';
-      // The header goes by the cluster's status: asked for now, both say the same.
+      // Refresh the cluster status now, so the header agrees with the list.
       connection.suspect();
     }
   } finally {
@@ -252,7 +252,7 @@ async function poll(
   deliver: (data: Data) => void,
 ): Promise<void> {
   while (!signal.aborted) {
-    // The page made the input with the route's own type: core/page.ts `poll`.
+    // `poll` in core/page.ts has already type-checked the input against the route.
     const value = await client.call(want.route, want.input as RouteInput<RouteName>, { signal });
     deliver({ kind: 'answer', value });
     await clock.sleep(want.everyMs, signal);
@@ -262,7 +262,7 @@ async function poll(
 async function* statsOf(client: Client, target: StatsTarget, signal: AbortSignal) {
   const socket = await client.openStream({ kind: 'stats', ...statsQuery(target) }, { signal });
   const close = (): void => socket.close();
-  // It may have gone out of want at the moment that the stream was opened.
+  // The feed may have been cancelled just as the stream opened.
   if (signal.aborted) close();
   signal.addEventListener('abort', close, { once: true });
   try {

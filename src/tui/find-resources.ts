@@ -1,4 +1,4 @@
-/** Finds the things that typed names mean, by the rules of the commands. */
+/** Resolves typed names to resources, using the same rules as the CLI. */
 
 import type { Named } from '../api/names.ts';
 import { SkepError } from '../base/core/errors.ts';

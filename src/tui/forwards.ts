@@ -1,4 +1,4 @@
-/** The forwards of the terminal UI. They use its server, and end when it leaves the cluster. */
+/** The terminal UI's port forwards. They use its server connection and stop when it leaves the cluster. */
 import type { Clock } from '../base/clock.ts';
 import { type Forward, forwardHost, startForward } from '../client/forward.ts';
 import type { DesiredLrp } from '../model/desired-lrp.ts';
@@ -14,7 +14,7 @@ interface Running extends ForwardRequest {
 }
 
 export interface Forwards {
-  /** Resolves with a sentence for the operator. Throws the refusal. */
+  /** Resolves with a message for the operator, or throws if the forward cannot start. */
   start(request: ForwardRequest): Promise<string>;
   stop(local: number): void;
   list(): readonly ShownForward[];

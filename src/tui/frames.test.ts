@@ -20,7 +20,7 @@ function world() {
   return { clock, drawn, frames, take: (next: boolean) => (takes = next) };
 }
 
-test('after a pause a change is drawn at once', async () => {
+test('draws a change immediately after an idle period', async () => {
   const { clock, drawn, frames } = world();
   await clock.advance(1_000);
   frames.dirty();
@@ -28,7 +28,7 @@ test('after a pause a change is drawn at once', async () => {
   expect(drawn).toEqual([1_000]);
 });
 
-test('a change every millisecond makes no more than thirty frames a second, the last one included', async () => {
+test('limits constant changes to about 30 frames per second and draws the last one', async () => {
   const { clock, drawn, frames } = world();
   for (let ms = 0; ms < 1_000; ms += 1) {
     frames.dirty();
@@ -41,7 +41,7 @@ test('a change every millisecond makes no more than thirty frames a second, the 
   expect(drawn.at(-1)).toBeGreaterThanOrEqual(999);
 });
 
-test('what a key does is seen at once after a frame of something else, and the next frame waits the longer', async () => {
+test('draws a key press immediately and delays the next frame to compensate', async () => {
   const { clock, drawn, frames } = world();
   frames.dirty();
   await clock.advance(1);
@@ -53,7 +53,7 @@ test('what a key does is seen at once after a frame of something else, and the n
   expect(drawn).toEqual([0, 1, 2 * everyMs]);
 });
 
-test('keys that never stop make no more frames than anything else', async () => {
+test('applies the same frame rate limit to continuous key presses', async () => {
   const { clock, drawn, frames } = world();
   for (let ms = 0; ms < 1_000; ms += 1) {
     frames.dirty(true);
@@ -70,7 +70,7 @@ test('nothing is drawn, and no timer set, while nothing changes', async () => {
   expect(clock.pendingTimers).toBe(0);
 });
 
-test('a full line is not asked again until it takes output, then it gets one frame', async () => {
+test('stops drawing under backpressure, then draws one frame on drain', async () => {
   const { clock, drawn, frames, take } = world();
   take(false);
   frames.dirty();
@@ -83,14 +83,14 @@ test('a full line is not asked again until it takes output, then it gets one fra
   expect(drawn).toEqual([1_000]);
 });
 
-test('a line that drains with nothing to say gets nothing', async () => {
+test('draws nothing on drain if nothing has changed', async () => {
   const { clock, drawn, frames } = world();
   frames.drained();
   await clock.advance(1_000);
   expect(drawn).toEqual([]);
 });
 
-test('nothing is drawn after the end', async () => {
+test('draws nothing after stop', async () => {
   const { clock, drawn, frames } = world();
   frames.dirty();
   frames.stop();

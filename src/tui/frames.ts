@@ -1,27 +1,27 @@
 /**
- * Decides when to draw: soon after a change, but not more often than the connection can take. A key shows its effect
- * at once. A frame that the connection did not take is drawn again later.
+ * Schedules drawing: soon after a change, but no faster than the connection allows. Key presses are drawn immediately.
+ * A frame dropped under backpressure is redrawn later.
  */
 import type { Clock, Timer } from '../base/clock.ts';
 
 export interface FramesOptions {
   readonly clock: Clock;
-  /** So long from one frame to the next on average; one that a key asks for may come earlier by as much. */
+  /** Average time between frames. A key press can bring a frame forward by up to this much. */
   readonly everyMs: number;
-  /** Draws what is true now; false when the line is full. */
+  /** Draws the current state. Returns false if the output buffer is full. */
   draw(): boolean;
 }
 
 export interface Frames {
-  /** Something may look different. Cheap; any number of times. `urgent`: somebody waits for it. */
+  /** Requests a redraw. Cheap to call repeatedly. Set `urgent` if the user is waiting for it. */
   dirty(urgent?: boolean): void;
-  /** The line takes output again. */
+  /** Signals that the output is writable again. */
   drained(): void;
   stop(): void;
 }
 
 export function createFrames({ clock, everyMs, draw }: FramesOptions): Frames {
-  /** When the next frame is due that nobody waits for. */
+  /** When the next non-urgent frame is due. */
   let nextAt = Number.NEGATIVE_INFINITY;
   let isDirty = false;
   let blocked = false;
@@ -42,7 +42,7 @@ export function createFrames({ clock, everyMs, draw }: FramesOptions): Frames {
     if (blocked || !isDirty) return;
     const now = clock.monotonic();
     const at = Math.max(now, urgent ? nextAt - everyMs : nextAt);
-    // After all keys that came together, but without a timer: a process that sleeps on a busy host waits for its turn.
+    // Draw after the current batch of keys. Avoid a timer, because a sleeping process wakes late on a busy host.
     if (urgent && at === now) return queueMicrotask(frame);
     if (timer !== undefined && timerAt <= at) return;
     timer?.cancel();

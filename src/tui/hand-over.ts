@@ -16,20 +16,23 @@ export interface HandOverOptions {
   readonly clock: Clock;
   readonly rng: Rng;
   readonly signal: AbortSignal;
-  /** The key before the keys of the console itself. */
+  /** The prefix key for console shortcuts. */
   readonly prefix: string;
   flash(level: 'info' | 'warn' | 'error', text: string): void;
 }
 
 const encode = (text: string): Uint8Array => new TextEncoder().encode(text);
 
-/** What a program may have left on: alternate screen, mouse, focus and paste reports, a hidden cursor, colours. */
+/**
+ * Resets modes that a program may have left on: alternate screen, mouse, focus and paste reporting, hidden cursor and
+ * colours.
+ */
 const restored = encode(
   '\u0018\u001b[?1049l\u001b[!p\u001b[?1000l\u001b[?1002l\u001b[?1003l\u001b[?1004l\u001b[?1005l\u001b[?1006l' +
     '\u001b[?1015l\u001b[?2004l\u001b[?1l\u001b>\u001b[?25h\u001b[0m\u001b(B',
 );
 
-/** Resolves when it was left or has ended. Throws `Unavailable` with the reason when it never opened. */
+/** Resolves when the console is detached or ends. Throws `Unavailable` with the reason if it never opened. */
 export async function handOverConsole(
   wire: TerminalWire,
   request: ConsoleRequest,
@@ -61,14 +64,14 @@ function join(
   let isWarningShown = false;
   let isRepaintDue = false;
   let { size } = wire;
-  /** One after another: the terminal is told in the order that things happen. */
+  /** Chain the writes, so they reach the terminal in order. */
   let written = Promise.resolve();
   const write = (bytes: Uint8Array): Promise<void> => {
     written = written.then(() => wire.write(bytes));
     return written;
   };
   const say = (text: string): void => {
-    // A terminal that takes nothing any more has ended, and then the whole UI does.
+    // A write only fails if the terminal has closed, which ends the whole UI.
     write(encode(`\r\n\u001b[0m-- ${plain(text)} --\r\n`)).catch(() => undefined);
   };
   const prefix = keyTitle(options.prefix);
@@ -105,7 +108,7 @@ function join(
   });
   const input = inputFor(link, options.rng);
   const tellSize = (): void => {
-    // A line that is lost now is told by its end, and the next one begins with the size.
+    // A lost connection is reported when it closes, and the size is sent again on reconnect.
     if (link.isOpen) link.control({ kind: 'resize', size }).catch(() => undefined);
   };
   wire.onResize((now) => {
@@ -132,7 +135,7 @@ const inputFor = (link: ConsoleLink, rng: Rng): PaneInput =>
     onProgress: () => undefined,
   });
 
-/** The whole terminal has no title that says where the keys go. */
+/** Describes the target, because a full-screen console has no title bar. */
 const placeText = ({ kind, host, target }: ConsoleRequest, cell: string): string =>
   host === true
     ? `shell on host ${target}`
@@ -150,7 +153,7 @@ function act(
       return leave();
     case 'close':
       if (!link.isOpen) return say('cannot close the console while disconnected');
-      // A line that is lost now is told by its end.
+      // A lost connection is reported when it closes.
       link.control({ kind: 'close' }).catch(() => undefined);
       return;
     case 'resume':
@@ -165,5 +168,5 @@ function act(
   }
 }
 
-/** Reasons come from the network. */
+/** Replaces control characters, because error messages come from the network. */
 const plain = (text: string): string => text.replace(/\p{Cc}/gu, ' ');

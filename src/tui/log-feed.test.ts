@@ -3,7 +3,7 @@ import { buildActual } from '../../test/kit/builders.ts';
 import { instance, World } from '../../test/kit/tui/log-feed-world.ts';
 
 describe('all instances of an LRP', () => {
-  test('it says when the list of instances may be old', async () => {
+  test('adds a note when the instance list may be stale', async () => {
     const world = new World().begin();
     await world.instances(instance(0));
     world.stale('no quorum');
@@ -12,7 +12,7 @@ describe('all instances of an LRP', () => {
     await world.end();
   });
 
-  test('lines come in the order of their time, with what they belong to', async () => {
+  test('orders lines by timestamp and labels them with their source', async () => {
     const world = new World().begin({ since: 5 });
     await world.instances(instance(0), instance(1));
     expect(world.logs.map(({ query }) => query)).toMatchObject([
@@ -30,7 +30,7 @@ describe('all instances of an LRP', () => {
     expect(world.clock.pendingTimers).toBe(0);
   });
 
-  test('a new instance joins with a note and is read from its beginning; the end of one is told in its place', async () => {
+  test('reads a new instance from the start, with notes when instances join or exit', async () => {
     const world = new World().begin();
     await world.instances(instance(0));
     await world.log(0).opens();
@@ -48,7 +48,7 @@ describe('all instances of an LRP', () => {
     await world.end();
   });
 
-  test('the note at the end stands at the time of the end, whenever somebody looks', async () => {
+  test('timestamps an exit note with the exit time, not the viewing time', async () => {
     const world = new World().begin();
     await world.clock.advance(60_000);
     await world.instances(instance(0), instance(1));
@@ -69,7 +69,7 @@ describe('all instances of an LRP', () => {
     await world.end();
   });
 
-  test('a lost line: read again from the last moment, nothing twice, nothing lost', async () => {
+  test('resumes after a lost connection without duplicating or losing lines', async () => {
     const world = new World().begin();
     await world.instances(instance(0));
     await world.log(0).opens();
@@ -84,7 +84,7 @@ describe('all instances of an LRP', () => {
     expect(world.logs).toHaveLength(2);
     expect(world.log(1).query).toMatchObject({ target: 'web/0', since: 20 });
     await world.log(1).opens();
-    // The workload wrote it three times in one moment.
+    // The workload wrote this line three times with the same timestamp.
     for (let times = 0; times < 3; times++) await world.log(1).line(20, 'b');
     await world.log(1).line(20, 'b2');
     await world.log(1).line(30, 'c');
@@ -102,7 +102,7 @@ describe('all instances of an LRP', () => {
     await world.end();
   });
 
-  test('fifty are read, the others are told, and get their turn', async () => {
+  test('follows 50 instances, notes the rest and starts another when one exits', async () => {
     const world = new World().begin();
     const all = Array.from({ length: 60 }, (_, index) => instance(index));
     await world.instances(...all);
@@ -116,7 +116,7 @@ describe('all instances of an LRP', () => {
     await world.end();
   });
 
-  test('no instance is said', async () => {
+  test('adds a note when there are no instances', async () => {
     const world = new World().begin();
     await world.instances();
     await world.clock.advance(500);
@@ -124,7 +124,7 @@ describe('all instances of an LRP', () => {
     await world.end();
   });
 
-  test('a name that does not exist is said, and no lines are promised', async () => {
+  test('reports a service that does not exist', async () => {
     const world = new World();
     world.exists = false;
     world.begin();
@@ -135,7 +135,7 @@ describe('all instances of an LRP', () => {
   });
 });
 
-test('an instance that could not be started has no last words to look for', async () => {
+test('does not request logs for an instance that failed to start', async () => {
   const world = new World().begin();
   const crashReason = 'failed to create container: cannot pull image a/b:1: no such host';
   await world.instances(buildActual({ guid: 'web', index: 0, state: 'CRASHED', crashCount: 3, crashReason }));
@@ -147,7 +147,7 @@ test('an instance that could not be started has no last words to look for', asyn
   await world.end();
 });
 
-test('an instance without a container: how it is, and its last words', async () => {
+test('shows the state and last output of an instance without a container', async () => {
   const world = new World().begin({ target: { instance: 'web/1' }, tail: 200 });
   await world.instances(
     instance(0),
@@ -177,7 +177,7 @@ test('an instance without a container: how it is, and its last words', async () 
   await world.end();
 });
 
-test('a pane gets the last words of a crash and the note at their end, and nothing besides', async () => {
+test("a pane shows only a crash's last output and its exit note", async () => {
   const world = new World().begin({ isBrief: true });
   const change = { state: 'CRASHED', crashCount: 3, crashReason: 'exited with status 7' } as const;
   await world.instances(buildActual({ guid: 'web', index: 0, ...change }));
@@ -196,7 +196,7 @@ test.each([
   ['pane', { isBrief: true }],
   ['page', {}],
 ] as const)(
-  'a %s also gets them while the instance runs again, unless the crash was long ago',
+  'a %s also requests the crash output of a restarted instance, unless the crash is old',
   async (_, request) => {
     const world = new World().begin(request);
     const crashed = (index: number, agoMs: number) => {
@@ -212,7 +212,7 @@ test.each([
   },
 );
 
-test('of many without a container a few are told, and how many more there are', async () => {
+test('lists the first few instances without a container and counts the rest', async () => {
   const world = new World().begin();
   const waiting = Array.from({ length: 12 }, (_, index) => buildActual({ guid: 'web', index }));
   await world.instances(instance(20), ...waiting);
@@ -222,14 +222,14 @@ test('of many without a container a few are told, and how many more there are', 
   await world.end();
 });
 
-test('one instance: its index only', async () => {
+test('reads only the requested instance', async () => {
   const world = new World().begin({ target: { instance: 'web/1' } });
   await world.instances(instance(0), instance(1));
   expect(world.logs.map(({ query }) => query.target)).toEqual(['web/1']);
   await world.end();
 });
 
-test('a task, and what cannot be read is a note', async () => {
+test('follows a task and shows a note if its logs cannot be read', async () => {
   const world = new World().begin({ target: { task: 'night' } });
   await world.clock.settle();
   expect(world.log(0).query).toMatchObject({ target: 'night', task: true, follow: true });
@@ -247,7 +247,7 @@ test('a task, and what cannot be read is a note', async () => {
   await world.end();
 });
 
-test('the crash before: read once, not followed', async () => {
+test('reads previous logs once, without following', async () => {
   const world = new World().begin({ previous: true });
   await world.clock.settle();
   expect(world.logs.map(({ query }) => query)).toMatchObject([
@@ -264,7 +264,7 @@ test('the crash before: read once, not followed', async () => {
   await world.end();
 });
 
-test('at most ten batches a second, and a page that takes nothing holds the cell back', async () => {
+test('delivers at most ten batches per second and applies backpressure to the cell', async () => {
   const world = new World().begin();
   await world.instances(instance(0));
   await world.log(0).opens();
@@ -288,7 +288,7 @@ test('at most ten batches a second, and a page that takes nothing holds the cell
 test.each([
   [undefined, ['web/0: of main', 'web/0:vpn: of vpn', 'web/0:cache: of cache']],
   ['cache', ['web/0:cache: of cache']],
-])('the lines of sidecars have their names; asked for: %s', async (sidecar, texts) => {
+])('labels sidecar lines with their name (requested: %s)', async (sidecar, texts) => {
   const world = new World();
   world.sidecars = [{ name: 'vpn' }, { name: 'cache' }];
   await world.begin({ sidecar }).instances(instance(0));

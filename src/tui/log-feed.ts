@@ -1,6 +1,6 @@
 /**
- * The output for a logs page, in order and in batches: of one instance, of all present and future instances of an
- * LRP, or of a task. It survives lost connections, and no line comes twice.
+ * Feeds a logs page with ordered batches of output from an instance, a task, or all current and future instances of an
+ * LRP. It resumes after lost connections without duplicating lines.
  */
 
 import { describeEnd } from '../api/cells/log-end.ts';
@@ -20,20 +20,20 @@ import type { ClusterConnection } from './connection.ts';
 import { instanceStateNote, isAsked, type LogRequest, mayHaveWritten } from './core/log-request.ts';
 import type { LogLine } from './core/logs/log-buffer.ts';
 
-/** Instances that are read at once, for a page and for a pane. */
+/** Maximum concurrent log streams, for a page and for a pane. */
 const streamsMax = 50;
 const briefStreams = 8;
-/** Batches come no faster than people and screens can take them. */
+/** Throttles batches to a rate that the screen and the reader can keep up with. */
 const batchEveryMs = 100;
 const batchMaxLines = 5_000;
-/** So much may wait for the page; then the cells are read no further. */
+/** Buffer limits. Beyond them, reading from the cells pauses until the page catches up. */
 const waitingMaxLines = 10_000;
 const waitingMaxBytes = 16 * 1024 * 1024;
-/** Instances without a container that are told of, one by one. */
+/** Maximum number of instances without a container to list individually. */
 const silentMax = 10;
 const lastWordsLines = 20;
 const crashNewsMs = 10 * 60_000;
-/** Between two tries to follow which instances there are. */
+/** Delay between attempts to watch the instance list. */
 const rewatchMs = 1_000;
 
 export interface LogFeedOptions {
@@ -41,11 +41,11 @@ export interface LogFeedOptions {
   readonly clock: Clock;
   readonly request: LogRequest;
   readonly signal: AbortSignal;
-  /** Writes a time of day as the other times on the screen. */
+  /** Formats a time of day to match the rest of the screen. */
   timeOf(at: Millis): string;
 }
 
-/** Ends when the signal aborts. Never throws: what fails is a line of the stream `note`. */
+/** Runs until the signal aborts. Never throws: errors become lines on the `note` stream. */
 export async function* openLogs(options: LogFeedOptions): AsyncGenerator<readonly LogLine[]> {
   const feed = new LogFeed(options);
   feed.start();
@@ -59,11 +59,11 @@ export async function* openLogs(options: LogFeedOptions): AsyncGenerator<readonl
 interface Source {
   readonly name: string;
   readonly cell: string;
-  /** Unique among those that are read: the instance's guid, or the task's. */
+  /** The instance or task GUID, unique among the open sources. */
   readonly id: string;
 }
 
-/** `lastWords`: the end of what the container wrote that crashed, while there is no other. */
+/** `lastWords` is the final output of a crashed container. */
 type ReadKind = 'task' | 'previous' | 'lastWords';
 
 class LogFeed {
@@ -73,7 +73,7 @@ class LogFeed {
   readonly #reader: Retry;
   readonly #merge = new LogMerge();
   readonly #sources = new Map<string, Source>();
-  /** The task that is read, if it is one, as it was last seen. */
+  /** The last known state of the task, if the target is a task. */
   #task: Task | undefined;
   #out: LogLine[] = [];
   #outBytes = 0;
@@ -116,7 +116,7 @@ class LogFeed {
       for (const { text } of lines) this.#outBytes -= text.length;
       for (const resume of this.#room.splice(0)) resume();
       if (lines.length > 0) yield lines;
-      // Aborted: the loop ends.
+      // If the signal aborts during the pause, the loop ends.
       await pause(clock, batchEveryMs, this.#signal);
     }
   }
@@ -134,7 +134,7 @@ class LogFeed {
     else void this.#follow(target);
   }
 
-  // Which instances there are.
+  // Tracking instances.
 
   async #follow(target: Exclude<LogRequest['target'], { task: string }>): Promise<void> {
     const { request } = this.#options;
@@ -161,7 +161,7 @@ class LogFeed {
     }).catch((error: unknown) => this.#note(`-- ${messageOf(error)} --`));
   }
 
-  /** Nothing to read: the name is wrong, or only the stored logs know it. */
+  /** Explains why there is nothing to read, such as a wrong name or one that only stored logs know. */
   async #tellNone(): Promise<void> {
     const { request, connection } = this.#options;
     if ('task' in request.target) return;
@@ -178,12 +178,12 @@ class LogFeed {
     else this.#note('-- no instance has a container yet --');
   }
 
-  /** Those that have no container: how they are, and of one that crashed its last words. */
+  /** Reports the state of instances without a container, and the last output of those that crashed. */
   #tellSilent(silent: readonly ActualLrp[]): void {
     const { isBrief = false } = this.#options.request;
     const told = [...silent].sort((a, b) => a.index - b.index).slice(0, silentMax);
     const crashed = told.filter((each) => each.presence === 'ORDINARY' && mayHaveWritten(each));
-    // The note at the end of their lines says as much.
+    // In a pane, the exit note after a crashed instance's lines already covers this.
     for (const instance of told)
       if (!isBrief || !crashed.includes(instance)) this.#note(instanceStateNote(instance));
     if (silent.length > told.length)
@@ -193,7 +193,10 @@ class LogFeed {
     for (const instance of crashed) this.#readEnded(instance, 'lastWords');
   }
 
-  /** In a crash loop the new container has often written nothing yet. And stored logs do not say how the last one ended. */
+  /**
+   * Reads the output of recent crashes. In a crash loop the new container is often still silent, and stored logs do not
+   * record how the last one exited.
+   */
   #readLateCrashes(instances: readonly ActualLrp[]): void {
     const since = this.#options.clock.now() - crashNewsMs;
     const again = instances.filter(
@@ -213,7 +216,7 @@ class LogFeed {
     await this.#read({ name: guid, cell: this.#task?.cellId ?? '', id: guid }, 'task');
   }
 
-  /** Whether it is worth waiting for more: a task that has ended says nothing new. */
+  /** Refreshes the task's state, to tell whether more output can be expected. */
   async #lookAtTask(guid: string): Promise<void> {
     const params = { guid: guid as TaskGuid };
     try {
@@ -223,7 +226,7 @@ class LogFeed {
         { signal: this.#signal },
       );
     } catch (error) {
-      // While no server answers the task is as it was; one that is gone is waited for no longer.
+      // Keep the last known state while the servers are unreachable, but stop waiting for a deleted task.
       if (error instanceof SkepError && error.code === 'ResourceNotFound') this.#task = undefined;
     }
   }
@@ -251,14 +254,14 @@ class LogFeed {
     }
   }
 
-  // What they write.
+  // Reading output.
 
   #readEnded(record: ActualLrp, kind: ReadKind): void {
     const name = instanceName(record.guid, record.index);
     void this.#read({ name, cell: record.cellId ?? '', id: name }, kind, record);
   }
 
-  /** Never rejects: what happens to one log is told, and the others continue. */
+  /** Never rejects. An error in one log is reported, and the others continue. */
   async #read(source: Source, kind: ReadKind, record?: ActualLrp): Promise<void> {
     const { tail, since } = this.#options.request;
     const task = kind === 'task';
@@ -285,9 +288,9 @@ class LogFeed {
     const { id, name, cell } = source;
     this.#sources.set(id, source);
     this.#merge.add(id, clock.monotonic());
-    // An older cell does not say when the container ended. It was not before its last line.
+    // Older cells do not report when the container exited, so the last line's time is the fallback.
     let lastAt: Millis | undefined;
-    // The note stands in its place among the lines: after the last one of its own.
+    // Merge the note like any other line, so it follows this source's last line.
     const close = (text: string, at = clock.now()): void => {
       this.#merge.push({ stream: id, at, channel: 'note', text }, clock.monotonic());
       this.#merge.end(id);

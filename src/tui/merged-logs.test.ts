@@ -1,4 +1,4 @@
-/** Logs of several sources as one page sees them. */
+/** Tests merging the logs of several sources for one page. */
 
 import { expect, test } from 'vitest';
 import { virtualClock } from '../../test/kit/virtual-clock.ts';
@@ -32,7 +32,7 @@ async function read(open: OpenLogs, ms: number, from: LogRequest = request): Pro
 
 const asked = (target: LogRequest['target']): string => ('lrp' in target ? target.lrp : 'other');
 
-test('lines of both come in the order of time, each as it was', async () => {
+test('merges lines from both sources in timestamp order', async () => {
   const open: OpenLogs = async function* ({ target }) {
     yield asked(target) === 'web'
       ? [line('web/0', 1), line('web/0', 4)]
@@ -41,7 +41,7 @@ test('lines of both come in the order of time, each as it was', async () => {
   expect(await read(open, 3_000)).toEqual(['web/0 1', 'odd/0 2', 'odd/0 3', 'web/0 4']);
 });
 
-test('one that says nothing holds the other up for a moment only', async () => {
+test('a silent source only delays the other briefly', async () => {
   const open: OpenLogs = async function* ({ target }, signal) {
     if (asked(target) === 'web') yield [line('web/0', 1)];
     else await new Promise((resolve) => signal.addEventListener('abort', resolve, { once: true }));
@@ -50,7 +50,7 @@ test('one that says nothing holds the other up for a moment only', async () => {
   expect(await read(open, 3_000)).toEqual(['web/0 1']);
 });
 
-test('of one alone nothing is put in order', async () => {
+test('passes a single source through without reordering', async () => {
   const open: OpenLogs = async function* () {
     yield [line('web/0', 2), line('web/1', 1)];
   };

@@ -1,4 +1,4 @@
-/** The logs of several LRPs, instances or tasks as one, in the order of time. */
+/** Merges the logs of several LRPs, instances or tasks in timestamp order. */
 
 import { type Clock, pause } from '../base/clock.ts';
 import { LogMerge, type MergedLine } from '../client/core/log-merge.ts';
@@ -7,9 +7,9 @@ import type { LogLine } from './core/logs/log-buffer.ts';
 
 export type OpenLogs = (request: LogRequest, signal: AbortSignal) => AsyncIterable<readonly LogLine[]>;
 
-/** How often it is looked whether lines may be shown. */
+/** How often to check for lines that are ready to show. */
 const lookMs = 100;
-/** What has written nothing by then is not waited for. */
+/** How long to wait for a source's first output. */
 const silentMs = 1_500;
 
 /** Ends when the signal aborts. */

@@ -25,12 +25,12 @@ function write(path: string, text: string): void {
   writeFileSync(join(home, path), text);
 }
 
-test('nothing is there at first, and that is no problem', async () => {
+test('treats missing files as empty, without an error', async () => {
   expect(await open().load()).toEqual({ settings: {}, commandHistory: [], problem: '' });
   expect(await open().keys(parse)).toEqual({ keys: {}, problem: '' });
 });
 
-test('what is kept is found again, but for read-only mode', async () => {
+test('saves and restores the history and settings, except read-only mode', async () => {
   await open().keep(settings, [':cells', ':lrps'], silent);
   expect(await open().load()).toEqual({
     settings: { theme: 'light', times: 'utc', wide: true },
@@ -40,7 +40,7 @@ test('what is kept is found again, but for read-only mode', async () => {
   expect(statSync(join(home, '.local/state/skep/ui.json')).mode & 0o777).toBe(0o600);
 });
 
-test('the newest of many is kept, and of a long history the end', async () => {
+test('keeps the last of many writes and trims a long history', async () => {
   const files = open();
   const lines = Array.from({ length: 500 }, (_, index) => `scale web ${index}`);
   const writes = Array.from({ length: 20 }, (_, index) =>
@@ -54,13 +54,13 @@ test('the newest of many is kept, and of a long history the end', async () => {
   expect(readdirSync(join(home, '.local/state/skep'))).toEqual(['ui.json']);
 });
 
-test('several UIs keep their settings at the same time', async () => {
+test('handles concurrent saves from several UIs', async () => {
   await Promise.all(Array.from({ length: 20 }, () => open().keep(settings, ['cells'], silent)));
   expect((await open().load()).commandHistory).toEqual(['cells']);
   expect(readdirSync(join(home, '.local/state/skep'))).toEqual(['ui.json']);
 });
 
-test('XDG folders go before the home', async () => {
+test('prefers XDG directories to the home directory', async () => {
   const state = join(home, 'state');
   await open({ XDG_STATE_HOME: state }).keep(settings, [], silent);
   expect(readdirSync(join(state, 'skep'))).toEqual(['ui.json']);
@@ -73,28 +73,28 @@ test.each([
   ['cut off', '{"settings": {"the'],
   ['of another program', '[1, 2]'],
   ['of a later version', '{"settings": {"times": "sidereal"}, "commandHistory": []}'],
-])('a state file %s counts for nothing, and that is said', async (_, text) => {
+])('ignores and reports an invalid state file: %s', async (_, text) => {
   write('.local/state/skep/ui.json', text);
   const kept = await open().load();
   expect(kept).toMatchObject({ settings: {}, commandHistory: [] });
   expect(kept.problem).toContain('ui.json');
 });
 
-test('files that cannot be read say so', async () => {
+test('reports unreadable files', async () => {
   mkdirSync(join(home, '.local/state/skep/ui.json'), { recursive: true });
   mkdirSync(join(home, '.config/skep/keys.yaml'), { recursive: true });
   expect((await open().load()).problem).toMatch(/EISDIR/);
   expect((await open().keys(parse)).problem).toMatch(/EISDIR/);
 });
 
-test('keys that make no sense change none, and it is said where', async () => {
+test('ignores an invalid keys.yaml and reports the offending entry', async () => {
   write('.config/skep/keys.yaml', '{"describe": 3}');
   const { keys, problem } = await open().keys(parse);
   expect(keys).toEqual({});
   expect(problem).toMatch(/keys\.yaml: describe: .*using the default keys/);
 });
 
-test('a home that cannot be written is said once, and saving a page says it each time', async () => {
+test('reports an unwritable home once for settings, and throws when saving a page', async () => {
   write('.local', 'a file where a directory should be');
   const told: string[] = [];
   const files = open();
@@ -104,7 +104,7 @@ test('a home that cannot be written is said once, and saving a page says it each
   await expect(files.saveText('cells', 'x')).rejects.toThrow(/ENOTDIR/);
 });
 
-test('a page is saved under a name that is one, whatever it is called', async () => {
+test('sanitizes the file name of a saved page', async () => {
   const files = open();
   const path = await files.saveText('../../logs(web) \u001b[31m', 'lines\n');
   expect(path).toBe(join(home, '.local/state/skep/dumps/logs-web-31m-2026-11-21T120005.txt'));

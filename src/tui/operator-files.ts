@@ -17,7 +17,7 @@ type Environment = Readonly<Record<string, string | undefined>>;
 
 const historyMax = 200;
 
-/** Not the order: whoever opens the UI sees first what is broken. */
+/** The sort order is not saved, so the UI always opens with unhealthy rows first. */
 const viewSchema = z.object({ columns: z.array(z.string()).optional() });
 const stateSchema = z.object({
   /** Absent in files from releases before 0.4.0, which saved the `dark` theme even if the user never chose it. */
@@ -38,30 +38,30 @@ const migrateState = ({ version, settings, commandHistory }: z.infer<typeof stat
   commandHistory,
 });
 
-/** What was kept, as far as it can be read. */
+/** The saved state, if it could be read. */
 export interface Kept {
   readonly settings: { readonly [K in Exclude<keyof Settings, 'readOnly'>]?: Settings[K] | undefined };
   readonly commandHistory: readonly string[];
-  /** Why nothing of it counts; '' when all is well, and when there is no file yet. */
+  /** Why the file was ignored. Empty if it is valid or does not exist yet. */
   readonly problem: string;
 }
 
 export interface OperatorFiles {
-  /** Never throws: a file that cannot be read is as one that is not there, and its `problem` says why. */
+  /** Never throws. An unreadable file is treated as missing, and `problem` gives the reason. */
   load(): Promise<Kept>;
-  /** Writes what is to be kept, one write at a time; what fails is told once. */
+  /** Saves the state, one write at a time. Only the first failure is reported. */
   keep(
     settings: Settings,
     commandHistory: readonly string[],
     onProblem: (text: string) => void,
   ): Promise<void>;
-  /** Keys by action; `problem` says why the file counts for nothing. `parse` reads YAML. */
+  /** Loads key bindings by action, using `parse` for YAML. `problem` explains why the file was ignored. */
   keys(parse: (text: string) => unknown): Promise<{ readonly keys: KeyChanges; readonly problem: string }>;
-  /** Writes a file of that name's stem in the directory of dumps; resolves with its path. */
+  /** Writes a file based on `name` to the dumps directory and resolves with its path. */
   saveText(name: string, text: string): Promise<string>;
 }
 
-/** @param now milliseconds since 1970: dumps carry the time in their names */
+/** @param now returns the Unix time in milliseconds, used in dump file names */
 export function operatorFiles(env: Environment, now: () => number): OperatorFiles {
   const home = env['HOME'] ?? '/';
   const stateFolder = join(env['XDG_STATE_HOME'] || join(home, '.local/state'), 'skep');
@@ -77,7 +77,7 @@ export function operatorFiles(env: Environment, now: () => number): OperatorFile
       next = undefined;
       try {
         await mkdir(stateFolder, { recursive: true, mode: 0o700 });
-        // Another UI may do the same at the same time.
+        // Use a per-process temporary file, because another UI may be saving concurrently.
         await writeDurably(statePath, text, { draft: `${statePath}.${process.pid}.new` });
       } catch (error) {
         if (!isTold) onProblem(`cannot save the settings: ${messageOf(error)}`);
@@ -135,7 +135,7 @@ function problemOf(error: unknown): string {
   return `${where === '' ? '' : `${where}: `}${issue?.message ?? 'invalid format'}`;
 }
 
-/** Text is '' where there is no file, and where it is not ours to read: then the problem says so. */
+/** Returns empty text for a missing or unreadable file, and sets `problem` if it is unreadable. */
 async function readIfThere(path: string): Promise<{ readonly text: string; readonly problem: string }> {
   try {
     return { text: decodeText(await readFile(path), path), problem: '' };
@@ -149,7 +149,7 @@ function parseJson(text: string): unknown {
   try {
     return JSON.parse(text) as unknown;
   } catch {
-    // The schema refuses undefined.
+    // The schema rejects undefined.
     return undefined;
   }
 }

@@ -8,47 +8,45 @@ import { type Rng, randomName } from '../base/core/rng.ts';
 import type { PaneView } from './core/consoles/workspace.ts';
 import type { Size } from './core/screen/key.ts';
 
-// The terminal emulator of one pane as a port: consoles.ts feeds it, the workspace draws it. The real one is
-// terminal/emulator.ts, with xterm.
+// A pane's terminal emulator: consoles.ts writes to it and the workspace draws it. Implemented with xterm in
+// terminal/emulator.ts.
 
 export interface PaneEmulator extends PaneView {
-  /**
-   * Takes output of the program, whatever it is; resolves when more may be given, which is at once until 256 KiB wait.
-   */
+  /** Writes arbitrary program output. Resolves when ready for more, which is immediately until 256 KiB are buffered. */
   write(data: Uint8Array): Promise<void>;
-  /** From here on it has so many cells, at least one. */
+  /** Resizes the screen, to at least one cell. */
   resize(size: Size): void;
-  /** An empty screen without scrollback: a screen that is painted follows. */
+  /** Clears the screen and scrollback before a repaint. */
   reset(): void;
-  /** As the program set it, at most 512 bytes of it, without control characters; '' when it did not. */
+  /** The title set by the program, or ''. At most 512 bytes, without control characters. */
   readonly title: string;
-  /** The program asked for pastes to be told from typing. */
+  /** Whether the program enabled bracketed paste mode. */
   readonly bracketedPaste: boolean;
-  /** The program asked for the other sequences of the arrow keys. */
+  /** Whether the program enabled application mode for the arrow keys. */
   readonly applicationCursor: boolean;
   readonly cursorRow: number;
   /** Scrollback and screen as lines, oldest first. */
   text(): readonly string[];
-  /** Frees it; nothing may be asked of it afterwards. */
+  /** Disposes of the emulator. It must not be used afterwards. */
   close(): void;
 }
 
 export interface PaneEmulatorOptions {
   readonly size: Size;
-  /** `\n` alone also returns: what has no terminal of its own writes so. */
+  /** Treats a line feed as CRLF, for programs that run without a TTY. */
   readonly convertsNewlines: boolean;
-  /** What the terminal answers to the program's questions, such as where the cursor is. */
+  /** Receives the terminal's replies to program queries, such as the cursor position. */
   onAnswer(answer: string): void;
   onBell(): void;
-  /** Something may look different. */
+  /** Called when the screen may have changed. */
   onChange(): void;
 }
 
 export type CreatePaneEmulator = (options: PaneEmulatorOptions) => PaneEmulator;
 
-/** A paste that is larger is refused whole. */
+/** A larger paste is rejected entirely. */
 const waitingMaxBytes = 16 * 1024 * 1024;
-/** Sent at once: what a reader that does not read holds back. */
+/** Chunk size for sending, which limits how much a stalled reader holds up. */
 const pieceBytes = 8 * 1024;
 
 const pauseReasons = {

@@ -12,17 +12,17 @@ import type { CreatePaneEmulator, PaneEmulator } from './pane-input.ts';
 import { PaneInput } from './pane-input.ts';
 import { ProgramLink, type RunProgram } from './program-link.ts';
 
-/** A border that is dragged gives many sizes; the program is told of the last. */
+/** Dragging a border causes many resizes, so only the last size is sent to the program. */
 const resizeMs = 50;
-/** Who types while the program ends types on for a while: no key closes the pane until so long after the last. */
+/** The user may still be typing when the program exits, so keys only close the pane after a pause this long. */
 const typingMs = 1_000;
-/** A shell that was left by `exit`: what is typed right behind that must not run as keys of the pages. */
+/** Delay before closing a pane after `exit`, so trailing keystrokes do not trigger page actions. */
 const leftMs = 400;
-/** A cell that does not end a session by then: the pane goes all the same. */
+/** The pane closes after this long even if the cell has not confirmed ending the session. */
 const endMs = 15_000;
-/** What a program asks and does not read the answers of. */
+/** Limits queued terminal replies for a program that sends queries but never reads. */
 const answersMaxBytes = 64 * 1024;
-/** From here on it is said how much of a paste is left. */
+/** Paste progress is shown while more than this remains. */
 const largePasteBytes = 64 * 1024;
 
 export interface PaneSessionOptions {
@@ -33,11 +33,11 @@ export interface PaneSessionOptions {
   readonly runProgram: RunProgram;
   readonly request: ConsoleRequest;
   readonly size: Size;
-  /** Something of it looks different. */
+  /** Called when the pane needs redrawing. */
   onChange(): void;
   onBell(): void;
   flash(level: 'info' | 'warn' | 'error', text: string): void;
-  /** It was ended on request: the pane may go. */
+  /** Called when the user has ended the session and the pane can be removed. */
   onGone(): void;
 }
 
@@ -56,14 +56,14 @@ export class PaneSession implements PaneScreen {
   readonly #input: PaneInput;
   #link: PaneLink;
   #message = 'connecting';
-  /** What the pane has room for; the session's terminal may have the size of another client's. */
+  /** The pane's size. The session's terminal may have another client's size. */
   #room: Size;
   #leads = true;
   #resizing: Timer | undefined;
   #ending: Timer | undefined;
   #isEnding = false;
   #hasFailed = false;
-  /** When it ended, or when somebody typed after that. */
+  /** When the session ended, or the time of the last keystroke since then. */
   #typedAt = 0;
   #closing: Timer | undefined;
 
@@ -88,7 +88,7 @@ export class PaneSession implements PaneScreen {
     void this.#run();
   }
 
-  // What the workspace draws.
+  // State for drawing.
 
   get cell(): string {
     return this.#link.cell;
@@ -110,7 +110,7 @@ export class PaneSession implements PaneScreen {
     if (this.state === 'open' && left > largePasteBytes) return `pasting: ${Math.ceil(left / 1024)} KiB left`;
     return this.state === 'open' ? '' : this.#message;
   }
-  /** Only the error of a `skep` command, because the lines before it may have a password. */
+  /** Returns only the error of a `skep` command, because earlier lines may contain a password. */
   get failure(): string | undefined {
     if (this.state !== 'ended' || !this.#hasFailed) return undefined;
     const lines = this.text();
@@ -145,9 +145,9 @@ export class PaneSession implements PaneScreen {
     return this.#emulator.text();
   }
 
-  // What the operator does.
+  // Operator input.
 
-  /** One key. */
+  /** Sends one keystroke. */
   type(bytes: string): void {
     if (this.state === 'ended') return this.#typedAfterEnd();
     this.#typed(keyInput(bytes, this.#emulator.applicationCursor));
@@ -162,7 +162,7 @@ export class PaneSession implements PaneScreen {
 
   #typed(text: string): void {
     if (this.#isReadOnly) return;
-    // Who types decides on the size of the terminal, says the cell.
+    // The cell sizes the terminal for the client that is typing.
     if (!this.#leads) {
       this.#leads = true;
       this.#emulator.resize(this.#room);
@@ -170,7 +170,7 @@ export class PaneSession implements PaneScreen {
     if (!this.#input.push(encode(text)) || this.state === 'lost') this.#changed();
   }
 
-  /** The pane has another size, or not: cheap when it has not. */
+  /** Applies the pane's size. Cheap if it has not changed. */
   resize(size: Size): void {
     if (size.columns === this.#room.columns && size.rows === this.#room.rows) return;
     this.#room = size;
@@ -209,7 +209,7 @@ export class PaneSession implements PaneScreen {
     void this.#run();
   }
 
-  /** Ends the session on its cell, then says `onGone`. */
+  /** Ends the session on its cell, then calls `onGone`. */
   end(): void {
     const { clock, request, flash, onGone } = this.#options;
     if (this.state === 'ended' || (!this.#link.isOpen && this.#link.session === undefined)) return onGone();
@@ -220,11 +220,11 @@ export class PaneSession implements PaneScreen {
       flash('warn', `the host did not confirm closing the console for ${request.target}; see :consoles`);
       onGone();
     });
-    // A line that is lost now is told by its end; the timer waits for either.
+    // A lost connection is reported when it closes, and the timer covers that case too.
     this.#link.control({ kind: 'close' }).catch(() => undefined);
   }
 
-  /** Leaves the session to its grace time. */
+  /** Detaches, leaving the session running for its grace period. */
   leave(): void {
     this.#stop.abort();
     this.#resizing?.cancel();
@@ -244,7 +244,7 @@ export class PaneSession implements PaneScreen {
     this.#closing = this.#options.clock.after(leftMs, () => this.#options.onGone());
   }
 
-  // What the cell says.
+  // Messages from the cell.
 
   #newLink(request: ConsoleRequest): PaneLink {
     const { connection, clock, rng, runProgram, flash } = this.#options;
@@ -269,7 +269,7 @@ export class PaneSession implements PaneScreen {
     return request.kind === 'command' ? new ProgramLink(link) : new ConsoleLink(link);
   }
 
-  /** Of a command, and of what is only looked at, the last output is what one came for. */
+  /** Only shells close their pane on exit. For commands and read-only sessions, the final output must stay visible. */
   get #isShell(): boolean {
     return !this.#isReadOnly && (this.#options.request.args ?? []).length === 0;
   }
@@ -292,7 +292,7 @@ export class PaneSession implements PaneScreen {
     this.state = 'open';
     if (resumed) this.#emulator.reset();
     this.#leads = !this.#isReadOnly;
-    // What is painted is painted for that size; ours follows at once.
+    // The repaint is for the session's size, so apply that first, then the pane's own.
     if (size !== undefined) this.#emulator.resize(size);
     this.#applySize();
     if (!this.#isReadOnly) this.#input.connect(acksInput);
@@ -303,7 +303,7 @@ export class PaneSession implements PaneScreen {
     if (this.#options.request.kind === 'attach') return this.#emulator.resize(this.#room);
     if (this.#isReadOnly) return;
     if (this.#leads) this.#emulator.resize(this.#room);
-    // A line that is lost now is told by its end, and the next one begins with the size.
+    // A lost connection is reported when it closes, and the size is sent again on reconnect.
     if (this.#link.isOpen) this.#link.control({ kind: 'resize', size: this.#room }).catch(() => undefined);
   }
 

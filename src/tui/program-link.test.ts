@@ -1,9 +1,9 @@
-/** A real command in a pane: typed after `:`, it shows its output, takes keys, and says how it ended. */
+/** Tests a `:` command running in a pane: its output, input and exit status. */
 import { expect, test } from 'vitest';
 import { PaneWorld } from '../../test/kit/tui/pane-world.ts';
 import { openTab } from './core/consoles/workspace.ts';
 
-test('it runs at the size of its pane, takes what is typed, and its pane says that it is done', async () => {
+test('runs a command in a pane, forwards input and reports completion', async () => {
   const world = new PaneWorld();
   world.workspace = openTab(world.workspace, { kind: 'command', target: 'skep version', args: ['version'] });
   world.sync();

@@ -1,4 +1,4 @@
-/** A `skep` command that runs in a pane, on this machine and on a terminal of its own. */
+/** Runs a local `skep` command in a pane, on its own pseudo-terminal. */
 import type { Control } from '../api/cells/stream-frames.ts';
 import { errorBodyOf, SkepError } from '../base/core/errors.ts';
 import type { ConsoleEnd, ConsoleLinkOptions, PaneLink } from './console-link.ts';
@@ -12,7 +12,7 @@ export interface Program {
   readonly exitCode: Promise<number | undefined>;
 }
 
-/** Starts `skep` with these words; the signal ends it. Throws with the reason when it cannot be started. */
+/** Starts `skep` with these arguments. The signal stops it. Throws if it cannot be started. */
 export type RunProgram = (
   args: readonly string[],
   options: { readonly size: Size; readonly signal: AbortSignal },
@@ -56,7 +56,7 @@ export class ProgramLink implements PaneLink {
   }
 
   retryNow(): void {
-    // Nothing is waited for: it runs here.
+    // A local command has no connection to retry.
   }
 
   send(bytes: Uint8Array): Promise<void> {

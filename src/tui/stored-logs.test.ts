@@ -12,7 +12,7 @@ const { scene, seed } = logFixture();
 const base = Date.UTC(2020, 0, 2);
 const range = (from: number, to: number): number[] =>
   Array.from({ length: to - from + 1 }, (_, at) => from + at);
-/** Three lines share each time. */
+/** Every three lines share a timestamp. */
 const timeOf = (number: number): number => base + Math.floor(number / 3);
 const stored = (numbers: number[]) => numbers.map((number) => logLine(timeOf(number), `line ${number}`));
 const live = (numbers: number[]): LogLine[] =>
@@ -31,7 +31,7 @@ const context: PageContext = {
   settings: { readOnly: false, theme: 'dark', times: 'utc', wide: false },
 };
 
-/** Lines 1 to 3000 are of an earlier container on another cell. The engine has sent 4991 to 5000. */
+/** Lines before 3000 come from an earlier container on another cell. The engine has sent those from 4991 on. */
 async function opened() {
   const { a, b } = await seed();
   const key = a.add(logSource({ instanceGuid: 'old' }), stored(range(1, 2_999)));
@@ -71,7 +71,7 @@ async function opened() {
   return world;
 }
 
-test('it scrolls back to the first line, with each line once, and then asks no more', async () => {
+test('scrolls back to the first line without duplicates, then stops querying', async () => {
   const world = await opened();
   expect(world.all()).toEqual(range(3_001, 5_001));
   world.deleteOldest();
@@ -88,7 +88,7 @@ test('it scrolls back to the first line, with each line once, and then asks no m
   );
 });
 
-test('a filter finds old lines, and without it the page shows what was around them', async () => {
+test('a filter finds old lines, and clearing it shows their context', async () => {
   const world = await opened();
   await world.send({ kind: 'filter', text: 'LINE' });
   await world.send({ kind: 'filter', text: 'line 7$' });
@@ -114,7 +114,7 @@ test('N chooses among matches that all fit on the screen', async () => {
   expect(world.visible()).toEqual(range(67, 76));
 });
 
-test('where the pattern only marks lines, N goes to an old match, and G back to the present', async () => {
+test('in highlight mode, N jumps to an old match and G returns to live output', async () => {
   const world = await opened();
   await world.act('highlight');
   await world.send({ kind: 'filter', text: 'line (7|2500)$' });
@@ -126,7 +126,7 @@ test('where the pattern only marks lines, N goes to an old match, and G back to 
   expect([world.follows(), world.all()]).toEqual([true, []]);
 });
 
-test('cleared lines stay away until somebody scrolls up', async () => {
+test('does not reload cleared lines until the user scrolls up', async () => {
   const world = await opened();
   await world.act('logClear');
   await world.send({ kind: 'tick' });

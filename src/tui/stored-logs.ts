@@ -8,7 +8,7 @@ import { olderServerText, searchLogs } from '../client/log-search.ts';
 import type { LogLine } from './core/logs/log-buffer.ts';
 import type { StoredAnswer, StoredAsk } from './core/logs/stored-part.ts';
 
-/** A page of very long lines has fewer of them. */
+/** Caps a page's size, so it has fewer lines if they are very long. */
 const charsMax = 8 * 1024 * 1024;
 
 /** Never throws. */

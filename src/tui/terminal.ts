@@ -6,62 +6,67 @@ import type { Key, Size } from './core/screen/key.ts';
 import type { Mouse } from './core/screen/mouse.ts';
 
 export interface TerminalFeatures {
-  /** 0 is none: only bold, underline and inverse. */
+  /** 0 means no colour: only bold, underline and inverse. */
   readonly colours: 0 | 8 | 16 | 256;
   /** Absent if the terminal does not report it. */
   readonly background?: Background | undefined;
   readonly unicode: boolean;
-  /** The Linux console, whose fonts have few signs. */
+  /** True for the Linux console, whose fonts have few symbols. */
   readonly isConsole: boolean;
-  /** Over SSH: frames are spaced further apart. */
+  /** True over SSH, where the frame rate is lower. */
   readonly remote: boolean;
 }
 
 export type TerminalEvent =
   | { readonly kind: 'key'; readonly key: Key }
   /**
-   * Pasted as one piece (bracketed paste): never keys. Lines end as the terminal sends them, mostly with a carriage
-   * return. More than a million characters come in several pieces.
+   * A bracketed paste, never interpreted as keys. Line endings are as the terminal sent them, usually carriage returns.
+   * Pastes over a million characters arrive in several chunks.
    */
   | { readonly kind: 'paste'; readonly text: string }
   /** Only while the mouse is on. */
   | { readonly kind: 'mouse'; readonly mouse: Mouse }
   | { readonly kind: 'resize'; readonly size: Size }
-  /** It takes output again after `draw` said that it did not. */
+  /** The terminal is writable again after `draw` returned false. */
   | { readonly kind: 'drained' }
-  /** The line is closed, or a signal asks to end: the exit status that is right for it. */
+  /** The terminal hung up or a termination signal arrived. `exit` is the status to exit with. */
   | { readonly kind: 'ended'; readonly exit: number };
 
 export interface Terminal {
   readonly features: TerminalFeatures;
   readonly size: Size;
-  /** Called for everything that happens until `close`. One listener. */
+  /** Sets the single listener, which receives every event until `close`. */
   listen(listener: (event: TerminalEvent) => void): void;
   /**
-   * Puts the frame on the screen, writing only what differs from what is there. False when the line has not taken what
-   * was written before: nothing was written, draw the newest frame again at `drained`. The frame must not change after.
+   * Draws the frame, writing only the changes. Under backpressure, it writes nothing and returns false; redraw on
+   * `drained`. The frame must not be modified afterwards.
    */
   draw(frame: Frame): boolean;
-  /** Forgets what is on the screen: the next frame is written whole. */
+  /** Forces the next frame to be redrawn in full. */
   invalidate(): void;
   /**
-   * Gives the terminal as it was found to what `run` starts (an editor with inherited stdio), and takes it back when
-   * that is done. Nothing is drawn meanwhile; it resolves and rejects as `run` does.
+   * Restores the terminal and pauses drawing while `run` uses it, for example for an editor with inherited stdio.
+   * Settles with the result of `run`.
    */
   lend<T>(run: () => Promise<T>): Promise<T>;
   /**
-   * Connects the operator's terminal byte for byte: everything typed goes to `input`, what is written to the port goes
-   * to the screen, true colour, mouse and all. Ends when `run` resolves. Also told of new sizes.
+   * Gives `run` raw access to the terminal until it resolves. Input and output pass through byte for byte, including
+   * true colour and mouse, and resizes are reported.
    */
   handOver(run: (wire: TerminalWire) => Promise<void>): Promise<void>;
   /** Job control: restores the terminal, stops the process, and comes back with `fg`. */
   suspend(): void;
-  /** To the clipboard of the outermost terminal by OSC 52 (through tmux and screen); false when it is too long. */
+  /**
+   * Copies to the outermost terminal's clipboard using OSC 52, through tmux and screen. Returns false if the text is
+   * too long.
+   */
   copy(text: string): boolean;
   bell(): void;
-  /** Off at first, and whenever the terminal is somebody else's. With Shift, text is selected all the same. */
+  /**
+   * Toggles mouse reporting. It is off initially and while another program has the terminal. Shift still selects text.
+   */
   mouse(isOn: boolean): void;
-  /** The window's title. */
+  /** Sets the window title. */
   title(text: string): void;
   /** Bytes written to the terminal so far. */
   readonly written: number;
@@ -73,6 +78,6 @@ export interface TerminalWire {
   readonly size: Size;
   onInput(listener: (bytes: Uint8Array) => void): void;
   onResize(listener: (size: Size) => void): void;
-  /** Resolves when the terminal has taken it. */
+  /** Resolves when the terminal has accepted the bytes. */
   write(bytes: Uint8Array): Promise<void>;
 }

@@ -1,6 +1,6 @@
 /**
- * What the cluster says reaches the terminal of an operator through the CLI: every string of every record holds what a
- * terminal would obey, and nothing of it comes out as it is.
+ * Tests the CLI against terminal escape injection. Every string in every record contains escape sequences, and none may
+ * reach the output unescaped.
  */
 import { expect, onTestFinished, test } from 'vitest';
 import { parse } from 'yaml';
@@ -43,7 +43,7 @@ const netInfo = {
 const run = (index: number, change: object) =>
   poison(buildActual({ guid: 'web', index, updatedAt: builtAt, ...change }), actualLrpSchema);
 
-/** One of each noun in each state, as bad as its schema allows. */
+/** Returns a record of each kind in each state, with escape sequences wherever the schema allows. */
 function records(): [key: string, value: string][] {
   const desired = buildDesired({
     guid: 'web',
@@ -139,14 +139,14 @@ const commands: readonly string[][] = [
   ['version'],
 ];
 
-// Colours are ours.
+// The CLI's own colour codes, which are allowed.
 const ownColours = new RegExp(String.raw`\u001b\[[0-9;]*m`, 'g');
 
 test.each(commands.map((command) => [command.join(' '), command] as const))(
-  'skep %s',
+  'skep %s prints no raw escape sequences',
   async (_name, command) => {
     await fixture.api.seed({ puts: records().map(([key, value]) => ({ key, value })) });
-    // These cells answer no question. They say so at once, or the server would wait for them.
+    // Close requests to these cells immediately, or the server would wait for a response.
     const refusing = setInterval(() => {
       for (const { cell } of fixture.api.opened.splice(0)) cell.close(1000, 'no answer');
     }, 20);
@@ -163,7 +163,7 @@ test.each(commands.map((command) => [command.join(' '), command] as const))(
   },
 );
 
-test('the tricks are there to be shown, and data keeps them', async () => {
+test('escape sequences are made visible in tables and preserved in JSON and YAML', async () => {
   await fixture.api.seed({ puts: records().map(([key, value]) => ({ key, value })) });
   const { out } = await fixture.skep(['events']);
   expect(out).toContain('X^[[2J');
@@ -173,7 +173,7 @@ test('the tricks are there to be shown, and data keeps them', async () => {
   expect(parse(yaml.out)).toEqual(JSON.parse(json.out));
 });
 
-test('names that a caller types and errors that a server answers', async () => {
+test('escapes control characters in arguments and server errors', async () => {
   for (const command of [
     ['ps', trick],
     ['why', trick],
@@ -188,7 +188,7 @@ test('names that a caller types and errors that a server answers', async () => {
   }
 });
 
-test('the settings of the brain hold no free text', () => {
+test('the brain settings have no free-text fields', () => {
   const settings = brainSettingsSchema.parse({ v: 1 });
   expect(JSON.stringify(poison(settings, brainSettingsSchema))).not.toContain('[2J');
 });

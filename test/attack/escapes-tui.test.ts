@@ -1,6 +1,6 @@
 /**
- * What the cluster says reaches the terminal of an operator through the terminal UI: every string of every row, record,
- * event, log line and error holds what a terminal would obey, and no frame of any page holds anything of it.
+ * Tests the terminal UI against escape injection. Every string in every row, record, event, log line and error contains
+ * escape sequences, and none may reach a frame.
  */
 
 import { expect, test } from 'vitest';
@@ -29,7 +29,7 @@ import { scheduleRows } from '../kit/tui/tui-schedules.ts';
 import { definitions, updateData } from '../kit/tui/tui-update.ts';
 import { obeyed, trick } from './poison.ts';
 
-/** Words of our own, which tell pages what kind of thing they are given. */
+/** Internal discriminator fields that pages rely on, which are left intact. */
 const structural = new Set([
   'kind',
   'type',
@@ -44,14 +44,14 @@ const structural = new Set([
   'code',
   'severity',
   'result',
-  // The server stores only names that exist.
+  // The server only stores valid time zone names.
   'timeZone',
 ]);
 
-/** Of each list. */
+/** Maximum rows per list. */
 const rowsMax = 8;
 
-/** Every other string holds the tricks, in front where columns are narrow. */
+/** Wraps all other strings in escape sequences, so they show up even in narrow columns. */
 function spoil<T>(value: T, field = ''): T {
   if (typeof value === 'string') return (structural.has(field) ? value : `${trick}${value}${trick}`) as T;
   if (Array.isArray(value)) return value.map((one) => spoil<unknown>(one, field)) as T;
@@ -191,11 +191,11 @@ function framesOf(home: (pages: PageFactories) => Page): string {
 
 const kinds = driveTui({ size: { columns: 80, rows: 24 }, now, rows, home: (pages) => pages.pulses() }).pages;
 const count = pagesOf(kinds).length;
-/** By title, whether something of the tricks was to be seen. */
+/** Whether each page, by title, displayed the escaped sequences. */
 const drawn = new Map<string, boolean>();
 
 test.each(Array.from({ length: count }, (_, i) => [pagesOf(kinds)[i]?.title ?? '', i] as const))(
-  'page %s',
+  'page %s draws no raw escape sequences',
   (title, i) => {
     const text = framesOf((pages) => pagesOf(pages)[i] as Page);
     expect(obeyed.exec(text)?.[0]).toBeUndefined();
@@ -203,12 +203,15 @@ test.each(Array.from({ length: count }, (_, i) => [pagesOf(kinds)[i]?.title ?? '
   },
 );
 
-test.each(Array.from({ length: targetsOf(kinds).length }, (_, i) => i))('dialog %i', (i) => {
-  const text = framesOf((pages) => targetsOf(pages)[i] as Page);
-  expect(obeyed.exec(text)?.[0]).toBeUndefined();
-});
+test.each(Array.from({ length: targetsOf(kinds).length }, (_, i) => i))(
+  'dialog %i draws no raw escape sequences',
+  (i) => {
+    const text = framesOf((pages) => targetsOf(pages)[i] as Page);
+    expect(obeyed.exec(text)?.[0]).toBeUndefined();
+  },
+);
 
-test('the tricks are drawn, made visible', () => {
+test('pages show the injected sequences in escaped form', () => {
   expect([...drawn.values()].filter(Boolean).length).toBeGreaterThan(10);
   for (const title of [
     'images',
@@ -227,7 +230,7 @@ test('the tricks are drawn, made visible', () => {
 
 test('every kind of page was drawn', () => {
   const made = new Set([...pagesOf(kinds), ...targetsOf(kinds)].map(({ kind }) => kind));
-  // Not of the cluster: the messages of this very program, and the help.
+  // These pages show no cluster data.
   const own = ['messages', 'help'];
   expect(pageKinds.filter((kind) => !made.has(kind) && !own.includes(kind))).toEqual([]);
 });

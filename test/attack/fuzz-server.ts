@@ -1,4 +1,7 @@
-/** The server that is fuzzed: everything a real one composes that needs no etcd and no engine, and who asks it. */
+/**
+ * The server under fuzzing, and its callers. It has every real component that needs neither etcd nor a container
+ * engine.
+ */
 
 import { metricRegistry } from '../../src/base/core/metric-registry.ts';
 import { type Log, silentLog } from '../../src/base/log.ts';
@@ -14,20 +17,20 @@ import type { KnownStrings } from './samples.ts';
 export interface FuzzCaller {
   readonly name: string;
   readonly roles: readonly Role[];
-  /** Undefined: shows no certificate. */
+  /** Undefined for a caller that presents no certificate. */
   readonly holder: Holder | undefined;
 }
 
 export interface FuzzServer {
   readonly server: TlsServer;
   readonly callers: readonly FuzzCaller[];
-  /** Strings that belong to this cluster, by the name of the field. */
+  /** Strings that are valid in this cluster, by field name. */
   readonly known: KnownStrings;
-  /** Of the log, what should never be there. */
+  /** Logged errors. There should be none. */
   readonly errors: readonly string[];
-  /** How many lines told of a refusal. */
+  /** Number of rejected requests that were logged. */
   readonly refusalsTold: number;
-  /** The store as it was in the beginning: one LRP, one task, two cells. */
+  /** Resets the store to one LRP, one task and two cells. */
   reset(): Promise<void>;
   close(): Promise<void>;
 }
@@ -97,7 +100,7 @@ function knownStrings(request: string): KnownStrings {
   };
 }
 
-/** Those who ask stay known: a server follows what is revoked, not who was ever signed for. */
+/** Callers stay valid after a reset, because the server tracks revocations rather than issued certificates. */
 async function reset({ bbs, replica, authorities }: TlsServer): Promise<void> {
   const { signal } = new AbortController();
   bbs.compact();

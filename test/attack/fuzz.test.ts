@@ -1,6 +1,6 @@
 /**
- * Thousands of spoiled requests over all routes, always the same ones; `npm run fuzz` sends as many to each. Then the
- * fuzzer itself: what it must complain of.
+ * Sends thousands of deterministic malformed requests across all routes (`npm run fuzz` sends that many per route),
+ * then tests the fuzzer itself.
  */
 
 import { expect, test } from 'vitest';
@@ -13,7 +13,7 @@ import { allTargets } from './targets.ts';
 
 const requestsInAll = isLongRun ? 10_000 : 2_000;
 
-test('fuzzed requests: each answered or refused in words of the catalogue, nothing else disturbed', async () => {
+test('every fuzzed request succeeds or gets a known error, without affecting other clients', async () => {
   const targets = allTargets();
   const count = Math.ceil(requestsInAll / targets.length);
   const result = await fuzz({ seed: 7, count, targets });
@@ -22,7 +22,7 @@ test('fuzzed requests: each answered or refused in words of the catalogue, nothi
   for (const status of [101, 200, 400, 401, 403, 404, 405, 409, 413]) {
     expect(result.statuses.get(status) ?? 0, `answers with status ${status}`).toBeGreaterThan(0);
   }
-  // A megabyte kept of each would be ten times as much.
+  // Retaining a megabyte per request would exceed this limit at least tenfold.
   expect(result.heapGrowthMb).toBeLessThan(100);
 }, 600_000);
 

@@ -1,7 +1,7 @@
 /**
- * Fuzzes a real server over TLS: each request is answered or refused in the words of the catalogue, nothing is changed
- * by who may not, nothing is reported as unforeseen, and who asks properly is answered all the while. The same seed
- * sends the same requests. Used by fuzz.test.ts with a few, by `npm run fuzz` with many.
+ * Fuzzes a real server over TLS. Every request must succeed or get a known error, unauthorized callers must change
+ * nothing, no unexpected errors may be logged, and valid requests must keep working. Runs are deterministic per seed.
+ * Used by fuzz.test.ts and `npm run fuzz`.
  */
 import { setFlagsFromString } from 'node:v8';
 import { runInNewContext } from 'node:vm';
@@ -17,7 +17,7 @@ import type { Target } from './targets.ts';
 
 export interface FuzzOptions {
   readonly seed: number;
-  /** Requests to each target. */
+  /** Requests per target. */
   readonly count: number;
   readonly targets: readonly Target[];
   readonly print?: ((line: string) => void) | undefined;
@@ -25,23 +25,25 @@ export interface FuzzOptions {
 
 export interface FuzzResult {
   readonly requests: number;
-  /** How many answers had each status; 0: the connection was ended without one. */
+  /** Response counts by status. 0 means the connection closed without a response. */
   readonly statuses: ReadonlyMap<number, number>;
   readonly failures: readonly string[];
   readonly slowestMs: number;
-  /** Which request that was. */
+  /** Identifies the slowest request. */
   readonly slowest: string;
   readonly heapGrowthMb: number;
 }
 
-/** Of requests to a target, those of callers that may not. */
+/** Fraction of each target's requests that come from unauthorized callers. */
 const refusedShare = 0.3;
 const goodEvery = 100;
 const failuresMax = 20;
-/** Beyond it a request was waited for, not worked on. */
+/** A request that takes longer is considered hung. */
 const answerDeadlineMs = 8_000;
 const refusalMaxBytes = 32_768;
-/** Of who may not; what is no HTTP or has too long headers is refused before anybody asks who sent it. */
+/**
+ * Acceptable statuses for unauthorized callers. Invalid HTTP and oversized headers are rejected before authentication.
+ */
 const refusals = [401, 403, 400, 413];
 
 export async function fuzz(options: FuzzOptions): Promise<FuzzResult> {
@@ -80,7 +82,7 @@ class FuzzRun {
     this.#options = options;
   }
 
-  /** First those who may not, then those who may. */
+  /** Fuzzes one target, first with unauthorized callers and then with authorized ones. */
   async attack(target: Target): Promise<void> {
     const { callers, server } = this.#fuzzed;
     await this.#fuzzed.reset();
@@ -127,7 +129,7 @@ class FuzzRun {
     n: number,
   ): Promise<void> {
     if (caller === undefined || this.failures.length >= failuresMax) return;
-    // A token may be tried ten times a minute.
+    // Token attempts are limited to ten per minute.
     if (target.name === 'join') await this.#fuzzed.server.clock.advance(10_000);
     const request = spoiledRequest(target, rng, this.#fuzzed.known);
     const startedAt = performance.now();
@@ -143,7 +145,7 @@ class FuzzRun {
     if (this.#requests % goodEvery === 0) await this.#askProperly(target);
   }
 
-  /** The connections of the callers are used again, as clients do. */
+  /** Sends a request, reusing the caller's connection as a real client would. */
   async #ask(caller: FuzzCaller, request: SpoiledRequest): Promise<RawAnswer | undefined> {
     const { server } = this.#fuzzed;
     const nobody = { current: () => ({ ca: server.authorities.cluster.certificate }) };
@@ -151,7 +153,7 @@ class FuzzRun {
     return await this.#lines.ask(caller.name, open, request);
   }
 
-  /** Somebody who does nothing wrong is served as ever. */
+  /** Checks that a valid request still succeeds. */
   async #askProperly(target: Target): Promise<void> {
     const { server, callers } = this.#fuzzed;
     const viewer = callers.find(({ name }) => name === 'the-viewer')?.holder;
@@ -175,7 +177,7 @@ class FuzzRun {
   }
 }
 
-/** What is wrong with an answer; undefined when nothing is. */
+/** Returns what is wrong with a response, or undefined if it is acceptable. */
 function complaint(
   target: Target,
   request: SpoiledRequest,

@@ -1,9 +1,9 @@
-/** What somebody sends who means harm: values for JSON, pieces for paths and queries, and whole bodies. */
+/** Malicious input: JSON values, path and query fragments, and request bodies. */
 import { intBetween, type Rng } from '../../src/base/core/rng.ts';
 import { pick } from './samples.ts';
 
 const escape = '\u001b';
-/** Text that a terminal would obey, or that hides or turns other text around. */
+/** Terminal escape sequences, and characters that hide or reverse text. */
 export const terminalTricks = [
   `${escape}[2J${escape}[1;1H`,
   `${escape}]0;owned\u0007`,
@@ -50,7 +50,7 @@ const constants: readonly unknown[] = [
   ...terminalTricks,
 ];
 
-/** Any one of them; large ones are rare. */
+/** Returns a random malicious value. Large ones are rare. */
 export function hostileValue(rng: Rng): unknown {
   const chance = rng.next();
   if (chance < 0.85) return pick(rng, constants);
@@ -153,13 +153,13 @@ const texts: readonly string[] = [
   'a=1&b=2',
 ];
 
-/** Bytes that take the place of a body. */
+/** Returns raw bytes to send instead of a valid body. */
 export function hostileBytes(rng: Rng): Buffer {
   const chance = rng.next();
   if (chance < 0.6) return Buffer.from(pick(rng, texts));
   if (chance < 0.75) return Buffer.from('['.repeat(intBetween(rng, 10, 100_000)));
   if (chance < 0.78) return Buffer.alloc(1_048_577 + intBetween(rng, 0, 1_000), 0x20);
-  // The beginning of gzip, and bytes that are no UTF-8.
+  // The start of a gzip stream, or else random bytes that are not valid UTF-8.
   if (chance < 0.85) return Buffer.from('1f8b0800000000000003abae0500afd0a1d2', 'hex');
   return Buffer.from(Array.from({ length: intBetween(rng, 1, 200) }, () => intBetween(rng, 0, 255)));
 }

@@ -1,4 +1,4 @@
-/** Which requests the fuzzer sends again: those that met a connection ended unused, and no others. */
+/** Tests that the fuzzer only retries a request if its connection was closed for being idle. */
 import { once } from 'node:events';
 import { createServer } from 'node:https';
 import type { AddressInfo } from 'node:net';
@@ -19,8 +19,8 @@ let close = async (): Promise<void> => undefined;
 afterEach(() => close());
 
 /**
- * A server that says how long it keeps a connection, answers the first request on each, and ends it at the second,
- * with or without the first bytes of an answer. @param broken it ends every one from the second connection on, unanswered
+ * Starts a server that advertises a keep-alive timeout, answers the first request on each connection and closes it on
+ * the second, optionally mid-response. With `broken`, it closes every connection after the first without responding.
  */
 async function endingServer(options: { keep?: string; begins?: boolean; broken?: boolean }) {
   const now = Date.now();
@@ -56,14 +56,14 @@ async function endingServer(options: { keep?: string; begins?: boolean; broken?:
   return { ask, opened: () => opened };
 }
 
-test('a connection ended after the time for which it is kept unused: asked again on a new one', async () => {
+test('retries on a new connection after a keep-alive timeout', async () => {
   const { ask, opened } = await endingServer({ keep: '0' });
   expect(await ask()).toBe(200);
   expect(await ask()).toBe(200);
   expect(opened()).toBe(2);
 });
 
-test('asked again once only: what ends a new connection too is told', async () => {
+test('retries only once, and reports it if the new connection closes too', async () => {
   const { ask, opened } = await endingServer({ keep: '0', broken: true });
   expect(await ask()).toBe(200);
   expect(await ask()).toBeUndefined();
@@ -74,7 +74,7 @@ test.each([
   ['before that time is over', { keep: '3600' }],
   ['by a server that does not say how long it keeps it', {}],
   ['in the midst of an answer', { keep: '0', begins: true }],
-])('a connection ended %s is told, and nothing is asked again', async (_name, options) => {
+])('reports a connection closed %s without retrying', async (_name, options) => {
   const { ask, opened } = await endingServer(options);
   expect(await ask()).toBe(200);
   expect(await ask()).toBeUndefined();

@@ -1,7 +1,6 @@
 /**
- * The connections of the fuzzer's callers, one each, used for request after request as HTTP clients do. Called by
- * fuzz.ts. A request that met a connection which the server was just ending because nobody used it is sent again on a
- * new one; a connection that is ended for any other reason is for the fuzzer to complain of.
+ * One keep-alive connection per fuzzer caller, used by fuzz.ts. A request that races with the server's idle timeout is
+ * retried on a new connection. Any other close is left for the fuzzer to report.
  */
 import type { RawAnswer, RawHttp } from '../kit/raw-http.ts';
 import type { SpoiledRequest } from './requests.ts';
@@ -9,7 +8,10 @@ import type { SpoiledRequest } from './requests.ts';
 export class Lines {
   readonly #open = new Map<string, RawHttp>();
 
-  /** The answer; undefined: the connection was ended without one. @param open a new connection of this caller */
+  /**
+   * Returns the response, or undefined if the connection closed without one.
+   * @param open opens a new connection for this caller
+   */
   async ask(
     caller: string,
     open: () => Promise<RawHttp>,

@@ -1,11 +1,11 @@
-/** Changes valid input a little: one node of a JSON value, or the bytes that it is sent as. Called by requests.ts. */
+/** Makes small mutations to valid input: a JSON value's nodes or its serialized bytes. Used by requests.ts. */
 import { intBetween, type Rng } from '../../src/base/core/rng.ts';
 import { hostileBytes, hostileValue } from './hostile.ts';
 import { pick } from './samples.ts';
 
 type Tree = Record<string, unknown> | unknown[];
 
-/** Every object and array in a value, itself too. */
+/** Returns every object and array in a value, including the value itself. */
 function treesOf(value: unknown, found: Tree[] = []): Tree[] {
   if (typeof value !== 'object' || value === null) return found;
   found.push(value as Tree);
@@ -13,7 +13,7 @@ function treesOf(value: unknown, found: Tree[] = []): Tree[] {
   return found;
 }
 
-/** The value with one to three of its nodes replaced, taken out, doubled or added. */
+/** Returns a copy of the value with one to three nodes replaced, removed or added. */
 export function mutateValue(value: unknown, rng: Rng): unknown {
   const copy = structuredClone(value);
   const trees = treesOf(copy);
@@ -43,7 +43,7 @@ function mutateTree(tree: Tree, rng: Rng): void {
   }
 }
 
-/** The bytes of a body: mostly the JSON of the value, sometimes spoiled. */
+/** Serializes a body, usually as valid JSON and sometimes corrupted. */
 export function bytesOf(value: unknown, rng: Rng): Buffer {
   const text = JSON.stringify(value) ?? '';
   const bytes = Buffer.from(text);
@@ -60,7 +60,7 @@ export function bytesOf(value: unknown, rng: Rng): Buffer {
   return hostileBytes(rng);
 }
 
-/** An object in which every key comes twice. */
+/** Duplicates every key of a JSON object. */
 function doubled(text: string): Buffer {
   if (!/^\{.+\}$/s.test(text)) return Buffer.from(text);
   return Buffer.from(`${text.slice(0, -1)},${text.slice(1)}`);

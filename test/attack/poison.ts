@@ -1,19 +1,19 @@
-/**
- * Records full of what a terminal would obey: every string that may hold it does. For tests of what is shown of them.
- */
+/** Injects terminal escape sequences into every string of a record that allows them, to test how they are displayed. */
 import type { z } from 'zod';
 import { terminalTricks } from './hostile.ts';
 
-/** Whatever moves the cursor, sets a title, turns text around or hides in it, lines ends excepted. */
+/** Matches control, bidirectional and invisible characters, except newlines. */
 export const obeyed =
   /[\p{Cf}\p{Cs}\u2028\u2029[\p{Cc}--[\n]][\p{Default_Ignorable_Code_Point}--\p{Variation_Selector}]]/v;
 
-/** All of them, after what marks the place. */
+/** All of the sequences, after an `X` marker. */
 export const trick = `X${terminalTricks.join('')}`;
 
 type Holder = Record<string, unknown>;
 
-/** A copy in which every string, and every key of what is free in its keys, holds the trick where the schema allows it. */
+/**
+ * Returns a copy with `trick` added to every string, and as a key of every free-form map, where the schema allows it.
+ */
 export function poison<T>(value: T, schema: z.ZodType): T {
   const copy = structuredClone(value);
   for (const holder of holdersOf(copy)) {
@@ -25,7 +25,7 @@ export function poison<T>(value: T, schema: z.ZodType): T {
     const name = `k${trick}`;
     holder[name] = 'v';
     const parsed = schema.safeParse(copy);
-    // A schema that is not strict takes what it does not know, and drops it.
+    // A non-strict schema accepts unknown keys but drops them.
     if (!parsed.success || !JSON.stringify(parsed.data).includes(JSON.stringify(name))) delete holder[name];
   }
   return copy;

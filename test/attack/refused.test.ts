@@ -1,6 +1,6 @@
 /**
- * Attacks on a real server over TLS: each is refused with a reason, told to the log, and disturbs nobody. A client that
- * does nothing wrong watches all the while. What is refused by rights alone is in src/server/http/attacks.test.ts.
+ * Attacks on a real server over TLS. Each must be rejected with a reason and logged, without affecting a legitimate
+ * client that stays connected. Authorization tests are in src/server/http/attacks.test.ts.
  */
 import { connect } from 'node:net';
 import { gzipSync } from 'node:zlib';
@@ -40,7 +40,7 @@ beforeAll(async () => {
 });
 afterAll(() => server.close());
 beforeEach(async () => {
-  // What was told lately is only counted.
+  // Skip past the window in which repeated rejections are counted instead of logged.
   await server.clock.advance(11_000);
   told.length = 0;
 });
@@ -51,7 +51,7 @@ async function holder(name: string, roles: readonly Role[]): Promise<Holder> {
   return made;
 }
 
-/** The good client, which has been connected from the beginning, makes a change and is told of it. */
+/** Checks that the legitimate client, connected from the start, can make a change and see it in its watch. */
 let changes = 0;
 async function expectUndisturbed(): Promise<void> {
   changes += 1;
@@ -204,14 +204,14 @@ test.each([
   await expectUndisturbed();
 });
 
-test('of a key that comes twice the last one counts, here as everywhere', async () => {
+test('uses the last value of a duplicate JSON key', async () => {
   const body = '{"guid":"first","guid":"second","image":"x"}';
   const answer = await ask(await holder('oscar', ['operator']), post, body);
   expect(JSON.parse(answer?.body ?? '')).toMatchObject({ desired: { guid: 'second' } });
   await watching.next();
 });
 
-test('plain HTTP on the port of the API', async () => {
+test('rejects plain HTTP on the API port', async () => {
   const [host = '', port = ''] = server.listening.address.split(':');
   const answer = await new Promise<string>((resolve) => {
     let text = '';
@@ -238,14 +238,17 @@ test.each([
   ['an unknown method', '{"type":"request","id":1,"method":"__proto__","params":{}}', /malformed/],
   ['bytes', new Uint8Array([1, 2, 3]), /expected a text message/],
   ['JSON as deep as it goes', deep, /malformed/],
-] as const)('a cell that says %s loses its link and nothing else', async (_name, frame, reason) => {
-  const socket = await dial(linkPath, await holder('c-1', ['cell']));
-  await socket.send(frame);
-  expect(await socket.closed).toMatchObject({ code: 4400, reason: expect.stringMatching(reason) });
-  await expectUndisturbed();
-});
+] as const)(
+  'disconnects a cell that sends %s, without affecting other clients',
+  async (_name, frame, reason) => {
+    const socket = await dial(linkPath, await holder('c-1', ['cell']));
+    await socket.send(frame);
+    expect(await socket.closed).toMatchObject({ code: 4400, reason: expect.stringMatching(reason) });
+    await expectUndisturbed();
+  },
+);
 
-test('a report about what another cell holds is refused, and said to this cell alone', async () => {
+test("rejects a report about another cell's instance, without affecting other clients", async () => {
   const socket = await dial(linkPath, await holder('c-1', ['cell']));
   const params = { guid: 'fine-1', index: 0, instanceGuid: 'i-of-c-2', reason: 'x' };
   await socket.send(JSON.stringify({ type: 'request', id: 7, method: 'crashed', params }));
@@ -262,11 +265,11 @@ test('a report about what another cell holds is refused, and said to this cell a
 test.each([
   ['a question to a view', '/v1/view', 'vera', ['viewer'], 65_537],
   ['a report of a cell', linkPath, 'c-1', ['cell'], 1_048_577],
-] as const)('%s that is too large is not even held in memory', async (_name, path, name, roles, size) => {
+] as const)('closes the socket if %s exceeds the size limit', async (_name, path, name, roles, size) => {
   const socket = await dial(path, await holder(name, roles));
   await socket.send('x'.repeat(size)).catch(() => undefined);
   expect((await socket.closed).code).toBe(1009);
-  // This end hears of it a moment later.
+  // The server logs this slightly later.
   await eventually(() => expectTold('InvalidRequest', /payload/i));
   await expectUndisturbed();
 });

@@ -1,4 +1,4 @@
-/** One spoiled request to a target: valid input with something changed, as the bytes that are sent. Called by fuzz.ts. */
+/** Builds the raw bytes of a malformed request by mutating valid input. Used by fuzz.ts. */
 import { intBetween, type Rng } from '../../src/base/core/rng.ts';
 import { hostileHeader, hostilePiece } from './hostile.ts';
 import { bytesOf, mutateValue } from './mutate.ts';
@@ -10,7 +10,7 @@ export interface SpoiledRequest {
   readonly bytes: Buffer;
   /** What was changed, for the report. */
   readonly changed: readonly string[];
-  /** After it the connection may hold half a request. */
+  /** Whether the request may leave partial data on the connection. */
   readonly breaksFraming: boolean;
 }
 
@@ -26,7 +26,7 @@ const weights: Readonly<Record<(typeof parts)[number], number>> = {
   nothing: 0,
 };
 
-/** The same for the same seed. */
+/** Deterministic for a given seed. */
 export function spoiledRequest(target: Target, rng: Rng, known: KnownStrings): SpoiledRequest {
   const changed = parts.filter((part) => rng.next() < weights[part]);
   const has = (part: (typeof parts)[number]): boolean => changed.includes(part);
@@ -99,7 +99,7 @@ function upgradeLines(rng: Rng, isSpoiled: boolean): string[] {
   return lines;
 }
 
-/** Requests whose end cannot be told, or is told twice. */
+/** Builds a request with invalid or ambiguous framing. */
 function broken(
   lines: readonly string[],
   body: Buffer,

@@ -1,6 +1,6 @@
 /**
- * `npm run fuzz -- [--seed N] [--count N] [--route ROUTE]`: 10,000 requests to every route, or to those whose
- * name fits the expression ROUTE. Exit status 1 when something was answered that should not be.
+ * `npm run fuzz -- [--seed N] [--count N] [--route ROUTE]` sends 10,000 requests to each route, or to those matching
+ * the regex ROUTE. Exits with status 1 on any failure.
  */
 import { parseArgs } from 'node:util';
 import { fuzz } from './fuzz.ts';

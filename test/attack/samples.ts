@@ -1,11 +1,11 @@
 /**
- * Valid input made from a schema: what the fuzzer begins with, so that a new route is fuzzed without anybody writing
- * a line for it. Called by requests.ts.
+ * Generates valid input from a schema as the fuzzer's starting point, so new routes are fuzzed automatically. Used by
+ * requests.ts.
  */
 import type { z } from 'zod';
 import { intBetween, type Rng } from '../../src/base/core/rng.ts';
 
-/** Values to try for strings, by the name of the field; what the schema refuses is not used. */
+/** Candidate string values by field name. Values that the schema rejects are skipped. */
 export type KnownStrings = Readonly<Record<string, readonly string[]>>;
 
 interface Definition {
@@ -109,7 +109,7 @@ function sampleLeaf(schema: z.ZodType, definition: Definition, rng: Rng, known: 
   }
 }
 
-/** One of those that the schema takes; any when it takes none. */
+/** Picks a candidate that the schema accepts, or any candidate if it accepts none. */
 function accepted(schema: z.ZodType, rng: Rng, candidates: readonly unknown[]): unknown {
   const fitting = candidates.filter((candidate) => schema.safeParse(candidate).success);
   return pick(rng, fitting.length > 0 ? fitting : candidates);

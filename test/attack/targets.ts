@@ -1,6 +1,6 @@
 /**
- * Everything that a network can ask a server for, from the tables that the server itself is made of: a new route is
- * attacked from the day it exists. Used by the fuzzer.
+ * The fuzzer's targets: every endpoint, derived from the server's own route tables so that new routes are covered
+ * automatically.
  */
 
 import { z } from 'zod';
@@ -17,10 +17,10 @@ import { eventStreamQuerySchema } from '../../src/server/http/watch.ts';
 export interface Target {
   readonly name: string;
   readonly method: string;
-  /** With `:name` where a parameter is. */
+  /** The path, with `:name` placeholders for parameters. */
   readonly path: string;
   readonly right: Right;
-  /** Asks for an upgrade. */
+  /** Whether the request is a WebSocket upgrade. */
   readonly isSocket: boolean;
   readonly params?: z.ZodType | undefined;
   readonly query?: z.ZodType | undefined;

@@ -1,4 +1,7 @@
-/** test/e2e/secrets/secret-leaks.test.ts puts a marker into the hidden fields, and searches all that a viewer gets. */
+/**
+ * test/e2e/secrets/secret-leaks.test.ts puts a marker in the hidden fields and searches everything a viewer receives
+ * for it.
+ */
 import { expect, test } from 'vitest';
 import { z } from 'zod';
 import { allTextFields, hiddenFields, shownFields, textsOf } from '../kit/secrets/text-fields.ts';

@@ -1,4 +1,4 @@
-/** Real bash, zsh and fish on a terminal, with the files that a release installs. */
+/** Tests the installed completion scripts in real bash, zsh and fish terminals. */
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -13,7 +13,7 @@ let home: string;
 beforeAll(() => {
   home = mkdtempSync(join(tmpdir(), 'skep-completion-'));
   copyProgram(home);
-  // No deadline passes, however busy the machine is.
+  // Stretch all timeouts, so a busy machine cannot trigger them.
   const patient = 'const set = setTimeout; globalThis.setTimeout = (run, ms) => set(run, ms * 100)';
   const launcher = `#!/bin/sh\nexec '${process.execPath}' --import 'data:text/javascript,${patient}' -- ${home}/skep.mjs "$@"\n`;
   writeFileSync(join(home, 'skep'), launcher, { mode: 0o755 });

@@ -1,11 +1,11 @@
-/** Node looks for `--env-file` among all words, also behind the program, and obeys the NODE_OPTIONS of that file. */
+/** Node looks for `--env-file` in all arguments, even after the script name, and applies that file's NODE_OPTIONS. */
 import { spawnSync } from 'node:child_process';
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
 
-test('the env file of an application is none of Node', { timeout: 120_000 }, () => {
+test("does not let Node load an application's --env-file", { timeout: 120_000 }, () => {
   const directory = mkdtempSync(join(tmpdir(), 'skep-launcher-'));
   onTestFinished(() => rmSync(directory, { recursive: true }));
   const file = join(directory, 'prod.env');

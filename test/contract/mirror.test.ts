@@ -38,7 +38,7 @@ test.for(['fake', ...images])('%s replicates as the safety rules assume', { time
   const proving = pair.prove().then((lsn) => (proof = lsn));
   expect([await pair.commit(), proof]).toEqual([true, undefined]);
 
-  // After the proof, commits wait. A restart reveals them all the same.
+  // After the proof, commits wait for the follower. A restart still makes them visible.
   await pair.stallCheckpointer(false);
   const position = await proving;
   expect([await pair.commit(), await pair.visibleRows()]).toEqual([false, 1]);

@@ -1,4 +1,4 @@
-/** Behaviours that Diego's tests verify with real containers and no other test of ours does: scripts/conformance. */
+/** Behaviours that Diego tests with real containers and no other Skep test covers. See scripts/conformance. */
 import { execFileSync } from 'node:child_process';
 import { readFileSync } from 'node:fs';
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
@@ -25,22 +25,19 @@ test.each([
   [1_024, 0],
   [0, 0],
   [1, 2],
-])(
-  '[diego 191] within a limit of %i processes a second one ends the shell with %i',
-  async (maxPids, exitCode) => {
-    const id = await containers.run(sh('sleep 0 & wait; exit 0'), { maxPids });
-    expect(await containers.exited(id)).toMatchObject({ exitCode });
-  },
-);
+])('[diego 191] with a process limit of %i, a shell that forks exits with %i', async (maxPids, exitCode) => {
+  const id = await containers.run(sh('sleep 0 & wait; exit 0'), { maxPids });
+  expect(await containers.exited(id)).toMatchObject({ exitCode });
+});
 
-test('[diego 11] a result file that only another user may read is read', async () => {
+test('[diego 11] reads a result file that only another user can read', async () => {
   const id = await containers.run(sh('cd /home/app; echo mine > result; chmod 400 result'), { user: 'app' });
   await containers.exited(id);
   const bytes = await runtime.readFile(id, '/home/app/result', { maxBytes: 100, signal });
   expect(Buffer.from(bytes).toString()).toBe('mine\n');
 });
 
-test('[diego 12, 312] an image behind an OCI index is pulled, serves, and gives its result', async () => {
+test('[diego 12, 312] pulls and runs an image from an OCI index and reads its result', async () => {
   const source = await containers.run(['true']);
   const registry = await startRegistry({
     isIndex: true,
@@ -59,17 +56,22 @@ test('[diego 12, 312] an image behind an OCI index is pulled, serves, and gives 
   expect(Buffer.from(bytes).toString()).toMatch(/^made by/);
 });
 
-/** No program serves it, so nothing may look into the directory. */
+/** No FUSE daemon serves the mount, so nothing may access the directory. */
 const mountsFuse = sh(
   'exec 3<>/dev/fuse && mount -t fuse -o fd=3,rootmode=40000,user_id=0,group_id=0 x /www',
 );
 const bounding = /CapBnd:\s+(\w+)/.exec(readFileSync('/proc/self/status', 'utf8'))?.[1] ?? '';
 const lacksCapabilities = /^0*[137]?f+$/.test(bounding) ? undefined : 'this machine lacks some capabilities';
 
-test('[diego 318] a container that is not privileged mounts no FUSE', async () => {
+test('[diego 318] an unprivileged container cannot mount FUSE', async () => {
   expect((await containers.exited(await containers.run(mountsFuse))).exitCode).not.toBe(0);
 });
 
-test.skipIf(because(lacksCapabilities))('[diego 318, 319] a privileged one does', async () => {
-  expect((await containers.exited(await containers.run(mountsFuse, { privileged: true }))).exitCode).toBe(0);
-});
+test.skipIf(because(lacksCapabilities))(
+  '[diego 318, 319] a privileged container can mount FUSE',
+  async () => {
+    expect((await containers.exited(await containers.run(mountsFuse, { privileged: true }))).exitCode).toBe(
+      0,
+    );
+  },
+);

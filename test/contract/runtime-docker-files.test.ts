@@ -29,25 +29,25 @@ describe('files', () => {
     await containers.exited(id);
   });
 
-  test('[diego 11, 14, 215] are read whole from a container that has ended', async () => {
+  test('[diego 11, 14, 215] are read in full from an exited container', async () => {
     expect(await text(id, '/tmp/result')).toBe('the result');
     expect(await text(id, '/tmp/empty')).toBe('');
     expect(await read(id, '/tmp/full')).toHaveLength(100);
   });
 
-  test('are found behind symbolic links', async () => {
+  test('are resolved through symlinks', async () => {
     expect(await text(id, '/tmp/longer')).toBe('the result');
     await expect(read(id, '/tmp/loop')).rejects.toMatchObject({ code: 'InvalidRequest' });
   });
 
-  test('[diego 15] above the limit are refused before they are read', async () => {
+  test('[diego 15] are rejected if they exceed the size limit', async () => {
     await expect(read(id, '/tmp/over')).rejects.toMatchObject({
       code: 'TooLarge',
       message: expect.stringContaining('101'),
     });
   });
 
-  test('[diego 215] that are missing, or none, are refused', async () => {
+  test('[diego 215] are rejected if they are missing or are directories', async () => {
     await expect(read(id, '/tmp/nothing')).rejects.toMatchObject({ code: 'ResourceNotFound' });
     await expect(read(id, '/tmp/folder')).rejects.toMatchObject({ code: 'InvalidRequest' });
   });

@@ -1,4 +1,4 @@
-/** An image with one new layer leaves and enters the engine without the others. */
+/** Tests exporting and loading only an image's new layer. */
 import { randomBytes, randomUUID } from 'node:crypto';
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -64,16 +64,16 @@ test('a layer that was sent before is read only when a cell asks for it', async 
   const [first, again] = [await opened(three.tag), await opened(two.tag)];
   expect(first.image).toMatchObject(three.content);
   expect([await again.read(one.top), await again.read(two.top)]).toEqual([one.top, two.top]);
-  // Now only what was read at once is there.
+  // After removing the image, only the layers that were read eagerly are available.
   await remove(three.id);
   expect(await first.read(three.top)).toEqual(three.top);
-  // A small layer may come along before Docker's push ends. The next test has a large one.
+  // Docker may send a small layer before its push is stopped. The next test uses a large one.
   if (testEngine === 'docker') return;
   await expect(first.read(one.top).then(() => 'read')).rejects.toThrow(three.tag);
 });
 
-test('the first change of an image is read without the layers that the engine has never pushed', async () => {
-  // More than the sockets on the way can hold.
+test("skips unchanged layers on an image's first change, even if the engine never pushed them", async () => {
+  // Larger than the socket buffers.
   const base = await tarOf({ file: randomBytes(24_000_000) });
   const one = await load(imageWith([base]));
   const two = await loaded(base);
@@ -82,11 +82,11 @@ test('the first change of an image is read without the layers that the engine ha
   expect(image).toMatchObject(two.content);
   await remove(two.id);
   expect(await read(two.top)).toEqual(two.top);
-  // Podman has no BuildKit, and gives the config only after all layers.
+  // Podman has no BuildKit and only sends the config after all layers.
   if (!onPodman) await expect(read(base).then(() => 'read')).rejects.toThrow(two.tag);
 });
 
-test('a new layer is read although it begins like a known one', async () => {
+test('reads a new layer even if it starts with the same bytes as a known one', async () => {
   const [below, start] = [await tarOf({ file: randomBytes(8_000_000) }), randomBytes(1_100_000)];
   const ending = (end: string) => tarOf({ start, end }, new Date(0));
   const [before, after] = [await ending('one'), await ending('two')];
@@ -98,7 +98,7 @@ test('a new layer is read although it begins like a known one', async () => {
   expect(digestOf(Buffer.from(await read(after)))).toBe(digestOf(after));
 });
 
-test('an image keeps its names and stays one of this host, after it was loaded on a base and read', async () => {
+test('an image keeps its names and stays local after being loaded on a base and exported', async () => {
   const one = await loaded();
   const { tag, id, wantedAll } = await loaded(one.top);
   const names = () => docker('image', 'inspect', '-f', '{{.RepoTags}} {{.RepoDigests}}', id);
@@ -113,7 +113,7 @@ test('an image keeps its names and stays one of this host, after it was loaded o
   expect((await runtime.heldImage(own, { signal }))?.isFromRegistry).toBe(testEngine.startsWith('podman'));
 });
 
-test('an image on a pulled base can be sent on', async () => {
+test('an image built on a pulled base can be exported', async () => {
   const { top: base } = await sampleImage();
   const registry = await startRegistry({ below: [base] });
   onTestFinished(() => registry.close().then(() => remove(registry.image)));

@@ -1,4 +1,4 @@
-/** What a real container is really given: limits, rights, ports, environment; and images from a registry. */
+/** Tests the limits, privileges, ports and environment of real containers, and image pulls from a registry. */
 import { once } from 'node:events';
 import { createServer } from 'node:net';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
@@ -30,7 +30,7 @@ afterAll(() => containers.removeAll());
 
 const sh = (script: string): string[] => ['sh', '-c', script];
 
-/** What a container writes before it ends. */
+/** Runs a container to completion and returns its output. */
 async function outputOf(args: readonly string[], changes?: ContainerChanges): Promise<string[]> {
   const id = await containers.run(args, changes);
   await containers.exited(id);
@@ -39,7 +39,7 @@ async function outputOf(args: readonly string[], changes?: ContainerChanges): Pr
   return texts;
 }
 
-/** The first of the files that exists: cgroup version 1, then 2. */
+/** Reads the cgroup v1 file, falling back to v2. */
 const cgroup = (v1: string, v2: string) => sh(`cd /sys/fs/cgroup; cat ${v1} 2>/dev/null || cat ${v2}`);
 
 async function statusFields(): Promise<Record<string, string>> {
@@ -47,7 +47,7 @@ async function statusFields(): Promise<Record<string, string>> {
   return Object.fromEntries(lines.map((line) => line.split(/:\s+/) as [string, string]));
 }
 
-test('a container that somebody pauses says so, and its cell hears of it', async () => {
+test('reports an externally paused container through inspect and events', async () => {
   const id = await containers.run(['sleep', '60']);
   const heard: string[] = [];
   const stop = new AbortController();
@@ -80,17 +80,17 @@ test('a sidecar joins the network of another container, and has a kind that olde
 });
 
 describe('limits', () => {
-  test('[diego 196] of memory hold, swap included', async () => {
+  test('[diego 196] applies the memory limit', async () => {
     const memory = await outputOf(cgroup('memory/memory.limit_in_bytes', 'memory.max'), { memoryMb: 48 });
     expect(memory).toEqual([String(48 * 1_048_576)]);
   });
 
-  test('[diego 191, 196] of processes hold', async () => {
+  test('[diego 191, 196] applies the process limit', async () => {
     expect(await outputOf(cgroup('pids/pids.max', 'pids.max'), { maxPids: 33 })).toEqual(['33']);
     expect(await outputOf(cgroup('pids/pids.max', 'pids.max'), { maxPids: 0 })).toEqual(['max']);
   });
 
-  test('[diego 196] of processor time hold', async () => {
+  test('[diego 196] applies the CPU quota', async () => {
     const [quota, period] = (
       await outputOf(
         sh(
@@ -102,7 +102,7 @@ describe('limits', () => {
     expect(quota! / period!).toBe(0.25);
   });
 
-  test('of processor weight hold', async () => {
+  test('applies the CPU weight', async () => {
     const shares = async (cpuWeight: number) =>
       Number((await outputOf(cgroup('cpu/cpu.shares', 'cpu.weight'), { cpuWeight }))[0]);
     const full = await shares(100);
@@ -110,19 +110,22 @@ describe('limits', () => {
     expect(await shares(50)).toBeLessThan(full);
   });
 
-  test('above what the host has are no error', async () => {
+  test("accepts limits above the host's capacity", async () => {
     await outputOf(['true'], { cpuMilli: 1_000_000, memoryMb: 2 ** 22 });
   });
 
   // With cgroup v1, Podman 4 reports only the status.
-  test.skipIf(because(notOn('podman-4')))('[diego 192] that are exceeded kill, and say why', async () => {
-    // A string that doubles takes any amount of memory within milliseconds.
-    // Docker hears of the kill and of the end by two ways, and drops the kill if the end comes first. So the end waits.
-    const id = await containers.run(sh('(a=x; while :; do a=$a$a; done); s=$?; sleep 3; exit $s'), {
-      memoryMb: 16,
-    });
-    expect(await containers.exited(id)).toMatchObject({ oomKilled: true, exitCode: 137 });
-  });
+  test.skipIf(because(notOn('podman-4')))(
+    '[diego 192] reports an OOM kill when the memory limit is exceeded',
+    async () => {
+      // Doubling a string exhausts memory in milliseconds. The exit is delayed because Docker drops the OOM event if the
+      // exit event arrives first.
+      const id = await containers.run(sh('(a=x; while :; do a=$a$a; done); s=$?; sleep 3; exit $s'), {
+        memoryMb: 16,
+      });
+      expect(await containers.exited(id)).toMatchObject({ oomKilled: true, exitCode: 137 });
+    },
+  );
 });
 
 describe('rights', () => {
@@ -131,7 +134,7 @@ describe('rights', () => {
   const mknod = 1n << 27n;
   const chown = 1n;
 
-  test('[diego 317-318] are few, and no program gains more', async () => {
+  test('[diego 317-318] drops capabilities and sets no-new-privileges by default', async () => {
     const status = await statusFields();
     const bounding = BigInt(`0x${status['CapBnd']}`);
     expect(status['NoNewPrivs']).toBe('1');
@@ -139,8 +142,8 @@ describe('rights', () => {
     expect(bounding & chown).toBe(chown);
   });
 
-  test('[diego 316, 318] are all there when asked for', async () => {
-    // Looked at, not run: not every machine that runs tests may give them.
+  test('[diego 316, 318] drops nothing for a privileged container', async () => {
+    // Inspect the container without running it, because not every test machine can grant these capabilities.
     const id = await runtime.create(containers.spec(['true'], { privileged: true }), { signal });
     const format = '{{.HostConfig.Privileged}} {{.HostConfig.CapDrop}} {{.HostConfig.SecurityOpt}}';
     expect(await docker('inspect', '--format', format, id)).toMatch(
@@ -149,7 +152,7 @@ describe('rights', () => {
     );
   });
 
-  test('are enough to give files away, drop root and serve port 80', async () => {
+  test('the defaults allow chown, dropping root and binding port 80', async () => {
     const script = `echo secret > /www/x; chown app /www/x; chmod 400 /www/x
       httpd -p 80 -u app -h /www; wget -qO - http://127.0.0.1/x; su -s /bin/sh app -c "id -un"`;
     expect(await outputOf(sh(script))).toEqual(['secret', 'app']);
@@ -157,7 +160,7 @@ describe('rights', () => {
 });
 
 describe('a container', () => {
-  test('[diego 8-10] gets its environment, user and folder; the last value of a name wins', async () => {
+  test('[diego 8-10] gets its environment, user and working directory, and the last duplicate variable wins', async () => {
     const env = [
       { name: 'COLOUR', value: 'red' },
       { name: 'COLOUR', value: 'deep blue=x' },
@@ -172,7 +175,7 @@ describe('a container', () => {
     expect(processes.map((line) => line.replace(/^\s*\d+\s+/, '').trim())).toEqual(['/bin/sh']);
   });
 
-  test('whose task reads its input meets the end of it', async () => {
+  test('gives a task EOF on stdin', async () => {
     expect(await outputOf(sh('cat; echo done'), { kind: 'task' })).toEqual(['done']);
   });
 
@@ -180,7 +183,7 @@ describe('a container', () => {
     ['a missing command', ['nosuchprogram'], {}, /executable file (?:\S+ )?not found/],
     ['a command that is no program', ['/www/index.html'], {}, /permission denied|is not executable/i],
     ['an unknown user', ['true'], { user: 'nosuchuser' }, /unable to find user nosuchuser/],
-  ])('with %s is refused in words', async (_, args, changes, reason) => {
+  ])('with %s is rejected with a clear error', async (_, args, changes, reason) => {
     await expect(containers.run(args, changes)).rejects.toMatchObject({
       code: 'InvalidRequest',
       message: expect.stringMatching(reason),
@@ -188,16 +191,19 @@ describe('a container', () => {
   });
 
   // Podman has no such minimum.
-  test.skipIf(because(notOn('podman')))('with too little memory to start is refused in words', async () => {
-    await expect(containers.run(['true'], { memoryMb: 1 })).rejects.toMatchObject({
-      code: 'InvalidRequest',
-      message: expect.stringMatching(/minimum memory limit/i),
-    });
-  });
+  test.skipIf(because(notOn('podman')))(
+    'with too little memory to start is rejected with a clear error',
+    async () => {
+      await expect(containers.run(['true'], { memoryMb: 1 })).rejects.toMatchObject({
+        code: 'InvalidRequest',
+        message: expect.stringMatching(/minimum memory limit/i),
+      });
+    },
+  );
 });
 
 describe('ports', () => {
-  test('[diego 185] are reached on the host address', async () => {
+  test('[diego 185] are reachable on the host address', async () => {
     const hostPort = await freePort();
     const ports = [{ containerPort: 8080, hostPort }];
     const id = await containers.run(['httpd', '-f', '-p', '8080', '-h', '/www'], { ports });
@@ -210,7 +216,7 @@ describe('ports', () => {
     expect(container?.ipAddress).toMatch(/^\d+\.\d+\.\d+\.\d+$/);
   });
 
-  test('are bound on that address only', async () => {
+  test('are bound only to the host address', async () => {
     const hostPort = await freePort('127.0.0.2');
     await containers.run(['sleep', '3600'], {
       hostAddress: '127.0.0.2',
@@ -221,7 +227,7 @@ describe('ports', () => {
     server.close();
   });
 
-  test('that a program of the host holds are refused', async () => {
+  test('are rejected if a host process is using them', async () => {
     const server = createServer().listen(0, '127.0.0.1');
     await once(server, 'listening');
     const { port: hostPort } = server.address() as { port: number };
@@ -233,7 +239,7 @@ describe('ports', () => {
     server.close();
   });
 
-  test('on an address that is not of this host are refused', async () => {
+  test('are rejected on an address that the host does not have', async () => {
     const started = containers.run(['true'], {
       hostAddress: '192.0.2.1',
       ports: [{ containerPort: 80, hostPort: await freePort() }],
@@ -253,7 +259,7 @@ describe('images', () => {
   });
   const ensure = (image: string) => runtime.ensureImage(image, { signal });
 
-  test('[diego 312] are pulled when they are not here, and only then', async () => {
+  test('[diego 312] are pulled only if they are missing', async () => {
     await ensure(registry.image);
     expect(registry.layerFetches()).toBe(1);
     await ensure(registry.image);
@@ -279,7 +285,7 @@ describe('images', () => {
       'InvalidRequest',
       /invalid reference format|repository name must be lowercase/,
     ],
-  ])('[diego 199-200] one %s is refused in the words of its registry', async (_, image, code, reason) => {
+  ])("[diego 199-200] an image %s is rejected with the registry's error", async (_, image, code, reason) => {
     const error = expect.objectContaining({
       code,
       message: expect.stringMatching(reason),

@@ -1,4 +1,4 @@
-/** The collector of logs on a real engine: what its drivers and options write is what the cell stores. */
+/** Tests that the log collector stores a real engine's output under different log drivers and options. */
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -34,7 +34,7 @@ afterAll(async () => {
   rmSync(directory, { recursive: true });
 });
 
-/** Runs the work with an agent of its own, which has listed the container. */
+/** Runs `work` with a new agent that has observed the container. */
 async function withAgent<T>(id: string, work: (logs: CellLogs) => Promise<T>): Promise<T> {
   const stop = new AbortController();
   const logs = new CellLogs({
@@ -58,7 +58,7 @@ async function withAgent<T>(id: string, work: (logs: CellLogs) => Promise<T>): P
   }
 }
 
-/** One agent sees `first` written. The next one finds the container ended, after `second`. */
+/** One agent collects `first`. A second agent finds the container exited after running `second`. */
 async function stored(name: string, second: string, options: ContainerSpec['options']): Promise<string[]> {
   const identity = {
     clusterId,
@@ -100,7 +100,7 @@ test.each<readonly [string, ContainerSpec['options']]>([
   ['default', {}],
   ...(notOn('podman') ? [] : [['local', { logging: { driver: 'local', options: {} } }] as const]),
 ])(
-  '%s driver: numbers, bytes that are no text, a secret across two parts, and no last newline',
+  'the %s driver handles many lines, binary data, a secret split across chunks and no final newline',
   async (name, options) => {
     const long = `head -c 16380 /dev/zero | tr '\\0' x; printf hunter2`;
     expect(await stored(name, `seq 500; printf 'a\\377\\000b\\n'; ${long}`, options)).toEqual([

@@ -58,8 +58,8 @@ async function outputOf(script: string, changes: ContainerChanges = {}): Promise
 
 const place = { target: '/home/app', isReadOnly: false };
 
-describe('a user other than root', () => {
-  test('has no capability, but may listen on port 80', async () => {
+describe('a non-root user', () => {
+  test('has no capabilities but can listen on port 80', async () => {
     const script =
       'grep -E "^Cap(Eff|Amb)" /proc/self/status | cut -f2; touch /etc/x 2>&1; httpd -p 80 && echo listens';
     const none = '0'.repeat(16);
@@ -75,16 +75,16 @@ describe('a user other than root', () => {
     [{}, '00000000800405fb'],
     [{ capAdd: ['NET_RAW'], capDrop: ['CHOWN'] }, '00000000800425fa'],
     [{ capAdd: ['CHOWN'], capDrop: ['ALL'] }, '0000000000000001'],
-  ])('leaves root with exactly its capabilities, for %j', async (options, bits) => {
+  ])('root gets exactly the configured capabilities for %j', async (options, bits) => {
     expect(await outputOf('grep CapEff /proc/self/status | cut -f2', { options })).toEqual([bits]);
   });
 });
 
-describe('a directory', () => {
+describe('a bind mount', () => {
   test.each([
     ['/home/app', ['1000:1000 755', 'new', 'seed.txt']],
     ['/empty', ['1000:1000 700', 'new']],
-  ])('that is new gets the files and the owner of %s', async (target, expected) => {
+  ])('is seeded with the files and owner of %s when new', async (target, expected) => {
     const source = directory();
     const mounts = [{ kind: 'folder', source, ...place, target, isFilled: true } as const];
     const script = `cd ${target} && touch new && stat -c "%u:%g %a" . && ls`;
@@ -92,7 +92,7 @@ describe('a directory', () => {
     expect(readdirSync(source)).toEqual(expected.slice(1));
   });
 
-  test('that is missing is refused, and not created', async () => {
+  test('fails if its source is missing, instead of creating it', async () => {
     const source = join(top, 'missing');
     const started = outputOf('true', { mounts: [{ kind: 'folder', source, ...place }] });
     await expect(started).rejects.toThrow('bind source path does not exist');
@@ -101,7 +101,7 @@ describe('a directory', () => {
 });
 
 describe('a volume with options', () => {
-  /** The options take the same way as those of NFS, and need no server. */
+  /** Bind options use the same code path as NFS options, but need no server. */
   function share(device: string, isFilled = true): ContainerMount & { readonly name: string } {
     const name = `skep-${containers.clusterId}-${volumes.length}`;
     volumes.push(name);
@@ -118,20 +118,20 @@ describe('a volume with options', () => {
   test.each([
     [true, ['new', 'seed.txt']],
     [false, ['new']],
-  ])('gets what is written, and the files of the image if %s', async (isFilled, files) => {
+  ])("stores writes and copies the image's files only if isFilled is true: %s", async (isFilled, files) => {
     const device = directory();
     await outputOf('touch /home/app/new', { mounts: [share(device, isFilled)] });
     expect(readdirSync(device)).toEqual(files);
   });
 
-  test('that names a file system gets it', async () => {
+  test('mounts the specified file system type', async () => {
     const mounts = [{ ...share(''), options: { type: 'tmpfs', device: 'tmpfs', o: 'nr_inodes=77' } }];
     expect(await outputOf('grep " /home/app " /proc/mounts', { mounts })).toEqual([
       expect.stringMatching(/^tmpfs .*nr_inodes=77/),
     ]);
   });
 
-  test('that has files keeps them and its owner', async () => {
+  test('keeps its existing files and owner', async () => {
     const device = directory();
     writeFileSync(join(device, 'film'), '');
     chownSync(device, 77, 78);
@@ -140,13 +140,13 @@ describe('a volume with options', () => {
       expect(await outputOf('cd /home/app; stat -c %u:%g .; ls', { mounts })).toEqual(['77:78', 'film']);
   });
 
-  test('that cannot be mounted is refused', async () => {
+  test('fails if it cannot be mounted', async () => {
     await expect(outputOf('true', { mounts: [share(join(top, 'away'))] })).rejects.toThrow(/mount/);
   });
 
   // Only Podman made such volumes.
   test.skipIf(because(onlyOn('podman')))(
-    'that an earlier release made without them is refused, and its data is named',
+    'is rejected with its data path if an earlier release created it without the options',
     async () => {
       const mount = share(directory());
       await docker('volume', 'create', mount.name);
@@ -161,11 +161,11 @@ test.each([
   [undefined, [], 'entrypoint echo command'],
   [[], [], 'command'],
   [[], ['echo', 'own'], 'own'],
-])('the entrypoint %j with the arguments %j says: %s', async (entrypoint, args, said) => {
+])('the entrypoint %j with the arguments %j prints: %s', async (entrypoint, args, said) => {
   expect(await outputOf('', { entrypoint, args })).toEqual([said]);
 });
 
-// It writes into /run, which only an engine of with-engine.sh has for itself.
+// This writes to /run, which is only private for an engine started by with-engine.sh.
 test.skipIf(because(onlyOn('podman-5')))('Podman finds a GPU by its CDI name', async () => {
   const devices = [{ name: 'GPU-1234', containerEdits: { env: ['CARD=1234'] } }];
   mkdirSync('/run/cdi', { recursive: true });

@@ -1,4 +1,4 @@
-/** Registries that fail, and images that the stores of the engines describe in different ways. */
+/** Tests failing registries, and images that the engines' image stores describe differently. */
 import { execFileSync } from 'node:child_process';
 import { randomBytes } from 'node:crypto';
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
@@ -44,7 +44,7 @@ async function load(name: string, layer: Buffer): Promise<void> {
   removeLater(name);
 }
 
-test('a registry that answers 503 counts as away, so the host runs what it has', async () => {
+test('treats a registry that returns 503 as unreachable and uses the local image', async () => {
   const registry = await registryWith();
   await runtime.ensureImage(registry.image, { signal });
   registry.failWith(503);
@@ -54,14 +54,14 @@ test('a registry that answers 503 counts as away, so the host runs what it has',
   });
 });
 
-test('a wrong tag is called so', async () => {
+test('reports an unknown tag as image-not-found', async () => {
   const { host } = await registryWith();
   await expect(runtime.ensureImage(`${host}/team/tiny:nope`, { signal })).rejects.toMatchObject({
     crashCause: { code: 'image-not-found' },
   });
 });
 
-test('a pull that stalls ends', async () => {
+test('a stalled pull times out', async () => {
   const { image } = await registryWith({ below: [await newLayer(2_000_000)], stalls: true });
   const clock = virtualClock();
   let [layers, failure]: [number, unknown] = [0, undefined];
@@ -71,7 +71,7 @@ test('a pull that stalls ends', async () => {
     .ensureImage(image, { signal: stop.signal, onProgress: (progress) => void ({ layers } = progress) })
     .catch((error: unknown) => void (failure = error));
   await eventually(() => expect(layers).toBeGreaterThan(0));
-  // An engine that repeats itself does so several times in each of these steps.
+  // Each step is long enough for an engine to repeat its progress message several times.
   for (let step = 0; step < 60 && failure === undefined; step++) {
     await systemClock.sleep(400, signal);
     await clock.advance(20_000);
@@ -79,7 +79,7 @@ test('a pull that stalls ends', async () => {
   expect(failure).toMatchObject({ message: expect.stringContaining('no progress for 60 s') });
 });
 
-test('when the registry refuses the login of the cluster, that of the host is tried', async () => {
+test("falls back to the host's credentials if the registry rejects the cluster's", async () => {
   const { image, host } = await registryWith({ login: 'ann:new' });
   const sources = async () => [{ host, login: { username: 'ann', password: 'expired' } }];
   vi.stubEnv('DOCKER_CONFIG', files);
@@ -92,9 +92,9 @@ test('when the registry refuses the login of the cluster, that of the host is tr
   expect(await pullWith('ann:new')).toMatch(/^sha256:/);
 });
 
-describe('a question about a tag', () => {
+describe('a tag lookup', () => {
   test.skipIf(because(notOn('podman')))(
-    'fetches no manifest while the tag stays, and notices when it moves',
+    'does not fetch the manifest of an unchanged tag, and detects when the tag moves',
     async () => {
       const registry = await registryWith();
       const fetches = () => registry.requests.filter((one) => /^GET .*manifests/.test(one)).length;
@@ -107,13 +107,13 @@ describe('a question about a tag', () => {
     },
   );
 
-  test.skipIf(because(onlyOn('podman')))('is refused by Podman, with the reason', async () => {
+  test.skipIf(because(onlyOn('podman')))('fails on Podman with an explanation', async () => {
     const { image } = await registryWith();
     await expect(runtime.registryImage(image, { signal })).rejects.toThrow('requires Podman 6 or Docker');
   });
 });
 
-test('a pulled image on the base of a loaded one is described, and is saved or says why not', async () => {
+test('describes a pulled image with a loaded base, and saves it or explains why it cannot', async () => {
   const base = await newLayer();
   await load(`skep-test/base:${process.pid}`, base);
   const settings = { Volumes: { '/data': {} }, ExposedPorts: { '80/tcp': {} }, Entrypoint: ['/marker'] };
@@ -137,7 +137,7 @@ test('a pulled image on the base of a loaded one is described, and is saved or s
   );
 });
 
-test('a loaded image is from no registry, and has the same fingerprint on every engine', async () => {
+test('a loaded image is not from a registry and has the same fingerprint on every engine', async () => {
   const name = `skep-test/own:${process.pid}`;
   // An archive of two empty blocks.
   await load(name, Buffer.alloc(1_024));
@@ -147,17 +147,17 @@ test('a loaded image is from no registry, and has the same fingerprint on every 
   });
 });
 
-// Podman keeps no trace of it.
-test.skipIf(because(notOn('podman')))('an imported image is from no registry', async () => {
+// Podman does not record that an image was imported.
+test.skipIf(because(notOn('podman')))('an imported image is not from a registry', async () => {
   const name = `skep-test/imported:${process.pid}`;
   execFileSync('docker', ['import', '-', name], { input: await newLayer() });
   removeLater(name);
   expect(await runtime.heldImage(name, { signal })).toMatchObject({ isFromRegistry: false });
 });
 
-// It leaves images behind.
+// The image contract leaves images behind.
 const elsewhere =
   testEngine === 'docker' ? 'old-images.test.ts runs the contract of images for this engine' : undefined;
-describe.skipIf(because(elsewhere))('images that are sent and received', () => {
+describe.skipIf(because(elsewhere))('image transfer', () => {
   imageEngineContract(() => imageEngine(tools, files));
 });

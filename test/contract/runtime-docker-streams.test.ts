@@ -1,4 +1,4 @@
-/** What a real container writes, reads and is asked: logs, exec and attach through the Docker adapter. */
+/** Tests logs, exec and attach on real containers through the Docker adapter. */
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { dockerRuntime } from '../../src/agent/docker/docker-runtime.ts';
 import type { ExecOptions, LogLine, LogOptions, ProcessStream, Runtime } from '../../src/agent/runtime.ts';
@@ -13,7 +13,7 @@ const notPodman4 = test.skipIf(because(notOn('podman-4')));
 const { signal } = new AbortController();
 const runtime: Runtime = dockerRuntime({ clock: systemClock, log: silentLog });
 let containers: Containers;
-/** Runs for as long as the tests do. */
+/** A container that runs for the whole suite. */
 let idle: string;
 
 beforeAll(async () => {
@@ -34,7 +34,7 @@ const textsOf = async (id: string, options?: Partial<LogOptions>): Promise<strin
   (await linesOf(id, options)).map(({ text }) => text);
 
 describe('logs', () => {
-  test('[diego 333] keep what went to which stream, and when', async () => {
+  test("[diego 333] record each line's stream and timestamp", async () => {
     const before = Date.now();
     const id = await containers.run(sh('echo out; echo err >&2; printf "no newline"'));
     await containers.exited(id);
@@ -50,7 +50,7 @@ describe('logs', () => {
     }
   });
 
-  test('[diego 334] join lines longer than the engine keeps in one piece, and cut endless ones', async () => {
+  test('[diego 334] rejoin lines that the engine split, and split very long ones', async () => {
     const id = await containers.run(
       sh('head -c 50000 /dev/zero | tr "\\0" x; echo; head -c 130000 /dev/zero | tr "\\0" y; echo; echo end'),
     );
@@ -84,7 +84,7 @@ describe('logs', () => {
     }
   });
 
-  // docs/reference/installer.md names this and the other differences of Podman.
+  // docs/reference/installer.md lists this and Podman's other differences.
   dockerTest('show what came since a moment, to the millisecond', async () => {
     const id = await containers.run(sh('for i in 1 2 3 4 5; do echo $i; sleep 0.02; done'));
     await containers.exited(id);
@@ -117,7 +117,7 @@ describe('logs', () => {
         if (isAfterGap ? line <= before + 1 : line !== before + 1) wrong.push(`${before} then ${line}`);
         if (isAfterGap) gaps += 1;
         before = line;
-        // Slower than the workload.
+        // Read more slowly than the workload writes.
         if (line % 1_000 === 0) await systemClock.sleep(gaps === 0 ? 60 : 1, signal);
       }
       expect(wrong).toEqual([]);
@@ -135,7 +135,7 @@ describe('logs', () => {
     expect(await reading).toEqual([]);
   });
 
-  test('of what does not exist are refused', async () => {
+  test('fail for a container that does not exist', async () => {
     await expect(linesOf('0123456789abcdef')).rejects.toMatchObject({ code: 'ResourceNotFound' });
   });
 });
@@ -160,13 +160,13 @@ async function statusOf(process: ProcessStream): Promise<number | undefined> {
 }
 
 describe('exec', () => {
-  test('[diego 228, 233] tells output, errors and status apart', async () => {
+  test('[diego 228, 233] returns stdout, stderr and the exit status separately', async () => {
     const process = await exec(idle, sh('echo out; echo err >&2; exit 42'));
     expect(await outputOf(process)).toEqual({ stdout: 'out\n', stderr: 'err\n' });
     expect(await process.exitCode).toBe(42);
   });
 
-  test('[diego 228] runs as the user and with the environment that were asked for', async () => {
+  test('[diego 228] runs with the requested user and environment', async () => {
     const process = await exec(idle, sh('id -un; echo $COLOUR'), {
       user: 'app',
       env: [{ name: 'COLOUR', value: 'deep blue' }],
@@ -174,7 +174,7 @@ describe('exec', () => {
     expect(await outputOf(process)).toEqual({ stdout: 'app\ndeep blue\n', stderr: '' });
   });
 
-  test('passes input on to its end', async () => {
+  test('forwards stdin, including EOF', async () => {
     const process = await exec(idle, ['wc', '-c'], { stdin: true });
     await process.write(Buffer.alloc(300_000, 'x'));
     process.endInput();
@@ -183,7 +183,7 @@ describe('exec', () => {
     await expect(process.write(Buffer.from('late'))).rejects.toMatchObject({ code: 'NotRunning' });
   });
 
-  test('carries large output unharmed, however slowly it is read', async () => {
+  test('delivers large output in full to a slow reader', async () => {
     const process = await exec(idle, sh('head -c 5000000 /dev/zero | tr "\\0" z'));
     let bytes = 0;
     for await (const { data } of process.output) {
@@ -193,7 +193,7 @@ describe('exec', () => {
     expect(bytes).toBe(5_000_000);
   });
 
-  test('[diego 229] gives a terminal of the size asked for, and changes it', async () => {
+  test('[diego 229] allocates a terminal of the requested size and resizes it', async () => {
     const process = await exec(idle, sh('trap "stty size" WINCH; stty size; while :; do sleep 0.02; done'), {
       tty: true,
       stdin: true,
@@ -214,10 +214,10 @@ describe('exec', () => {
     expect(await process.exitCode).toBe(130);
   });
 
-  test('passes signals on', async () => {
+  test('forwards signals', async () => {
     const process = await exec(
       idle,
-      // The shell may report the end of its child on stderr, and Docker keeps no order between the two streams.
+      // The shell may report its child's exit on stderr, and Docker does not order the two streams.
       sh('exec 2>/dev/null; trap "echo caught; exit 7" TERM; echo ready; while :; do sleep 0.02; done'),
     );
     let seen = '';
@@ -230,7 +230,7 @@ describe('exec', () => {
     await process.kill('SIGTERM');
   });
 
-  test('ends what a shell waits for by SIGINT, as Ctrl-C does', async () => {
+  test("SIGINT interrupts a shell's foreground command, like Ctrl-C", async () => {
     const process = await exec(idle, sh('echo ready; sleep 3600; echo late'));
     let seen = '';
     for await (const { data } of process.output) {
@@ -241,7 +241,7 @@ describe('exec', () => {
     expect(await process.exitCode).toBe(130);
   });
 
-  test('refuses a signal that does not exist', async () => {
+  test('rejects an unknown signal', async () => {
     const process = await exec(idle, ['sleep', '3600']);
     await expect(process.kill('SIGNOPE')).rejects.toMatchObject({ code: 'InvalidRequest' });
     await process.kill('SIGKILL');
@@ -251,7 +251,7 @@ describe('exec', () => {
   test.each([
     ['nosuchprogram', /executable file (?:\S+ )?not found/, 127],
     ['/www/index.html', /permission denied/, 126],
-  ])('of %s ends with the reason', async (program, reason, status) => {
+  ])('reports why %s cannot be run', async (program, reason, status) => {
     const process = await exec(idle, [program]);
     const { stdout, stderr } = await outputOf(process);
     expect(stdout + stderr).toMatch(reason);
@@ -271,11 +271,11 @@ describe('exec', () => {
   });
 });
 
-describe('a command that is ended', () => {
+describe('a terminated command', () => {
   const processes = async (): Promise<string> =>
     (await outputOf(await exec(idle, ['ps', '-o', 'pid,stat,args']))).stdout;
 
-  test('leaves nothing that it has begun, nor a zombie', async () => {
+  test('leaves no child processes or zombies', async () => {
     const stop = new AbortController();
     const reading = outputOf(await exec(idle, sh('sleep 4243; true'), { signal: stop.signal }));
     await eventually(async () => expect(await processes()).toMatch(/\d sleep 4243|S +sleep 4243/));
@@ -294,7 +294,7 @@ describe('a command that is ended', () => {
 });
 
 describe('a terminal', () => {
-  test('has its size when the program starts', async () => {
+  test('has the correct size when the program starts', async () => {
     for (let i = 0; i < 5; i++) {
       const size = { columns: 132, rows: 43 };
       const process = await exec(idle, ['stty', 'size'], { tty: true, stdin: true, size });
@@ -302,7 +302,7 @@ describe('a terminal', () => {
     }
   });
 
-  test('passes Ctrl-P on at once, and Ctrl-P Ctrl-Q as any other keys', async () => {
+  test('forwards Ctrl-P immediately and treats Ctrl-P Ctrl-Q as ordinary keys', async () => {
     const process = await exec(
       idle,
       sh('stty raw -echo; echo ready; for i in 1 2; do head -c 1 | od -An -c; done'),
@@ -341,7 +341,7 @@ describe('attach', () => {
     expect((await runtime.inspect(id, { signal }))?.state).toBe('running');
   });
 
-  test("carries the main process's input and output, and its status", async () => {
+  test("forwards the main process's input, output and exit status", async () => {
     const id = await containers.run(
       sh('while read word; do [ $word = end ] && exit 5; echo "got $word"; done'),
     );
@@ -377,7 +377,7 @@ describe('attach', () => {
   test('sends signals to the main process', async () => {
     const id = await containers.run(sh('trap "exit 9" USR1; while :; do sleep 0.02; done'));
     const process = await runtime.attach(id, { stdin: false, signal });
-    // Sent again until the shell has set its trap; before that the kernel drops it.
+    // Resend until the shell has set its trap. Until then, the kernel drops the signal.
     const ending = statusOf(process);
     await eventually(async () => {
       await process.kill('SIGUSR1').catch(() => undefined);
@@ -386,7 +386,7 @@ describe('attach', () => {
     expect(await ending).toBe(9);
   });
 
-  test('refuses input to a task, whose own has ended', async () => {
+  test('rejects input for a task, whose stdin is closed', async () => {
     const id = await containers.run(sh('cat; sleep 3600'), { kind: 'task' });
     await expect(runtime.attach(id, { stdin: true, signal })).rejects.toMatchObject({
       code: 'InvalidRequest',

@@ -27,7 +27,7 @@ afterAll(async () => {
   rmSync(folder, { recursive: true });
 }, 120_000);
 
-test('the volume outlives its container, the next one gets it by name, and it goes only when none mounts it', async () => {
+test('a volume outlives its container, is reused by name and can only be removed when unused', async () => {
   const first = await containers.exited(await containers.run(appends, { image }));
   expect(first.imageVolumes).toMatchObject([{ target }]);
   const { name = '', source = '' } = first.imageVolumes?.[0] ?? {};
@@ -49,7 +49,7 @@ test('the volume outlives its container, the next one gets it by name, and it go
   expect(existsSync(source)).toBe(false);
 }, 120_000);
 
-test('a directory of the mount above takes the place of the VOLUME, with the files and the owner of the image', async () => {
+test("replaces a VOLUME with a subdirectory of the parent mount, seeded with the image's files and owner", async () => {
   const above = { kind: 'folder', source: folder, target: '/var/lib/db', isReadOnly: false } as const;
   await runtime.volumes?.fill(image, { ...above, isFilled: true }, call);
   const source = join(folder, 'data');

@@ -1,4 +1,4 @@
-/** The Docker adapter on the real engine: the contract, and what only real containers can show. */
+/** Runs the runtime contract against the Docker adapter and a real engine. */
 
 import { dockerRuntime } from '../../src/agent/docker/docker-runtime.ts';
 import { silentLog } from '../../src/base/log.ts';
@@ -24,7 +24,7 @@ runtimeContract('docker', async () => {
     unknownImage: `${registry.host}/team/nothing:9`,
     programs: {
       obedient: ['sh', '-c', 'trap "exit 0" TERM; sleep 3600 & wait $!'],
-      // The kernel delivers no signal to process 1 that it has no handler for.
+      // The kernel only delivers signals to PID 1 if it has a handler for them.
       stubborn: ['sleep', '3600'],
       exits: (status) => ['sh', '-c', `exit ${status}`],
     },

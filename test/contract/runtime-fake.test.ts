@@ -1,4 +1,4 @@
-/** The container engine in memory keeps the promises of a real one: what tests and the simulation stand on. */
+/** Runs the runtime contract against the in-memory engine that tests and the simulation rely on. */
 import { systemClock } from '../../src/base/node/system-clock.ts';
 import { fakeRuntime } from '../kit/cells/fake-runtime.ts';
 import { type RuntimeFixture, runtimeContract } from './runtime.contract.ts';
@@ -18,7 +18,7 @@ runtimeContract('fake', async (): Promise<RuntimeFixture> => {
       'exits 3': { exits: { afterMs: 0, code: 3 } },
     },
   });
-  // The fake's containers behave by their image, real ones by their arguments.
+  // The image determines a fake container's behaviour, so map the arguments to an image name.
   const runtime = new Proxy(engine, {
     get(target, name: keyof typeof engine) {
       if (name === 'create') {

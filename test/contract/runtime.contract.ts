@@ -1,6 +1,6 @@
 /**
- * What every runtime promises, fake and real alike: the life of a container, its labels, ports, events and
- * refusals. What only a real engine can show (limits, streams, files) is in runtime-docker.test.ts.
+ * The contract for fake and real runtimes: container lifecycle, labels, ports, events and errors. Limits, streams and
+ * files need a real engine and are tested separately.
  */
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
 import type { ContainerIdentity, ContainerSpec, Runtime, RuntimeEvent } from '../../src/agent/runtime.ts';
@@ -10,13 +10,13 @@ import { eventually } from '../kit/wait.ts';
 
 export interface RuntimeFixture {
   readonly runtime: Runtime;
-  /** Unlike any other test's. */
+  /** Unique to each test. */
   readonly clusterId: string;
-  /** An image that is here. */
+  /** An image that is available locally. */
   readonly image: string;
-  /** An image that its registry does not know. */
+  /** An image that does not exist in its registry. */
   readonly unknownImage: string;
-  /** Arguments that make a container of the image behave. */
+  /** Container arguments for each test behaviour. */
   readonly programs: {
     /** Runs until SIGTERM, then exits with 0. */
     readonly obedient: readonly string[];
@@ -75,7 +75,7 @@ export function runtimeContract(name: string, open: () => Promise<RuntimeFixture
         return container;
       });
 
-    test('a paused container says so, and to continue one is never an error', async () => {
+    test('reports a paused container, and unpause is idempotent', async () => {
       const volumes = [{ volumeId: 'v-1', setId: 's-1', epoch: 2, isReadOnly: true }];
       const id = await running(fixture.programs.obedient, { identity: identity({ volumes }) });
       await runtime.pause(id, { signal });
@@ -103,26 +103,26 @@ export function runtimeContract(name: string, open: () => Promise<RuntimeFixture
       expect(await inspect(id)).toEqual(first);
     });
 
-    test.each([0, 3])('exit status %i is kept', async (status) => {
+    test.each([0, 3])('records exit status %i', async (status) => {
       const id = await running(fixture.programs.exits(status));
       const container = await exited(id);
       expect(container).toMatchObject({ exitCode: status, oomKilled: false, pid: 0 });
       expect(container?.finishedAt).toBeGreaterThanOrEqual(container?.startedAt ?? Number.POSITIVE_INFINITY);
     });
 
-    test('[diego 145, 213] stopping lets a process end by itself', async () => {
+    test('[diego 145, 213] stop lets a process exit gracefully', async () => {
       const id = await running(fixture.programs.obedient);
       await runtime.stop(id, { graceMs: 10_000, signal });
       expect(await inspect(id)).toMatchObject({ state: 'exited', exitCode: 0 });
     });
 
-    test('[diego 145] stopping kills a process that ignores it', async () => {
+    test('[diego 145] stop kills a process that ignores SIGTERM', async () => {
       const id = await running(fixture.programs.stubborn);
       await runtime.stop(id, { graceMs: 1_000, signal });
       expect(await inspect(id)).toMatchObject({ state: 'exited', exitCode: 137 });
     });
 
-    test('a signal reaches the main process, and does nothing when that has ended or is gone', async () => {
+    test('kill signals the main process, and is a no-op for an exited or removed container', async () => {
       const id = await running(fixture.programs.stubborn);
       await runtime.kill(id, 'SIGWINCH', { signal });
       expect(await inspect(id)).toMatchObject({ state: 'running' });
@@ -133,7 +133,7 @@ export function runtimeContract(name: string, open: () => Promise<RuntimeFixture
       await runtime.kill(id, 'SIGHUP', { signal });
     });
 
-    test('[diego 218] stopping what has ended, or is gone, does nothing', async () => {
+    test('[diego 218] stop is a no-op for an exited or removed container', async () => {
       const id = await running(fixture.programs.exits(3));
       await exited(id);
       await runtime.stop(id, { graceMs: 1_000, signal });
@@ -142,7 +142,7 @@ export function runtimeContract(name: string, open: () => Promise<RuntimeFixture
       await runtime.stop(id, { graceMs: 1_000, signal });
     });
 
-    test('[diego 213, 218] removing takes a running container away, and again does nothing', async () => {
+    test('[diego 213, 218] remove deletes a running container and is idempotent', async () => {
       const id = await running(fixture.programs.stubborn);
       await Promise.all([runtime.remove(id, { signal }), runtime.remove(id, { signal })]);
       expect(await inspect(id)).toBeUndefined();
@@ -150,7 +150,7 @@ export function runtimeContract(name: string, open: () => Promise<RuntimeFixture
       await runtime.remove(id, { signal });
     });
 
-    test('an instance gets one container', async () => {
+    test('rejects a second container for the same instance', async () => {
       const who = identity();
       const wanted = spec(fixture.programs.obedient, { identity: who });
       await runtime.create(wanted, { signal });
@@ -170,7 +170,7 @@ export function runtimeContract(name: string, open: () => Promise<RuntimeFixture
       expect(await runtime.list({ ...owner(), cellId: 'cell-2' })).toHaveLength(1);
     });
 
-    test('a host port is reported, refused while another holds it, and free afterwards', async () => {
+    test('reports a host port, rejects it while in use and frees it on removal', async () => {
       const ports = [{ containerPort: 8080, hostPort: await fixture.freePort() }];
       const first = await running(fixture.programs.obedient, { ports });
       expect(await inspect(first)).toMatchObject({ ports });
@@ -181,7 +181,7 @@ export function runtimeContract(name: string, open: () => Promise<RuntimeFixture
       expect(await inspect(second)).toMatchObject({ state: 'running', ports });
     });
 
-    test('events tell a life in order, for this cell only, until the signal aborts', async () => {
+    test("streams this cell's lifecycle events in order until the signal aborts", async () => {
       const seen: RuntimeEvent[] = [];
       const following = runtime.events(owner(), (event) => seen.push(event));
       const other = await running(fixture.programs.exits(0), { identity: identity({ cellId: 'cell-2' }) });
@@ -197,7 +197,7 @@ export function runtimeContract(name: string, open: () => Promise<RuntimeFixture
       await following;
     });
 
-    test('an image that is here is found; one that nobody knows is refused with the reason', async () => {
+    test('finds a local image and rejects an unknown one', async () => {
       await runtime.ensureImage(fixture.image, { signal });
       const unknown = runtime.ensureImage(fixture.unknownImage, { signal });
       await expect(unknown).rejects.toMatchObject({
@@ -206,7 +206,7 @@ export function runtimeContract(name: string, open: () => Promise<RuntimeFixture
       });
     });
 
-    test('an image of this host is described, and stays while a container needs it', async () => {
+    test('describes a local image and keeps it while a container uses it', async () => {
       await runtime.ensureImage(fixture.image, { signal });
       const held = await runtime.heldImage(fixture.image, { signal });
       expect(held).toMatchObject({ platform: { os: 'linux', arch: process.arch }, volumes: [] });
@@ -218,7 +218,7 @@ export function runtimeContract(name: string, open: () => Promise<RuntimeFixture
       expect(await runtime.removeImage(id, { signal })).toBe(false);
     });
 
-    test('neither this host nor the registry has an image that nobody knows', async () => {
+    test('finds an unknown image neither locally nor in the registry', async () => {
       expect(await runtime.heldImage(fixture.unknownImage, { signal })).toBeUndefined();
       const cannotAsk = /^podman [45]\./.test((await runtime.info({ signal })).name);
       await expect(runtime.registryImage(fixture.unknownImage, { signal })).rejects.toMatchObject({
@@ -227,13 +227,13 @@ export function runtimeContract(name: string, open: () => Promise<RuntimeFixture
       });
     });
 
-    test('a container of an image that is not here is refused', async () => {
+    test('rejects creating a container from a missing image', async () => {
       const created = runtime.create(spec([], { image: fixture.unknownImage }), { signal });
       await expect(created).rejects.toMatchObject({ code: 'ResourceNotFound' });
       expect(await runtime.list(owner())).toEqual([]);
     });
 
-    test('[diego 212] what is gone cannot be started, entered or read', async () => {
+    test('[diego 212] start, exec and readFile fail for a removed container', async () => {
       const id = await runtime.create(spec(fixture.programs.obedient), { signal });
       await runtime.remove(id, { signal });
       const gone = { code: 'ResourceNotFound' };
@@ -243,7 +243,7 @@ export function runtimeContract(name: string, open: () => Promise<RuntimeFixture
       await expect(runtime.readFile(id, '/x', { maxBytes: 1, signal })).rejects.toMatchObject(gone);
     });
 
-    test('what has ended cannot be entered', async () => {
+    test('exec and attach fail for an exited container', async () => {
       const id = await running(fixture.programs.exits(0));
       await exited(id);
       const refused = { code: 'NotRunning' };
@@ -252,7 +252,7 @@ export function runtimeContract(name: string, open: () => Promise<RuntimeFixture
       await expect(runtime.attach(id, { stdin: false, signal })).rejects.toMatchObject(refused);
     });
 
-    test('a signal that has aborted ends a call with its reason', async () => {
+    test('calls reject with the reason of an aborted signal', async () => {
       const reason = new Error('enough');
       const aborted = AbortSignal.abort(reason);
       await expect(runtime.list({ ...owner(), signal: aborted })).rejects.toBe(reason);
@@ -261,7 +261,7 @@ export function runtimeContract(name: string, open: () => Promise<RuntimeFixture
       expect(await runtime.list(owner())).toEqual([]);
     });
 
-    test('the engine says what it is and has', async () => {
+    test("reports the engine's name, memory and disk size", async () => {
       const info = await runtime.info({ signal });
       expect(info.name).toMatch(/^\w+ [\w.-]+$/);
       expect(info.memoryMb).toBeGreaterThan(0);

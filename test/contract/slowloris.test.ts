@@ -1,6 +1,6 @@
 /**
- * Clients that send a request a byte at a time, half a handshake, half an upgrade, or nothing at all hold up nobody and
- * are let go. Takes as long as the longest deadline.
+ * Tests that slow clients (trickled requests, partial handshakes or upgrades, or no data) are disconnected and do not
+ * block others. Takes as long as the longest timeout.
  */
 import { connect as connectTcp, type Socket } from 'node:net';
 import { connect, type TLSSocket } from 'node:tls';
@@ -8,16 +8,16 @@ import { expect, test } from 'vitest';
 import { startTlsServer } from '../kit/tls-server.ts';
 import { eventually } from '../kit/wait.ts';
 
-/** The beginning of a TLS record that announces more than ever comes. */
+/** The start of a TLS record whose declared length never arrives. */
 const halfHandshake = Buffer.from('1603010200010001fc0303', 'hex');
 
-/** Each slow in its own way; the others are slow after a handshake. */
+/** Openings for clients that stall before completing the handshake. The other clients stall after it. */
 const untold = [undefined, halfHandshake, Buffer.from([0x16])] as const;
 const headers = 'GET /v1/status HTTP/1.1\r\nhost: a\r\nx-slow: ';
 const body = 'POST /v1/lrps HTTP/1.1\r\nhost: a\r\ncontent-length: 1000000\r\n\r\n{';
 const upgrade = 'GET /v1/view HTTP/1.1\r\nhost: a\r\nconnection: upgrade\r\nupgrade: websocket\r\nx-slow: ';
 
-test('slow clients of every kind are let go, and others are answered meanwhile', async () => {
+test('disconnects every kind of slow client and keeps serving others', async () => {
   const server = await startTlsServer();
   const port = Number(server.listening.address.split(':')[1]);
   const holder = await server.holder('oscar', ['operator']);
@@ -29,7 +29,7 @@ test('slow clients of every kind are let go, and others are answered meanwhile',
     slow.add(socket);
     socket.on('error', () => undefined);
     socket.on('close', () => slow.delete(socket));
-    // An answer that nobody reads would keep the connection open for a while.
+    // An unread response would keep the connection open for a while.
     socket.resume();
   };
   for (const begin of untold.flatMap((one) => Array.from({ length: 20 }, () => one))) {
@@ -67,7 +67,7 @@ test('slow clients of every kind are let go, and others are answered meanwhile',
   }
 });
 
-test('thousands of connections that prove nothing take no place from others', async () => {
+test('a flood of unauthenticated connections does not lock out other clients', async () => {
   const server = await startTlsServer();
   const port = Number(server.listening.address.split(':')[1]);
   const idle = new Set<Socket>();

@@ -59,7 +59,7 @@ async function sshdOnLoopback(script: string): Promise<number> {
   return (listener.address() as AddressInfo).port;
 }
 
-/** One that stays, as that of the terminal UI does. */
+/** Creates a long-lived client, like the terminal UI's. */
 function clientOf({ io }: Cli, context: Context, mayAsk?: () => boolean) {
   const tunnel = tunnelOf(io, context, mayAsk && { mayAsk });
   onTestFinished(() => tunnel?.close());
@@ -94,7 +94,7 @@ describe.skipIf(because(noRoot))('a context over ssh', () => {
     expect(hosts.connections('gate')).toBe(1);
   });
 
-  it('goes through a jump host, and never beside ssh', async () => {
+  it('connects through a jump host and never bypasses ssh', async () => {
     const { hosts, skep } = await laptop('behind');
     hosts.add('gate', near);
     hosts.add('far', { ...near, sshd: ['DisableForwarding yes', 'ForceCommand false'] });
@@ -113,7 +113,7 @@ describe.skipIf(because(noRoot))('a context over ssh', () => {
     expect(await skep('ps')).toMatchObject({ code: 0 });
   });
 
-  it('passes over a login that fails, a host that reaches no server, and a server that is down', async () => {
+  it('skips a failed login, a host that cannot reach any server and a server that is down', async () => {
     const { hosts, skep, context, change } = await laptop('locked', 'cut', 'gate');
     hosts.add('locked', { sshd: ['AuthorizedKeysFile none'] });
     hosts.add('cut');
@@ -123,7 +123,7 @@ describe.skipIf(because(noRoot))('a context over ssh', () => {
     expect(['locked', 'cut', 'gate'].map(hosts.connections)).toEqual([1, 1, 1]);
   });
 
-  it('lets ssh ask only for the first login, and does not repeat a refused one', async () => {
+  it('lets ssh prompt only on the first login, and does not retry a rejected one', async () => {
     const { hosts, env, contexts, skep, context, cli, endConnections } = await laptop('new');
     hosts.add('new', { ...near, knownKey: 'none', ssh: ['UserKnownHostsFile /dev/null'] });
     const asked = join(hosts.folder, 'askpass');
@@ -145,7 +145,7 @@ describe.skipIf(because(noRoot))('a context over ssh', () => {
     expect(await call()).toMatchObject({ server: 'host-a' });
   });
 
-  it('refuses a directory that others can enter, and words for a shell or for ssh', async () => {
+  it('rejects an insecure socket directory, and shell or ssh option injection', async () => {
     const { hosts, skep, change } = await laptop('gate');
     hosts.add('gate', near);
     change({ servers: ["a';b:7400"] });
@@ -160,7 +160,7 @@ describe.skipIf(because(noRoot))('a context over ssh', () => {
     expect((await skep('ps')).err).toContain('invalid SSH destination');
   });
 
-  it('is what skep host add saves where port 7400 is closed, and loses the login of a removed host', async () => {
+  it("is saved by skep host add if port 7400 is closed, and drops a removed host's login", async () => {
     const { hosts, server, skep, context, change, cli } = await laptop();
     hosts.add('gate', near);
     rememberLogins(cli.io, server.clusterId, [

@@ -1,4 +1,4 @@
-/** The runner of scripts, with a real ssh, sshd and sudo. */
+/** Tests the remote script runner with real ssh, sshd and sudo. */
 import { execFileSync } from 'node:child_process';
 import { randomBytes } from 'node:crypto';
 import { readFileSync, writeFileSync } from 'node:fs';
@@ -27,7 +27,7 @@ async function openRemote(cli: Cli, destination: string): Promise<Remote> {
   return remote;
 }
 
-/** With `typed`, it has a terminal. */
+/** Creates a CLI, which has a terminal if `typed` is given. */
 function cliOf(typed?: string, env: Record<string, string> = {}): Cli {
   const stdin = new TestInput(typed !== undefined);
   stdin.type(typed);
@@ -57,7 +57,7 @@ function withAnn(name: string, rule: string, more: Parameters<typeof hosts.add>[
   hosts.add(name, { ...more, ssh: ['User ann'], before: [...before, more.before].join('\n') });
 }
 
-/** Kills the sshd of a script, but only after it has passed on the first output. Before that, the script has not begun. */
+/** Kills a script's sshd after its first output arrives, which shows that the script has started. */
 function breakConnection(remote: Remote): Promise<unknown> {
   const input = new PassThrough();
   const output = new Writable({ write: (_chunk, _encoding, done) => done(void input.end()) });
@@ -65,7 +65,7 @@ function breakConnection(remote: Remote): Promise<unknown> {
 }
 
 describe.skipIf(because(noRoot))('over ssh', () => {
-  it('runs any text as it is, and passes bytes both ways behind a talkative login', async () => {
+  it('runs a script verbatim and streams bytes both ways, despite a login banner', async () => {
     const sshd = ['ForceCommand echo Welcome; eval "$SSH_ORIGINAL_COMMAND"'];
     hosts.add('plain', { sshd, ssh: ['RequestTTY force', 'RemoteCommand tmux'] });
     const remote = await openRemote(cliOf(), 'plain');
@@ -83,7 +83,7 @@ describe.skipIf(because(noRoot))('over ssh', () => {
     });
   });
 
-  it('shares one connection among all scripts, and makes one more after a break', async () => {
+  it('shares one connection between scripts and reconnects once after it breaks', async () => {
     hosts.add('limited');
     const remote = await openRemote(cliOf(), 'limited');
     const some = () => Promise.all(['a', 'b', 'c'].map((word) => remote.must(`printf ${word}`)));
@@ -94,7 +94,7 @@ describe.skipIf(because(noRoot))('over ssh', () => {
     expect(hosts.connections('limited')).toBe(2);
   });
 
-  it('uses a connection that the user shares already, and leaves it open', async () => {
+  it("reuses the user's existing shared connection and leaves it open", async () => {
     hosts.add('shared', { ssh: [`ControlPath ${hosts.folder}/shared.socket`] });
     const ssh = (...words: string[]) =>
       execFileSync('ssh', [...words, 'shared'], { env: hosts.env, stdio: 'ignore' });
@@ -105,7 +105,7 @@ describe.skipIf(because(noRoot))('over ssh', () => {
     expect(hosts.connections('shared')).toBe(1);
   });
 
-  it('asks for the password of a sudo that has other words and reads ahead', async () => {
+  it('handles a sudo that uses different prompts and reads ahead', async () => {
     const sudo = `#!/bin/sh
       [ "$1" != -n ] || { echo 'sudo: interactive authentication is required' >&2; exit 1; }
       printf '[sudo: %s] Password: ' "$4" >&2; sleep 0.2
@@ -125,7 +125,7 @@ describe.skipIf(because(noRoot))('over ssh', () => {
     await expect(openRemote(cliOf(), 'asks')).rejects.toThrow('sudo requires a password');
   });
 
-  it('asks again after a wrong password of sudo', async () => {
+  it('prompts again after a wrong sudo password', async () => {
     withAnn('again', 'ann ALL=(ALL) ALL');
     const cli = cliOf('wrong\r');
     const write = (text: string): boolean => {
@@ -146,7 +146,7 @@ describe.skipIf(because(noRoot))('over ssh', () => {
     expect(readFileSync(`${asked}.count`, 'utf8')).toBe('\n');
   });
 
-  it.each(['-oProxyCommand=true', 'a b', 'root@-x', 'a;b', 'a:22', ''])('refuses the host %j', (host) =>
+  it.each(['-oProxyCommand=true', 'a b', 'root@-x', 'a;b', 'a:22', ''])('rejects the host %j', (host) =>
     expect(openRemote(cliOf(), host)).rejects.toMatchObject({ code: 'InvalidRequest' }),
   );
 

@@ -1,4 +1,4 @@
-/** What containers use, read from the kernel of this machine while one of them is busy. */
+/** Tests container resource usage as read from this machine's kernel. */
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import type { ContainerReading } from '../../src/agent/core/stats-rates.ts';
 import { dockerRuntime } from '../../src/agent/docker/docker-runtime.ts';
@@ -35,10 +35,10 @@ const countsDisk = ({ problem }: ContainerReading): boolean => {
   return problem === '';
 };
 
-test('a container that works shows it, and an idle one does not', async () => {
+test('reports usage for a busy container and almost none for an idle one', async () => {
   const idle = await run('sleep', '3600');
   const script = [
-    // 40 MB of memory, held by a shell variable; a file past the page cache; packets to the bridge.
+    // Holds 40 MB in a shell variable, writes a file with direct I/O and sends packets to the bridge.
     'big=$(head -c 40000000 /dev/zero | tr "\\0" x)',
     'dd if=/dev/zero of=/tmp/file bs=1M count=8 oflag=direct 2>/dev/null',
     'while :; do echo hi | nc -w 1 172.17.0.1 9; i=0; while [ $i -lt 20000 ]; do i=$((i+1)); done; done 2>/dev/null',
@@ -51,7 +51,7 @@ test('a container that works shows it, and an idle one does not', async () => {
     expect(reading.memoryBytes).toBeGreaterThan(40_000_000);
     expect(reading.pids).toBeGreaterThan(0);
     expect(reading.txBytes).toBeGreaterThan(0);
-    // Kernels from 6.10 count none in control groups of version 1, and that is said.
+    // Kernels from 6.10 do not count disk I/O with cgroup v1, which the reading reports.
     if (countsDisk(reading)) expect(reading.writtenBytes).toBeGreaterThanOrEqual(8 * 2 ** 20);
   });
   const reading = await read(busy);
@@ -62,7 +62,7 @@ test('a container that works shows it, and an idle one does not', async () => {
   expect((await read(idle)).cpuMs - quiet.cpuMs).toBeLessThan(5);
 });
 
-test('a container that wakes up shows its new memory at the next look', async () => {
+test('picks up the new memory usage of a container that was idle', async () => {
   const sleeper = await run(
     'sh',
     '-c',
@@ -75,7 +75,7 @@ test('a container that wakes up shows its new memory at the next look', async ()
   await eventually(async () => expect(await memoryBytes()).toBeGreaterThan(40_000_000));
 });
 
-test('a container that has ended is simply not there', async () => {
+test('omits an exited container', async () => {
   const brief = await run('sleep', '3600');
   await read(brief);
   await runtime.stop(brief.id, { graceMs: 0, signal });
@@ -84,7 +84,7 @@ test('a container that has ended is simply not there', async () => {
   });
 });
 
-test('the host is read whole', async () => {
+test("reads the host's CPU, memory and disk metrics", async () => {
   const reading = await meter.host();
   expect(reading.problem).toBe('');
   for (const value of [reading.cpu.total, reading.cpu.cores, reading.memoryBytes, reading.diskBytes]) {

@@ -1,4 +1,4 @@
-/** What the runtime tells about a real Swarm of one node, in a Docker daemon of its own. */
+/** Tests what the runtime reports about a real single-node Swarm in a dedicated Docker daemon. */
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -14,7 +14,7 @@ import { because } from '../kit/skips.ts';
 import { eventually } from '../kit/wait.ts';
 
 test.skipIf(because(noNamespaces()))(
-  'it counts the memory and names the ports of Swarm, until the host leaves',
+  "reports Swarm's memory and ports until the host leaves the Swarm",
   async () => {
     const folder = mkdtempSync(join(tmpdir(), 'skep-swarm-'));
     const engine = await ownEngine(folder);

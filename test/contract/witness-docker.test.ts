@@ -1,4 +1,6 @@
-/** What is seen of a container's process from this machine's own /proc: for the crash reason of one never healthy. */
+/**
+ * Tests inspecting a container's process through the host's /proc, to explain a container that never became healthy.
+ */
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { dockerRuntime } from '../../src/agent/docker/docker-runtime.ts';
 import { procWitness } from '../../src/agent/host/proc-meter.ts';
@@ -18,7 +20,7 @@ beforeAll(async () => {
 });
 afterAll(() => containers.removeAll());
 
-test('it tells what a process does and where it listens, and that it has gone', async () => {
+test("reports a process's state and listening ports, and that it has exited", async () => {
   const script = 'httpd -p 8080; httpd -p 127.0.0.1:3000; sleep 3600 & trap "" TERM; wait';
   const id = await containers.run(['sh', '-c', script], { memoryMb: 64 });
   const container = (await runtime.inspect(id, { signal })) as Container;

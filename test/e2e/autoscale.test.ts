@@ -1,4 +1,4 @@
-/** An LRP behind a real HAProxy sleeps, wakes and follows the load, on one host. */
+/** Tests scale to zero, wake-up and autoscaling of an LRP behind a real HAProxy on one host. */
 import { afterAll, expect, test } from 'vitest';
 import type { ProcessGuid } from '../../src/model/ids.ts';
 import { type NetworkHosts, networkHosts } from '../kit/networking/network-hosts.ts';

@@ -1,4 +1,4 @@
-/** Nonsense, and hosts that lack something: every refusal says what was wrong and what to do, and loses nothing. */
+/** Tests invalid input and misconfigured hosts. Every error must explain the problem and the fix, and lose no data. */
 
 import { chmodSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { type AddressInfo, createServer, type Socket } from 'node:net';
@@ -22,7 +22,7 @@ let cluster: E2eCluster;
 let agent: LocalAgent;
 const skep = (...args: string[]): Promise<CliResult> => cluster.skep(args);
 const call = () => ({ signal: AbortSignal.timeout(20_000), deadlineMs: 15_000 });
-// As process 1, `sleep` ignores SIGTERM.
+// As PID 1, `sleep` ignores SIGTERM.
 const sleeper = ['--stop-grace', '0s', '--', 'sleep', '100000'];
 const sleeping = { kind: 'run' as const, args: ['sleep', '100000'] };
 const openStore = () => {
@@ -36,7 +36,7 @@ beforeAll(async () => {
 });
 afterAll(() => cluster?.stop());
 
-describe('the CLI refuses', () => {
+describe('CLI errors', () => {
   it.each([
     ['a name with illegal characters', ['run', 'we b', testImage], 2, /letters, digits/],
     ['a negative count', ['run', 'neg', testImage, '-n', '-3'], 2, /-3/],
@@ -54,7 +54,7 @@ describe('the CLI refuses', () => {
     expect(result.stderr).not.toMatch(/at .*\.ts:\d+/);
   });
 
-  it('a name that exists, and leaves what exists alone', async () => {
+  it('rejects a duplicate name and leaves the existing service unchanged', async () => {
     expect((await skep('run', 'twice', testImage, '-n', '2', ...sleeper)).code).toBe(0);
     const again = await skep('run', 'twice', testImage, '-n', '5', ...sleeper);
     expect(again.code).toBe(4);
@@ -63,13 +63,13 @@ describe('the CLI refuses', () => {
     expect(desired.instances).toBe(2);
   });
 
-  it('an index that is out of range, and names those that are not', async () => {
+  it('rejects an out-of-range index and lists the valid ones', async () => {
     const result = await skep('stop', 'twice/7');
     expect(result.code).toBe(3);
     expect(result.stderr).toMatch(/0.*1/s);
   });
 
-  it('to reach a cluster whose agent does not run, and says how to start it', async () => {
+  it('explains how to start the agent if it is not running', async () => {
     const [port] = await freePorts(1);
     const env = { ...process.env, SKEP_SERVER: `127.0.0.1:${port}` };
     const [program, ...args] = skepProgram;
@@ -79,15 +79,15 @@ describe('the CLI refuses', () => {
   });
 });
 
-describe('the cluster says why', () => {
-  it('what exits at once was not run, though it started', async () => {
+describe('failure diagnostics', () => {
+  it('skep run fails if the container exits immediately', async () => {
     const result = await skep('run', 'exits', testImage, '--', 'sh', '-c', 'echo no config; exit 9');
     expect(result.code, result.stdout).toBe(1);
     expect(result.stderr).toMatch(/exits\/0 crashed 3 times: exit 9: no config/);
     expect((await skep('rm', 'exits', '--yes')).code).toBe(0);
   });
 
-  it('[diego 198] more memory than any cell has: accepted, unplaced, with the nearest cell', async () => {
+  it('[diego 198] accepts an LRP that needs more memory than any cell has, and names the closest cell', async () => {
     const result = await skep('run', 'huge', testImage, '-m', '900000', '--timeout', '20s', ...sleeper);
     expect(result.code, result.stderr).toBe(5);
     expect(result.stderr + result.stdout).toMatch(/insufficient resources: memory/);
@@ -97,7 +97,7 @@ describe('the cluster says why', () => {
     expect((await skep('rm', 'huge', '--yes')).code).toBe(0);
   });
 
-  it('[diego 199, 211, 222] an unknown image: the reason of the registry, or that none answers', async () => {
+  it('[diego 199, 211, 222] reports why an image cannot be pulled', async () => {
     await cluster
       .client()
       .call('desireLrp', { body: { guid: 'noimage', image: '127.0.0.1:1/none:1' } }, call());
@@ -109,7 +109,7 @@ describe('the cluster says why', () => {
     expect((await skep('rm', 'noimage', '--yes')).code).toBe(0);
   });
 
-  it('a check that fails is told with what it says while the instance still starts', async () => {
+  it("shows a failing check's output while the instance is starting", async () => {
     const check = { kind: 'command' as const, args: ['sh', '-c', 'echo no database; exit 1'] };
     const body = { guid: 'unready', image: testImage, checks: [check], startTimeoutMs: 600_000 };
     const action = { kind: 'run' as const, args: ['sleep', '100000'] };
@@ -130,7 +130,7 @@ describe('the cluster says why', () => {
     expect((await skep('rm', 'unready', '--yes')).code).toBe(0);
   });
 
-  it('an image whose registry says nothing is told as being pulled, since when', async () => {
+  it('shows when a stalled image pull started', async () => {
     const sockets = new Set<Socket>();
     const registry = createServer((socket) => sockets.add(socket));
     await new Promise<void>((resolve) => registry.listen(0, '127.0.0.1', resolve));
@@ -149,10 +149,10 @@ describe('the cluster says why', () => {
     }
   });
 
-  it('exec into a crashed instance: what it is, and why', async () => {
+  it('exec into a crashed instance reports the crash and its exit status', async () => {
     const action = { kind: 'run' as const, args: ['sh', '-c', 'echo broken config; exit 17'] };
     await cluster.client().call('desireLrp', { body: { guid: 'crashy', image: testImage, action } }, call());
-    // Three containers, by an engine that may be busy with many others.
+    // This takes three container starts, on an engine that may be busy.
     await eventually('it is CRASHED', async () => {
       const { rows } = await cluster.client().call('listInstances', { query: { guid: 'crashy' } }, call());
       expect(rows[0]).toMatchObject({ state: 'CRASHED', crashCount: 3 });
@@ -165,7 +165,7 @@ describe('the cluster says why', () => {
     expect((await skep('rm', 'crashy', '--yes')).code).toBe(0);
   });
 
-  longTest('a stored record that no engine takes fails alone, and can be removed', async () => {
+  longTest('a stored record that the engine rejects fails in isolation and can be removed', async () => {
     const { pid } = agent.process ?? {};
     const body = { guid: 'stored', image: testImage, instances: 0, action: sleeping };
     await cluster.client().call('desireLrp', { body }, call());
@@ -195,7 +195,7 @@ describe('the cluster says why', () => {
     expect(agent.process).toMatchObject({ pid, exitCode: null });
   });
 
-  it('a corrupt record is skipped and reported, its containers stay, the rest goes on', async () => {
+  it('skips and reports a corrupt record without affecting its containers or other services', async () => {
     expect((await skep('run', 'spoiled', testImage, ...sleeper)).code).toBe(0);
     const bbs = openStore();
     const key = '/skep/v1/desired/spoiled';
@@ -236,14 +236,14 @@ describe('an agent refuses to start', () => {
     return run(program, args, { deadlineMs: 90_000 });
   }
 
-  it('a second one on the same data folder', async () => {
+  it('if another agent is using the data directory', async () => {
     const result = await agentWith(`dataDir: ${agent.folder}/data\n`);
     expect(result.code).not.toBe(0);
     expect(result.stderr).toMatch(/is already in use by another agent/);
     expect(result.stderr).toContain(String(agent.process?.pid));
   });
 
-  it('a data folder that it may not write', async () => {
+  it('if the data directory is not writable', async () => {
     const sealed = join(folder, 'sealed');
     mkdirSync(sealed, { mode: 0o500 });
     chmodSync(folder, 0o755);
@@ -253,7 +253,7 @@ describe('an agent refuses to start', () => {
     expect(result.stderr).toMatch(/--data-dir/);
   });
 
-  it('a port that is taken, and names it', async () => {
+  it('if a port is in use, and names the port', async () => {
     const taken = createServer();
     await new Promise<void>((resolve) => taken.listen(ports[1], '127.0.0.1', resolve));
     const result = await agentWith(`dataDir: ${folder}/data\n`);
@@ -263,7 +263,7 @@ describe('an agent refuses to start', () => {
     expect(result.stderr).toMatch(/in use/);
   });
 
-  it('a setting that is wrong, with file, line, field and reason', async () => {
+  it('with an invalid setting, and reports the file, line, field and reason', async () => {
     const result = await agentWith(`dataDir: ${folder}/data\ncell:\n  containers: -4\n`);
     expect(result.code).toBe(2);
     expect(result.stderr).toMatch(/agent\.yaml:6: cell\.containers: must be at least 1 \(got -4\)/);
@@ -271,7 +271,7 @@ describe('an agent refuses to start', () => {
 });
 
 describe('Docker', () => {
-  it('[diego 203-204, 224] is down at start and comes later: the cell joins, says so, and works when it is there', async () => {
+  it('[diego 203-204, 224] a cell joins while Docker is down, reports it and recovers when Docker starts', async () => {
     const folder = mkdtempSync(join(tmpdir(), 'skep-nodocker-'));
     const engine = unixProxy(join(folder, 'docker.sock'), dockerSocket());
     const other = await e2eCluster({

@@ -1,7 +1,6 @@
 /**
- * The proof of the first cluster: three servers, real etcd, real containers. The tests build on each other's
- * cluster but not on each other's LRPs. Throughout, a checker that reads the store by itself holds it to its
- * promises.
+ * Core cluster tests with three servers, real etcd and real containers. The tests share the cluster but not their LRPs.
+ * An independent checker verifies the store's invariants throughout.
  */
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { seededRng } from '../../src/base/core/rng.ts';
@@ -33,7 +32,7 @@ afterAll(async () => {
 
 const sleeper = ['--', 'sleep', '100000'];
 
-/** Some server that answers, whoever was killed. */
+/** Returns any server that is responding with current data. */
 async function anyServer(): Promise<LocalAgent> {
   return eventually('a server answers', async () => {
     for (const agent of cluster.agents) {
@@ -73,8 +72,8 @@ async function untilRunning(guid: string, count: number) {
 }
 
 /**
- * Runs a command until the cluster acknowledges it. 7 is "cannot reach the cluster": the change was made or
- * not, as the command itself says, so it is asked for again; `done` is how a repetition is told that it was.
+ * Retries a command until the cluster acknowledges it. Exit status 7 (unreachable) leaves the outcome unknown. `done`
+ * is a retry's exit status if the earlier attempt succeeded.
  */
 async function insist(args: readonly string[], done: number): Promise<void> {
   let unsure = false;
@@ -116,7 +115,7 @@ async function leaderAgent(): Promise<LocalAgent> {
 }
 
 describe('a cluster of three servers', () => {
-  it('spreads six instances 2-2-2, and they are what Docker runs', async () => {
+  it('spreads six instances evenly, matching the containers in Docker', async () => {
     await run('spread', 6);
     const rows = await untilRunning('spread', 6);
     expect(perCell(rows)).toEqual({ 'cell-1': 2, 'cell-2': 2, 'cell-3': 2 });
@@ -133,7 +132,7 @@ describe('a cluster of three servers', () => {
     });
   });
 
-  it('[diego 137] restarts a container that was killed behind its back', async () => {
+  it('[diego 137] restarts a container that was killed externally', async () => {
     await run('killed', 2);
     const [victim] = await untilRunning('killed', 2);
     process.kill(
@@ -160,7 +159,7 @@ describe('a cluster of three servers', () => {
     await remove('wide');
   });
 
-  it('elects another leader when the leader dies with its etcd, and places new work', async () => {
+  it('elects a new leader when the leader and its etcd die, and schedules new workloads', async () => {
     await run('before', 3);
     const kept = await cluster.containers();
     const leader = await leaderAgent();
@@ -198,7 +197,7 @@ describe('a cluster of three servers', () => {
     await remove('adopted');
   });
 
-  it('[diego 255, 260] replaces the instances of a lost cell, and keeps one an index when it returns', async () => {
+  it("[diego 255, 260] replaces a lost cell's instances, and keeps one per index when it returns", async () => {
     await run('lost', 6);
     await untilRunning('lost', 6);
     const agent = cluster.agents[2] as LocalAgent;
@@ -221,7 +220,7 @@ describe('a cluster of three servers', () => {
     await remove('lost');
   });
 
-  it('restarts everything at once: the state is the last acknowledged, containers are adopted', async () => {
+  it('keeps acknowledged state and adopts containers after a full cluster restart', async () => {
     await run('all', 6);
     await scale('all', 4);
     await untilRunning('all', 4);
@@ -239,7 +238,7 @@ describe('a cluster of three servers', () => {
     await remove('all');
   });
 
-  it('lost no acknowledged write and never had two claims an index', async () => {
+  it('never lost an acknowledged write or had two claims for one index', async () => {
     await eventually('the checker has seen the last write', async () => expect(checker.lost()).toEqual([]));
     expect(checker.violations).toEqual([]);
     expect(checker.checkedRevisions).toBeGreaterThan(50);

@@ -1,4 +1,4 @@
-/** Options and devices, seen from inside real containers. Device files like /dev/zero stand for hardware. */
+/** Tests options and devices from inside real containers. Device files like /dev/zero stand in for hardware. */
 import { execFileSync } from 'node:child_process';
 import { chownSync, mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -44,7 +44,7 @@ const skep = (line: string, script?: string) =>
 const shows = (line: string, text: string) =>
   eventually(`skep ${line}`, async () => expect((await skep(line)).stdout).toContain(text));
 
-test('each option has its effect', async () => {
+test('applies each container option', async () => {
   const { stdout, stderr } = await skep(
     `task run all --cap-drop ALL --cap-add NET_ADMIN --read-only --init --ulimit nofile=100:200
       --sysctl net.core.somaxconn=77 --shm-size 5m --hostname mail.test --tmpfs /scratch:size=3m`,
@@ -65,8 +65,8 @@ test('each option has its effect', async () => {
   expect(stdout.trim().split('\n'), stderr).toEqual(expected.map((text) => expect.stringContaining(text)));
 });
 
-test('a file sets the other options, a label chooses the cell, and an entrypoint can give up root', async () => {
-  // The log of a task stays only when it has failed.
+test('applies the remaining options and a label constraint, and lets an entrypoint drop root', async () => {
+  // A task's log is only kept if it fails.
   const script = `hostname; cat /proc/sys/kernel/domainname; echo $WHERE; id -G; grep '^Seccomp:' /proc/self/status
     grep -h -e mail -e 192.0.2.53 -e corp -e ndots /etc/hosts /etc/resolv.conf | sort
     mkdir /data && chown app /data && chmod 700 /data
@@ -116,12 +116,12 @@ test('a file sets the other options, a label chooses the cell, and an entrypoint
   await shows('why picky', 'skep host label cell-1 disk=ssd');
 });
 
-test('why names the setting, also when no cell gets an instance', async () => {
+test('why names the missing host setting, even if no cell gets an instance', async () => {
   await skep('run locker --every-cell --ulimit memlock=-1 -d', 'true');
   await shows('why locker', 'ulimit memlock (cell.allowUlimits)');
 });
 
-test('with a terminal, long lines and last words arrive', async () => {
+test('captures long lines and the last output with a TTY', async () => {
   const { code, stdout } = await skep(
     'task run words --tty',
     `tty; printf '%040000d\\n' 0; printf '\\033[31mno config\\033[0m\\n' >&2; exit 3`,
@@ -131,7 +131,7 @@ test('with a terminal, long lines and last words arrive', async () => {
   await shows('task show words -o json', '"line": "no config"');
 });
 
-test('attach passes keys and the size on, Ctrl-C only leaves, and the stop signal arrives', async () => {
+test('attach forwards keys and size, Ctrl-C only detaches, and the stop signal is delivered', async () => {
   const script =
     'trap "echo got USR1; exit" USR1; while :; do read -t 1 -n 1 key && echo " key $key at $(stty size)"; done';
   expect(await skep('run keys --tty --stop-signal USR1', script)).toMatchObject({ code: 0 });
@@ -154,7 +154,7 @@ test('attach passes keys and the size on, Ctrl-C only leaves, and the stop signa
   await second.untilScreen(/got USR1/);
 });
 
-test('each container gets a device of its own, also from the next agent', async () => {
+test('each container gets its own device, even after an agent restart', async () => {
   const script = 'echo has /dev/stick* $(head -c 3 $SKEP_DEVICE_STICK | wc -c); exec sleep 10000';
   expect(await skep('run reader --device stick --user 1000 --init', script)).toMatchObject({ code: 0 });
   await shows('logs reader/0', 'has /dev/stick-a 3');
@@ -179,7 +179,7 @@ const sidecar = (name: string, script: string) => ({
 });
 const limits = () => ({ signal: AbortSignal.timeout(60_000) });
 
-test('[diego 73] two sidecars answer at their ports, and logs, exec and update reach each', async () => {
+test('[diego 73] two sidecars serve their ports and support logs, exec and update', async () => {
   const guid = processGuidSchema.parse('trio');
   const checks = [{ kind: 'tcp' as const, port: 8090 }];
   const { name: _name, ...main } = sidecar('', serves(8080, 'main'));

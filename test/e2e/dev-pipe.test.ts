@@ -1,4 +1,4 @@
-/** `skep dev | tee log`: Ctrl-C ends tee first, and the cluster must be taken down all the same. */
+/** With `skep dev | tee log`, Ctrl-C kills tee first, but the cluster must still shut down. */
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { existsSync } from 'node:fs';
@@ -6,7 +6,7 @@ import { expect, it } from 'vitest';
 import { portsInARow } from '../kit/ports.ts';
 import { skepProgram } from '../kit/program.ts';
 
-it('skep dev whose reader has gone leaves no folder and no process', async () => {
+it('skep dev exits cleanly and removes its directory after its output pipe closes', async () => {
   const port = await portsInARow();
   const [command, ...program] = skepProgram;
   const child = spawn(command, [...program, 'dev', '--cells', '1', '--port', String(port)], {

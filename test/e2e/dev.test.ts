@@ -1,4 +1,4 @@
-/** `skep dev` in a terminal: comes up, is driven by the CLI, and leaves nothing behind at Ctrl-C. */
+/** Tests `skep dev` in a terminal: startup, CLI use and cleanup on Ctrl-C. */
 import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { createServer } from 'node:net';
 import { afterEach, describe, expect, it } from 'vitest';
@@ -21,7 +21,7 @@ function dev(port: number): TestTerminal {
 
 const folderOf = (from: TestTerminal): string => /data in (\/\S+)/.exec(from.output())?.[1] ?? '';
 
-/** Processes of this machine that name the folder on their command lines. */
+/** Returns the command lines of local processes that mention the directory. */
 function processesOf(folder: string): string[] {
   const all = readdirSync('/proc').filter((name) => /^\d+$/.test(name));
   return all.map(commandLine).filter((line) => line.includes(folder));
@@ -42,7 +42,7 @@ async function expectNothingLeft(folder: string): Promise<void> {
 }
 
 describe('skep dev', () => {
-  it('runs a cluster until Ctrl-C, however often that is pressed, and takes everything along', async () => {
+  it('runs a cluster until Ctrl-C and cleans up, even if it is pressed repeatedly', async () => {
     await ensureTestImage();
     const port = await portsInARow();
     const shown = dev(port);
@@ -72,7 +72,7 @@ describe('skep dev', () => {
     await expectNothingLeft(folder);
   });
 
-  it('stops at Ctrl-C while it is coming up', async () => {
+  it('stops on Ctrl-C during startup', async () => {
     const shown = dev(await portsInARow());
     await shown.untilScreen(/Starting 1 agent /);
     shown.type('\u0003');
@@ -80,7 +80,7 @@ describe('skep dev', () => {
     await expectNothingLeft(folderOf(shown));
   });
 
-  it('ends when its last agent has died, and takes its etcd along', async () => {
+  it('exits and stops etcd when its last agent dies', async () => {
     const shown = dev(await portsInARow());
     await shown.untilScreen(/Ready: cell-1/);
     const folder = folderOf(shown);
@@ -90,7 +90,7 @@ describe('skep dev', () => {
     await expectNothingLeft(folder);
   });
 
-  it('says which port is taken, and leaves nothing', async () => {
+  it('reports a port in use and cleans up', async () => {
     const port = await portsInARow();
     const taken = createServer();
     await new Promise<void>((resolve) => taken.listen(port, '127.0.0.1', resolve));

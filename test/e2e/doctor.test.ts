@@ -1,4 +1,7 @@
-/** `skep doctor` against a real cluster: what it finds, also while the agent is down, and what its archive does not hold. */
+/**
+ * Tests `skep doctor` on a real cluster: its findings, including with the agent down, and that its archive leaks no
+ * secrets.
+ */
 import { execFileSync } from 'node:child_process';
 import { mkdirSync, readdirSync, readFileSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -42,7 +45,7 @@ async function find(
   );
 }
 
-/** The built program sends a mail, and the doctor names the channel that fails. */
+/** Checks that the built program can send mail and that the doctor reports a failing channel. */
 async function addChannels(first: LocalAgent): Promise<void> {
   const { ca, ...shown } = await privateTls();
   const { host, mails } = await smtpReceiver(shown);
@@ -59,7 +62,7 @@ async function addChannels(first: LocalAgent): Promise<void> {
   ]);
 }
 
-test('finds what there is, names what is missing with its remedy, and leaks nothing', async () => {
+test('reports passing checks, suggests fixes for problems and leaks no secrets', async () => {
   cluster = await e2eCluster({ cells: 2, servers: 1 });
   const [first, second] = cluster.agents as [LocalAgent, LocalAgent];
   const secret = 'hunter2-Kx9"q\\z';
@@ -139,7 +142,7 @@ test('finds what there is, names what is missing with its remedy, and leaks noth
   expect(text.stdout).toContain('→ systemctl start skep');
 });
 
-test('a server whose host is gone, and ports that nobody listens at', async () => {
+test('reports a server that is down and its closed ports', async () => {
   cluster = await e2eCluster({ cells: 3, servers: 3 });
   const [first, second, third] = cluster.agents as [LocalAgent, LocalAgent, LocalAgent];
   const etcd = cluster.etcdPid(third);

@@ -1,4 +1,4 @@
-/** Draining for real: three hosts, real containers, and somebody who asks them over HTTP all the while. */
+/** Tests draining with three hosts and real containers, under continuous HTTP requests. */
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { systemClock } from '../../src/base/node/system-clock.ts';
 import type { ActualLrp } from '../../src/model/actual-lrp.ts';
@@ -24,7 +24,7 @@ async function desire(guid: string, count: number, more: readonly string[] = [])
   expect(made, made.stderr).toMatchObject({ code: 0 });
 }
 
-/** Whether each index has somebody who answers, as a router would ask: any routable record of it. */
+/** Counts the indexes that have a responding routable instance, as a router would see them. */
 async function answering(guid: string, count: number): Promise<number> {
   const rows = (await instances(guid)).filter(({ routable, state }) => routable && state === 'RUNNING');
   const asked = Array.from({ length: count }, async (_, index) => {
@@ -40,12 +40,12 @@ async function answers200({ netInfo }: ActualLrp): Promise<boolean> {
   try {
     return (await fetch(url, { signal: AbortSignal.timeout(5_000) })).ok;
   } catch {
-    // Nobody answers there: that is what is asked.
+    // A connection error means that the instance is not responding.
     return false;
   }
 }
 
-test('[diego 236] a drained cell loses no request: replacements first, also for a single instance', async () => {
+test('[diego 236] a drain keeps every index available by starting replacements first, even for a single instance', async () => {
   await desire('one', 1);
   await desire('web', 4);
   const [cell] = (await instances('one')).map(cellOf) as [string];
@@ -53,7 +53,7 @@ test('[diego 236] a drained cell loses no request: replacements first, also for 
   const seen: number[] = [];
   const watch = (async () => {
     while (!watching.signal.aborted) {
-      // Between the list and the question an instance may have gone: asked again, somebody must be there.
+      // An instance may stop between the listing and the request, so retry once.
       const [one, web] = [await answering('one', 1), await answering('web', 4)];
       const short = one + web < 5;
       seen.push(short ? (await answering('one', 1)) + (await answering('web', 4)) : one + web);
@@ -72,7 +72,7 @@ test('[diego 236] a drained cell loses no request: replacements first, also for 
   expect((await cluster.skep(['cell', 'undrain', cell])).code).toBe(0);
 });
 
-test('what finds no place stays until the drain is taken back, or the deadline', async () => {
+test('unschedulable instances stay until the drain is cancelled or its deadline passes', async () => {
   await desire('pinned', 3, ['-m', '8']);
   const rows = await instances('pinned');
   const cells = [...new Set(rows.map(cellOf))];
@@ -110,7 +110,7 @@ test('what finds no place stays until the drain is taken back, or the deadline',
   }
 });
 
-test('by force everything stops at once, and a task fails with the reason', async () => {
+test('a forced drain stops everything immediately and fails tasks with the reason', async () => {
   const task = await cluster.skep([
     'task',
     'run',

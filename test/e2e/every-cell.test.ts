@@ -1,6 +1,6 @@
 /**
- * One instance on every cell, for real: a cell joins, is lost and comes back, is cordoned, drained and forgotten, and an
- * update goes from cell to cell. Each test goes on where the one before has ended.
+ * Tests an every-cell LRP on a real cluster as cells join, fail, return and are cordoned, drained and forgotten, and
+ * through a rolling update. Each test builds on the previous one.
  */
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import type { CellId, ProcessGuid } from '../../src/model/ids.ts';
@@ -37,7 +37,7 @@ async function lose(place: number): Promise<string> {
   return agent.name;
 }
 
-test('it runs on each cell, and on one that joins later', async () => {
+test('runs on every cell, including one that joins later', async () => {
   const late = await lose(3);
   const forgotten = await cluster.skep(['cell', 'forget', late]);
   expect(forgotten, forgotten.stderr).toMatchObject({ code: 0 });
@@ -59,7 +59,7 @@ test('it runs on each cell, and on one that joins later', async () => {
   expect(await runsOn()).toEqual(cellNames());
 });
 
-test('nobody can scale it', async () => {
+test('cannot be scaled', async () => {
   const scaled = await cluster.skep(['scale', 'shipper', '2']);
   expect(scaled).toMatchObject({
     code: 2,
@@ -67,7 +67,7 @@ test('nobody can scale it', async () => {
   });
 });
 
-test('the instance of a lost cell runs nowhere else, and is the same when the cell is back', async () => {
+test("does not reschedule a lost cell's instance, and keeps its container when the cell returns", async () => {
   const before = await running();
   const lost = await lose(2);
   await shownAs(/shipper +3\/4 +(updating, )?1 away/);
@@ -78,7 +78,7 @@ test('the instance of a lost cell runs nowhere else, and is the same when the ce
   expect(await running()).toEqual(before);
 });
 
-test('an update stops the old instance of each cell first; a cordoned cell keeps its own until it is open', async () => {
+test('an update stops each old instance first, and skips a cordoned cell until it is uncordoned', async () => {
   const [first = ''] = cellNames();
   const id = first as CellId;
   await cluster.client().call('cordonCell', { params: { id }, body: {} }, { signal });
@@ -102,7 +102,7 @@ test('an update stops the old instance of each cell first; a cordoned cell keeps
   });
 });
 
-test('a drain stops it last, and the cell gets it back', async () => {
+test('a drain stops the instance last, and undrain restores it', async () => {
   const cell = agentAt(1).name;
   const flags = ['-n', '4', '--max-per-cell', '2', '-m', '8', '--stop-grace', '1s'];
   const web = await cluster.skep(['run', 'web', testImage, ...flags, ...sleep]);
@@ -123,7 +123,7 @@ test('a drain stops it last, and the cell gets it back', async () => {
   await shownAs(/shipper +4\/4 +(running|updating)/);
 });
 
-test('it changes to a number of instances and back, and no container restarts', async () => {
+test('switches to a fixed count and back without restarting containers', async () => {
   const before = await running();
   const update = async (...flags: string[]) => {
     const done = await cluster.skep(['update', 'shipper', '-y', ...flags]);
@@ -139,7 +139,7 @@ test('it changes to a number of instances and back, and no container restarts', 
   expect(await runsOn()).toEqual(cellNames());
 });
 
-test('when a lost cell is forgotten, nobody waits for it any more', async () => {
+test('stops waiting for a lost cell once it is forgotten', async () => {
   const lost = await lose(3);
   await shownAs(/shipper +3\/4 +(updating, )?1 away/);
   await eventually('the other instances are replaced', async () => {

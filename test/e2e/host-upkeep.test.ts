@@ -1,4 +1,4 @@
-/** What admins do to a host behind Skep's back, with real Docker. Each test goes on where the one before has ended. */
+/** Tests host changes made outside Skep, with real Docker. Each test builds on the previous one. */
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { type NetworkHosts, networkHosts } from '../kit/networking/network-hosts.ts';
 import { whyNoHosts } from '../kit/rig.ts';

@@ -1,4 +1,4 @@
-/** What a real cluster tells of itself: the decision trace, a dump that the simulator takes, metrics. */
+/** Tests a real cluster's introspection: the decision trace, the state dump for the simulator, and metrics. */
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, it } from 'vitest';
@@ -35,7 +35,7 @@ const runOne = async (name: string, ...flags: string[]): Promise<void> => {
   expect(result.stderr + result.stdout).toContain(name);
 };
 
-it('the leader writes down what it decides; SIGUSR2 switches that off and on', async () => {
+it('the leader traces its decisions, and SIGUSR2 toggles tracing', async () => {
   await runOne('web');
   const placed = await eventually('the placement is written down', async () => {
     const line = trace().find(({ kind, subject }) => kind === 'placed' && subject === 'web/0');
@@ -71,7 +71,7 @@ it('the leader writes down what it decides; SIGUSR2 switches that off and on', a
   expect(trace().filter(({ subject }) => subject === 'quiet/0')).toEqual([]);
 });
 
-it('what skep debug state writes down is what the simulator begins with', async () => {
+it('the simulator can start from a skep debug state dump', async () => {
   await runOne('steady');
   const path = join(cluster.folder, 'cluster.jsonl');
   expect(await cluster.skep(['debug', 'state', path])).toMatchObject({ code: 0, stdout: '' });
@@ -83,7 +83,7 @@ it('what skep debug state writes down is what the simulator begins with', async 
   if (result.failure !== undefined) throw new Error(report(result, 100));
 });
 
-it('every part counts what it does, on the API and on an address of its own', async () => {
+it('every component exports metrics, on the API and on a separate address', async () => {
   const scrape = async (address: string): Promise<string> =>
     await (await fetch(`http://${address}/metrics`)).text();
   await eventually('brain, server, cell and engine have counted', async () => {

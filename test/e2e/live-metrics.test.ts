@@ -1,4 +1,4 @@
-/** CPU and memory on their way from the kernel through a real cell and a real server to the operator. */
+/** Tests CPU and memory metrics from the kernel through a real cell and server to the CLI. */
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import type { ContainerMetrics, UsageRow } from '../../src/api/cells/usage-shapes.ts';
 import { type E2eCluster, e2eCluster, testImage } from '../kit/e2e-cluster.ts';
@@ -30,7 +30,7 @@ it('a busy container shows its CPU and memory in every list', async () => {
   expect(usage?.memoryMb).toBeLessThan(80);
   expect(usage?.memoryLimitPercent).toBeGreaterThanOrEqual(23);
   expect((await cluster.skep(['ps'])).stdout).toMatch(/^busy +1\/1 +running +\S+ +\d+ +\d+M +\d+ /m);
-  // The CPU of a host needs two readings, so it comes later than that of a container.
+  // Host CPU usage needs two readings, so it appears later than a container's.
   await eventually('skep hosts shows those of the host', async () =>
     expect((await cluster.skep(['cells'])).stdout).toMatch(/ +\d+ +\d+ +\d+ +127\./),
   );
@@ -46,7 +46,7 @@ it('a busy container shows its CPU and memory in every list', async () => {
   expect(row).toMatchObject({ name: 'busy/0', everyMs: 15_000, memoryLimitMb: 80 });
 });
 
-it('an open list follows a container that works and rests, long before the next regular report', async () => {
+it('an open list updates CPU usage faster than the regular report interval', async () => {
   const script = 'while :; do timeout 3 sh -c "while :; do :; done"; sleep 3; done';
   const flags = ['-m', '32', '--cpus', '0.3', '--stop-grace', '0s'];
   const run = await cluster.skep(['run', 'restless', testImage, ...flags, '--', 'sh', '-c', script]);
@@ -60,7 +60,7 @@ it('an open list follows a container that works and rests, long before the next 
     const [row] = message.type === 'rows' ? message.rows : [];
     const cpu = typeof row === 'object' ? row.values['cpu'] : null;
     if (typeof cpu === 'number' && cpu !== seen.at(-1)) seen.push(cpu);
-    // By regular reports alone, this would take more than a minute.
+    // With only the regular reports, this would take over a minute.
     if (seen.length >= 5) break;
   }
   clearTimeout(timer);

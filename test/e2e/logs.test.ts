@@ -1,6 +1,6 @@
 /**
- * `logs` as it is used on what crashes, moves and grows; and what an instance is told of itself. One server, two
- * cells; the tests share the cluster but not their LRPs.
+ * Tests `logs` as instances crash, move and scale, and the variables an instance receives. The tests share one server
+ * and two cells, but not their LRPs.
  */
 import { afterAll, afterEach, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
 import type { LocalAgent } from '../../src/cli/run/local-cluster.ts';
@@ -57,7 +57,7 @@ describe('logs', () => {
   beforeAll(() => run('plain', script, '-n', '2'));
   afterAll(() => remove('plain'));
 
-  it('shows the last lines of each instance, each with where it comes from', async () => {
+  it("shows each instance's last lines, prefixed with their source", async () => {
     await eventually('all has been written', async () => expect(await logs('plain')).toHaveLength(14));
     const lines = await logs('plain', '-n', '3');
     expect(lines).toHaveLength(6);
@@ -67,7 +67,7 @@ describe('logs', () => {
     );
   });
 
-  it('chooses by stream, by text and by time', async () => {
+  it('filters by stream, text and time', async () => {
     expect(await logs('plain/0', '--no-prefix', '--stream', 'err')).toEqual(['wrong one']);
     expect(await logs('plain/0', '--no-prefix', '--grep', 'out [24]')).toEqual(['out 2', 'out 4']);
     expect(await logs('plain', '--since', '1h')).toHaveLength(14);
@@ -75,7 +75,7 @@ describe('logs', () => {
     expect(await logs('plain', '--since', after)).toEqual([]);
   });
 
-  it('gives lines as JSON to programs', async () => {
+  it('outputs JSON lines', async () => {
     const [first] = await logs('plain/0', '-o', 'jsonl', '--grep', 'wrong');
     expect(JSON.parse(first ?? '')).toEqual({
       at: expect.stringMatching(/^\d{4}-\d\d-\d\dT.*Z$/),
@@ -88,13 +88,13 @@ describe('logs', () => {
     });
   });
 
-  it('shows control sequences instead of passing them to the terminal', async () => {
+  it('escapes control sequences unless --raw is set', async () => {
     expect(await logs('plain/0', '--no-prefix', '--grep', 'red')).toEqual(['a^[]0;owned^Gb red']);
     const raw = await cluster.skep(['logs', 'plain/0', '--no-prefix', '--raw', '--grep', 'red']);
     expect(raw.stdout).toBe('a\u001b]0;owned\u0007b \u001b[31mred\u001b[0m\n');
   });
 
-  it('refuses what does not exist, and says what does', async () => {
+  it('rejects unknown targets and lists the valid indexes', async () => {
     const index = await cluster.skep(['logs', 'plain/9']);
     expect(index.code).toBe(3);
     expect(index.stderr).toMatch(/plain\/9 does not exist[\s\S]*0, 1/);
@@ -103,8 +103,8 @@ describe('logs', () => {
   });
 });
 
-describe('logs of what crashed', () => {
-  it('--previous shows what the container before wrote', async () => {
+describe('logs of a crashed instance', () => {
+  it("--previous shows the previous container's output", async () => {
     const script = `${quits}; echo "started $INSTANCE_GUID"; sleep 1; [ -e /nothing ] || { sleep 1; echo dying; exit 3; }`;
     await cluster.client().call(
       'desireLrp',
@@ -129,7 +129,7 @@ describe('logs of what crashed', () => {
 });
 
 longTest(
-  'while the disk of the logs is full, an update works, status and doctor say so, and the log has a gap afterwards',
+  'a full log disk does not block updates, is reported by status and doctor, and leaves a gap in the log',
   async () => {
     const disk = smallDisk(16);
     onTestFinished(() => disk.close());
@@ -161,7 +161,7 @@ longTest(
 );
 
 describe('logs -f', () => {
-  longTest('continues with each line once when the agent restarts', async () => {
+  longTest('continues without gaps or duplicates when the agent restarts', async () => {
     await run('steady', counts, '--constraint', 'node.hostname==cell-2');
     const child = follow('steady', '-n', 'all', '--no-prefix');
     const seen = (): string[] => child.stdout().split('\n').slice(0, -1);
@@ -190,7 +190,7 @@ describe('logs -f', () => {
       expect(stdout + stderr).toContain('exceeded log rate limit (5 log-lines/sec)');
   });
 
-  it('goes on over a crash, tells it, joins new instances, and ends at Ctrl-C', async () => {
+  it('reports a crash, picks up new instances and exits on Ctrl-C', async () => {
     await run('busy', counts, '-n', '2');
     const child = follow('busy', '-n', '1');
     await child.until(/^busy\/0 cell-[12] \| line \d+$/m);
@@ -212,7 +212,7 @@ describe('logs -f', () => {
     await remove('busy');
   });
 
-  it('survives the death of the server that it reads from, and neither loses nor repeats a line', async () => {
+  it('reconnects after its server dies, without losing or repeating lines', async () => {
     await run('steady', counts, '-n', '2');
     const child = follow('steady', '-n', 'all');
     await child.until(/^steady\/0 .* line [5-9]$/m);
@@ -233,7 +233,7 @@ describe('logs -f', () => {
   });
 });
 
-describe('logs that stay', () => {
+describe('stored logs', () => {
   it('span an update and a removal, on the command line and in the terminal UI', async () => {
     const script = `${quits}; seq 3000 | sed "s/^/$WORD /"
       printf 'odd \\377\\033]0;owned\\007\\n'; sleep 100000 & wait`;
@@ -269,8 +269,8 @@ describe('logs that stay', () => {
   });
 });
 
-describe('an instance is told of itself', () => {
-  it('[diego 180, 185] its index, its guid, and an address at which it is reached', async () => {
+describe("an instance's environment", () => {
+  it('[diego 180, 185] includes its index, its GUID and a reachable address', async () => {
     const script = `${quits}; env > /www/env.txt; httpd -p 8080 -h /www; sleep 100000 & wait`;
     await run('served', script, '-n', '2', '-p', '8080', '--check', 'http:8080/env.txt');
     for (const row of await instances('served')) {

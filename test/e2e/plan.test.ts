@@ -1,4 +1,4 @@
-/** Plans against what a real cluster then does: a drain lands where it was said to, a rebalance undoes the lump. */
+/** Compares plans with what a real cluster then does, for a drain and a rebalance. */
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import type { Plan } from '../../src/api/status/plan-shapes.ts';
 import type { CellId } from '../../src/model/ids.ts';
@@ -17,7 +17,7 @@ afterAll(async () => {
 
 const call = () => ({ signal: AbortSignal.timeout(10_000), deadlineMs: 5_000 });
 
-/** Where the instances of `web` run, once there are `count` and nothing else of it. */
+/** Waits until `web` has exactly `count` instances, all running, and returns their cells. */
 function places(count: number): Promise<Map<number, string>> {
   return eventually(`${count} instances run and nothing else`, async () => {
     const { rows } = await cluster.client().call('listInstances', { query: { guid: 'web' } }, call());
@@ -29,7 +29,7 @@ function places(count: number): Promise<Map<number, string>> {
   });
 }
 
-it('a drain lands where the plan said, and a rebalance evens the cells again', async () => {
+it('a drain places instances as planned, and a rebalance evens out the cells again', async () => {
   const run = await cluster.skep(['run', 'web', testImage, '-n', '6', '--', 'sleep', '100000']);
   expect(run).toMatchObject({ code: 0 });
   const before = await places(6);
@@ -60,7 +60,7 @@ it('a drain lands where the plan said, and a rebalance evens the cells again', a
   expect(after).toEqual(cluster.agents.flatMap(({ name }) => [name, name]).sort());
 });
 
-it('status says which loss would be survived', async () => {
+it('status reports the fault tolerance', async () => {
   await eventually('it is worked out', async () => {
     const { survives } = await cluster.client().call('status', {}, call());
     expect(survives).toMatchObject({ cellCount: 3, cell: true, zoneCount: 1, zone: false });

@@ -1,6 +1,6 @@
 /**
- * The usual case of several topics, on two hosts with a mesh. They share the cluster, so no test here kills or stops a part
- * of it, and each has names of its own.
+ * Happy-path tests for several features, on two hosts with a mesh. They share the cluster, so each must use its own
+ * names and must not stop any part of it.
  */
 import { spawn } from 'node:child_process';
 import { writeFileSync } from 'node:fs';
@@ -66,7 +66,7 @@ describe.skipIf(because(await whyNoHosts()))('on a shared cluster', () => {
     expect((await received()) - before).toBeGreaterThan(2_000_000);
   });
 
-  test('services: a name leads to its service, and another application does not get in', async () => {
+  test('services: a name resolves to its service, and other applications are blocked', async () => {
     await up('own', { web: service('echo hello >/www/page; exec httpd -f -p 80 -h /www', { expose: [80] }) });
     await up('other', { client: service(idle) });
     const fetchIn = (lrp: string, host: string) =>
@@ -80,7 +80,7 @@ describe.skipIf(because(await whyNoHosts()))('on a shared cluster', () => {
     expect(await fetchIn('other_client', address.trim())).toBe('closed\n');
   });
 
-  test('volumes, logs: the data moves to the other host, and the log has the lines of both', async () => {
+  test('volumes, logs: data moves to the other host, and the logs cover both hosts', async () => {
     await skep('volume add moved --cell h1');
     const script = `echo row >>/data/rows; echo "rows: $(wc -l </data/rows)"; ${idle}`;
     await skep(`run mover ${testImage} -m 32 --stop-grace 0s -v moved:/data`, { script });
@@ -91,12 +91,12 @@ describe.skipIf(because(await whyNoHosts()))('on a shared cluster', () => {
     expect(JSON.parse(await skep('volume show moved -o json'))).toMatchObject({ home: 'h2' });
   });
 
-  test('tasks: a task runs to its end, and a failed one says why', async () => {
+  test('tasks: a task runs to completion, and a failed one reports why', async () => {
     expect(await skep(`task run good ${testImage}`, { script: 'echo $((6 * 7))' })).toContain('42');
     expect(await skep(`task run bad ${testImage}`, { script: 'exit 3', code: 3 })).toContain('exit 3');
   });
 
-  test('schedules: a job runs inside a service and like it, on its data', async () => {
+  test("schedules: jobs with --in and --like use the service's data", async () => {
     await up('jobs', { db: service(idle, withData) });
     const rarely = (name: string, how: string, script: string) =>
       net.insist(['schedule', 'add', name, '0 3 29 2 *', how, 'jobs_db', '--', 'sh', '-c', script]);
@@ -108,7 +108,7 @@ describe.skipIf(because(await whyNoHosts()))('on a shared cluster', () => {
     expect(await skep('schedule logs count')).toContain('lines: 1');
   });
 
-  test('rehearsals: a migration fails on a copy of the data, and the real data stays', async () => {
+  test('rehearsals: a migration fails on a copy and leaves the real data intact', async () => {
     const db = service(idle, withData);
     await up('shop', { db });
     await skep('exec shop_db', { script: 'echo real-row >/data/rows' });
@@ -123,7 +123,7 @@ describe.skipIf(because(await whyNoHosts()))('on a shared cluster', () => {
     await expect.poll(() => skep('volumes -o name')).not.toContain('-rehearsal-');
   });
 
-  test('git: each commit of a repository behind sshd is applied', async () => {
+  test('git: deploys each commit of a repository over SSH', async () => {
     const git = new GitServer();
     onTestFinished(() => git.stop());
     const address = rig.addressOf('client');
@@ -152,7 +152,7 @@ describe.skipIf(because(await whyNoHosts()))('on a shared cluster', () => {
     }
   });
 
-  test('sinks, alerts: a line of a log and a test alert arrive outside the cluster', async () => {
+  test('sinks, alerts: a log line and a test alert reach an external receiver', async () => {
     const address = rig.addressOf('client');
     const file = `${rig.rootOf('client')}/root/received`;
     const receiver = `const keep = (data) => fs.appendFileSync(process.argv[1], data);

@@ -1,7 +1,6 @@
 /**
- * Hosts that run out of something, one thing after the other: the agent lives, its containers run on, the cluster works
- * without it, `skep status` names host and resource, and all is well again by itself afterwards. Each disk is one of its
- * own, which the test breaks.
+ * Exhausts host resources one at a time, using dedicated disks. The agent and its containers must survive, the cluster
+ * must keep working, `skep status` must name the host and resource, and recovery must be automatic.
  */
 
 import { mkdtempSync, readFileSync, writeFileSync } from 'node:fs';
@@ -21,7 +20,7 @@ const newDisk = (megabytes: number): SmallDisk => {
   disks.push(made);
   return made;
 };
-/** Everything of cell-1, a server; the data of cell-2, a server; what cell-4 has, which is a cell only. */
+/** Disks for all of cell-1 (a server), the data of cell-2 (a server), and cell-4 (a cell only). */
 let disk: SmallDisk;
 let dataOfServer: SmallDisk;
 let ofCell: { readonly log: SmallDisk; readonly data: SmallDisk; readonly engine: SmallDisk };
@@ -44,7 +43,7 @@ beforeAll(async () => {
       'cell-4/agent.log': join(ofCell.log.path, 'agent.log'),
     },
     own: { 'cell-4': { dockerHost: engine.host, cell: { memoryMb: 1_024, diskMb: 10_000 } } },
-    // Each agent has mounts of its own, so that one can be shown another amount of memory.
+    // Give each agent its own mount namespace, so its /proc/meminfo can be faked.
     program: ['env', 'INVOCATION_ID=a-test-starts-it-again', 'unshare', '--mount', ...skepProgram],
   });
   const made = await cluster.skep(['run', 'web', 'skep-test/busybox:1', '-n', '4', '--', 'sleep', '1d']);
@@ -68,7 +67,7 @@ const running = async (): Promise<string[]> => [
   ...(await engine.running()),
 ];
 
-/** As `skep status` says them, asked of that server. */
+/** Returns the problems that `skep status` reports on this server. */
 async function problems(server: string): Promise<string[]> {
   const { stdout, stderr, code } = await cluster.skep(['status', '-o', 'json'], {
     agent: cluster.agentNamed(server),
@@ -101,7 +100,7 @@ async function takesChanges(instances: number, server = 'cell-2'): Promise<void>
   });
 }
 
-test('a disk that is full, under log, data and etcd of one server', async () => {
+test("reports and recovers from a full disk holding a server's log, data and etcd", async () => {
   disk.fill();
   await says('cell-2', /^cell-1: the disk containing .* is full; find what is using the space/);
   const etcd = cluster.etcdPid(agent());
@@ -113,7 +112,7 @@ test('a disk that is full, under log, data and etcd of one server', async () => 
   await isWhole();
 });
 
-longTest('a disk that does not answer', async () => {
+longTest('reports and recovers from a hung disk', async () => {
   disk.freeze();
   await says('cell-2', /^cell-1: a small write takes \d+ s on the disk containing .*/);
   await takesChanges(4);
@@ -121,7 +120,7 @@ longTest('a disk that does not answer', async () => {
   await isWhole();
 });
 
-longTest('no descriptors', async () => {
+longTest('reports and recovers from running out of file descriptors', async () => {
   const pid = String(agent().process?.pid);
   const limit = async (count: string) =>
     expect(await run('prlimit', ['--pid', pid, `--nofile=${count}:`], { deadlineMs: 10_000 })).toMatchObject({
@@ -134,7 +133,7 @@ longTest('no descriptors', async () => {
   await isWhole();
 });
 
-longTest('the disks of a cell, each full: of its log, its data and its engine', async () => {
+longTest('reports and recovers from full log, data and engine disks on a cell', async () => {
   const log = join(ofCell.log.path, 'agent.log');
   ofCell.log.fill(log);
   ofCell.data.fill();
@@ -153,7 +152,7 @@ longTest('the disks of a cell, each full: of its log, its data and its engine', 
   expect(readFileSync(log, 'utf8')).toContain('host.recovered');
 });
 
-longTest('a data disk that is read-only, under a server', async () => {
+longTest('reports and recovers from a read-only data disk on a server', async () => {
   const server = cluster.agentNamed('cell-2');
   await eventually('nobody writes there', async () => {
     const etcd = cluster.etcdPid(server);
@@ -166,29 +165,26 @@ longTest('a data disk that is read-only, under a server', async () => {
   await isWhole();
 });
 
-longTest(
-  'an agent that starts while its data disk is read-only goes on once that can be written',
-  async () => {
-    const server = cluster.agentNamed('cell-2');
-    await cluster.kill(server, 'SIGKILL');
-    await eventually('nobody writes there', async () => {
-      const etcd = cluster.etcdPid(server);
-      if (etcd !== undefined) process.kill(etcd, 'SIGKILL');
-      dataOfServer.remount('ro');
-    });
-    cluster.start(server);
-    const first = server.process;
-    await says('cell-1', /^cell-2: the disk containing .* is read-only/);
-    dataOfServer.remount('rw');
-    await eventually('the agent makes room for the next one', async () => {
-      expect(first?.exitCode).toBe(0);
-    });
-    cluster.start(server);
-    await isWhole();
-  },
-);
+longTest('an agent started on a read-only data disk recovers once it is writable', async () => {
+  const server = cluster.agentNamed('cell-2');
+  await cluster.kill(server, 'SIGKILL');
+  await eventually('nobody writes there', async () => {
+    const etcd = cluster.etcdPid(server);
+    if (etcd !== undefined) process.kill(etcd, 'SIGKILL');
+    dataOfServer.remount('ro');
+  });
+  cluster.start(server);
+  const first = server.process;
+  await says('cell-1', /^cell-2: the disk containing .* is read-only/);
+  dataOfServer.remount('rw');
+  await eventually('the agent makes room for the next one', async () => {
+    expect(first?.exitCode).toBe(0);
+  });
+  cluster.start(server);
+  await isWhole();
+});
 
-longTest('little memory', async () => {
+longTest('reports and recovers from low memory', async () => {
   const shown = join(mkdtempSync(join(tmpdir(), 'skep-memory-')), 'meminfo');
   const real = readFileSync('/proc/meminfo', 'utf8');
   writeFileSync(shown, real.replace(/^MemAvailable:.*/m, 'MemAvailable:     150000 kB'));

@@ -1,6 +1,6 @@
 /**
- * A task runs at most once, whatever dies. Every task here tells a counter outside the cluster that it ran,
- * so that what is counted is what really happened.
+ * Tests that a task runs at most once, whatever fails. Tasks report to a counter outside the cluster, so actual runs
+ * are counted.
  */
 import { once } from 'node:events';
 import { createServer, type Server } from 'node:http';
@@ -51,7 +51,7 @@ async function desire(guid: string, script: string): Promise<void> {
     try {
       await cluster.client().call('desireTask', { body }, call());
     } catch (error) {
-      // A write that was not confirmed in time may have been made: then it exists.
+      // A request that timed out may still have created the task.
       if (!(error instanceof SkepError && error.code === 'ResourceExists')) throw error;
     }
   });
@@ -65,7 +65,7 @@ async function tasksNamed(prefix: string): Promise<Task[]> {
 const skep = (...args: string[]) => cluster.skep(args);
 
 describe('tasks', () => {
-  it('[diego 1] run to their end, and their output and result can be had', async () => {
+  it('[diego 1] run to completion and expose their output and result', async () => {
     const started = await skep(
       'task',
       'run',
@@ -85,7 +85,7 @@ describe('tasks', () => {
     expect((await skep('task', 'show', 'hello')).code).toBe(3);
   });
 
-  it('that failed say why in one line, and are news until somebody reads their log', async () => {
+  it('report a one-line failure reason and stay in the status until their logs are read', async () => {
     const script = 'echo "Error: cannot open /etc/app.conf" >&2; echo "  at main" >&2; exit 3';
     await desire('broken', script);
     const firstLine = async () => (await cluster.skep(['status'])).stdout.split('\n')[0] ?? '';
@@ -96,7 +96,7 @@ describe('tasks', () => {
     await eventually('it is no news', async () => expect(await firstLine()).not.toContain('broken'));
   });
 
-  it('[diego 343] have the id of their request in the logs of server, leader and cell', async () => {
+  it('[diego 343] have their request ID in the server, leader and cell logs', async () => {
     const env = { SKEP_REQUEST_ID: 'trace-343' };
     expect((await cluster.skep(['task', 'run', 'traced', testImage, '--', 'true'], { env })).code).toBe(0);
     await eventually('all have logged it', async () => {
@@ -110,7 +110,7 @@ describe('tasks', () => {
     );
   });
 
-  it('[diego 61] report their end to a callback, also without their image or a cell, and are then gone', async () => {
+  it('[diego 61] call their callback and are then deleted, even if they never got an image or a cell', async () => {
     const images = { told: testImage, absent: '127.0.0.1:1/absent:1' };
     for (const [name, image] of Object.entries(images)) {
       const flags = ['--callback', `${counterUrl}/back-${name}`, '--pull', 'never'];
@@ -122,7 +122,7 @@ describe('tasks', () => {
     expect([ran.get('back-told'), ran.get('back-absent'), ran.get('back-huge')]).toEqual([1, 1, 1]);
   });
 
-  it('[diego 42] are cancelled at once and stop soon', async () => {
+  it('[diego 42] are marked cancelled immediately, and their container stops', async () => {
     await desire('cancelled', 'sleep 1000');
     await eventually('it runs', async () =>
       expect((await tasksNamed('cancelled'))[0]?.state).toBe('RUNNING'),
@@ -138,7 +138,7 @@ describe('tasks', () => {
     });
   });
 
-  it('[diego 54] run at most once each while a cell and its containers are killed, and all end', async () => {
+  it('[diego 54] all complete and run at most once when a cell and its containers are killed', async () => {
     const names = Array.from({ length: 100 }, (_, index) => `many-${index}`);
     const script = (name: string): string =>
       `wget -q -O- ${counterUrl}/${name} && sleep 4 && echo ${name} done`;

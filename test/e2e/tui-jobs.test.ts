@@ -1,6 +1,6 @@
 /**
- * Twelve ordinary jobs, in a real pseudo-terminal of 80 by 24 against a real cluster. Each begins on the first page of a
- * new UI, and may take five keys beyond moving and typing values.
+ * Twelve common jobs in a real 80x24 pseudo-terminal against a real cluster. Each starts on the first page of a new UI
+ * and may take five keystrokes, excluding navigation and typed values.
  */
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -175,7 +175,7 @@ test('change a variable, and watch the update', async () => {
   await press('l', /logs of shop[^]*serving green/);
 });
 
-test('beyond the twelve: look at the time before that update', async () => {
+test('extra job: view the state before that update', async () => {
   const { at } = await cluster.client().call('getApplication', { params: { name: 'shop' } }, limits());
   await select(/[├└] web[ ~]/);
   await press('@', /:at/);
@@ -210,7 +210,7 @@ test('make the first backup', async () => {
   });
 });
 
-test('take over a volume', async () => {
+test('fail over a volume', async () => {
   await skep('volume standby shop/data --cell cell-1 --pause-limit 1m --now');
   await cluster.kill(cluster.agentNamed('cell-2'), 'SIGKILL');
   await terminal.untilScreen(/✗ [├└] volume data/);

@@ -1,6 +1,6 @@
 /**
- * The terminal UI as an operator has it: a real pseudo-terminal of 80 by 24 against a real cluster of three hosts. Every
- * step is typed, every screen read back.
+ * End-to-end tests of the terminal UI, typing keys and reading the screen in a real 80x24 pseudo-terminal against a
+ * three-host cluster.
  */
 import { mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -25,7 +25,7 @@ const keys = {
   prefix: '\x1d',
   save: '\x13',
 };
-/** Saves another number of instances. */
+/** A stub editor that changes the instance count. */
 const editor = "sed -i 's/instances: 1/instances: 2/'";
 const works = 'trap "exit 0" TERM; i=0; while :; do i=$((i+1)); echo line $i; sleep 0.5; done';
 
@@ -107,7 +107,7 @@ const instancesOf = async (guid: string) =>
   (await cluster.client(cluster.agents[1]).call('listInstances', { query: { guid } }, call())).rows;
 
 describe('looking', () => {
-  it('goes from the LRP to its instances, to one of them, to its cell, and back the same way', async () => {
+  it('navigates from an LRP to its instances, one instance and its cell, and back', async () => {
     const terminal = await openUi();
     terminal.type('/web');
     await terminal.untilScreen(/\/web/);
@@ -124,7 +124,7 @@ describe('looking', () => {
     await terminal.untilScreen(/\[1:LRPs/);
   });
 
-  it('follows what happens without a key', async () => {
+  it('shows new events without a key press', async () => {
     const terminal = await openUi();
     await command(terminal, 'events');
     await terminal.untilScreen(/instance\.running/);
@@ -134,7 +134,7 @@ describe('looking', () => {
     await terminal.untilScreen(/cell\.uncordoned/);
   });
 
-  it('shows the output of all instances, pauses without losing, saves', async () => {
+  it('shows the logs of all instances and saves them', async () => {
     const terminal = await openUi();
     terminal.type(`/web${keys.enter}`);
     await terminal.untilScreen(/\/web 1 of 2/);
@@ -148,7 +148,7 @@ describe('looking', () => {
     expect(readFileSync(join(dumps, name), 'utf8')).toMatch(/web\/1.*line \d+/);
   });
 
-  it('prints a view as plain lines, and says what changes in it', async () => {
+  it('prints a view as plain lines and reports changes with --watch', async () => {
     const [first, , third] = cluster.agents as [LocalAgent, LocalAgent, LocalAgent];
     const printed = await cluster.skep(['ui', '--plain=instances web']);
     expect(printed).toMatchObject({ code: 0, stderr: '' });
@@ -172,7 +172,7 @@ describe('looking', () => {
 });
 
 describe('changing', () => {
-  it('scales up and down after showing where the new ones would land', async () => {
+  it('scales up and down after previewing the placement', async () => {
     const terminal = await openUi();
     await command(terminal, 'scale web 5');
     await terminal.untilScreen(/web from 3 to 5[\s\S]*starts on[\s\S]*skep scale web 5/);
@@ -195,7 +195,7 @@ describe('changing', () => {
     expect((await instancesOf('web')).length).toBe(3);
   });
 
-  it("changes a record in the operator's editor after showing what that does", async () => {
+  it("edits a service in the operator's editor and previews the change", async () => {
     const terminal = await openUi();
     await command(terminal, 'edit api');
     await terminal.untilScreen(/- instances: 1[\s\S]*\+ instances: 2[\s\S]*starts on/);
@@ -207,7 +207,7 @@ describe('changing', () => {
     await terminal.untilScreen(/api +1\/1/);
   });
 
-  it('drains a cell, shows how it goes, and takes the cell back', async () => {
+  it('drains a cell, shows the progress and uncordons it', async () => {
     const cell = (await instancesOf('api'))[0]?.cellId ?? '';
     const terminal = await openUi();
     await command(terminal, `drain ${cell}`);
@@ -227,7 +227,7 @@ describe('changing', () => {
 });
 
 describe('consoles', () => {
-  it('types in two panes side by side, and a paste arrives whole', async () => {
+  it('accepts input in two side-by-side panes and delivers a paste intact', async () => {
     const terminal = await openUi();
     await command(terminal, 'instances web');
     await terminal.untilScreen(/✓ web\/0 /);
@@ -243,7 +243,7 @@ describe('consoles', () => {
     terminal.type('echo second-$((50+3))\r');
     await terminal.untilScreen(/first-42[\s\S]*second-53|second-53[\s\S]*first-42/);
     const lines = Array.from({ length: 200 }, (_, index) => `pasted ${index}`).join('\n');
-    // The shell reads a line at a time; what is pasted before `cat` has the terminal would be its own.
+    // Wait until `cat` has the terminal, or the shell would consume the pasted lines.
     terminal.type("echo rea''dy; cat > /tmp/pasted; wc -l < /tmp/pasted\r");
     await terminal.untilScreen(/^.*│ready/m);
     terminal.type(`\x1b[200~${lines}\n\x1b[201~`);
@@ -254,7 +254,7 @@ describe('consoles', () => {
     await terminal.untilScreen(/ instances of web/);
   });
 
-  it('is as it was after another terminal takes it up', async () => {
+  it('keeps a session after its terminal is closed', async () => {
     const terminal = await openUi();
     await command(terminal, 'instances api');
     await terminal.untilScreen(/✓ api\/0 /);
@@ -270,7 +270,7 @@ describe('consoles', () => {
 });
 
 describe('the terminal', () => {
-  /** Written last: the screen of before, with the cursor. */
+  /** The sequences written on exit: leave the alternate screen and show the cursor. */
   const restored = ['\x1b[?1049l', '\x1b[?25h'] as const;
   const expectRestored = (output: string): void => {
     for (const sequence of restored) expect(output.slice(-400)).toContain(sequence);
@@ -279,21 +279,21 @@ describe('the terminal', () => {
   it.each([
     ['SIGTERM', 143],
     ['SIGHUP', 129],
-  ] as const)('is given back after %s, with the exit status of that', async (name, exit) => {
+  ] as const)('is restored after %s, with the matching exit status', async (name, exit) => {
     const terminal = await openUi();
     process.kill(terminal.pid, name);
     await expect(terminal.ended).resolves.toBe(exit);
     expectRestored(terminal.output());
   });
 
-  it('is given back after a quit, which is status 0', async () => {
+  it('is restored after quitting, with exit status 0', async () => {
     const terminal = await openUi();
     await command(terminal, 'quit');
     await expect(terminal.ended).resolves.toBe(0);
     expectRestored(terminal.output());
   });
 
-  it('ends when its line is closed', async () => {
+  it('hanging up exits the UI', async () => {
     const terminal = await openUi();
     terminal.hangUp();
     terminals.pop();
@@ -302,7 +302,7 @@ describe('the terminal', () => {
     });
   });
 
-  it('is refused where it cannot place its cursor, with the commands to use instead', async () => {
+  it('is rejected if it cannot position the cursor, with alternative commands', async () => {
     const terminal = startUi(cluster.agents[0], [], { TERM: 'dumb' });
     await expect(terminal.ended).resolves.toBe(2);
     expect(terminal.output()).toMatch(/TERM=dumb[\s\S]*skep ps/);
@@ -323,7 +323,7 @@ describe('the terminal', () => {
 });
 
 describe('trouble', () => {
-  it('moves to another server when the one it talks to is killed, and loses no keystroke', async () => {
+  it('fails over to another server when its own is killed, without losing keystrokes', async () => {
     const [first, second] = cluster.agents as [LocalAgent, LocalAgent];
     const rows = await instancesOf('web');
     const far = rows.find(({ cellId }) => cellId === second.name);
@@ -372,7 +372,7 @@ describe('trouble', () => {
     await expect(terminal.ended).resolves.toBe(0);
   });
 
-  it('shows the last data with its age while there is no server, and is back by itself', async () => {
+  it('shows the last data while no server is reachable, and reconnects automatically', async () => {
     const [first, second, third] = cluster.agents as [LocalAgent, LocalAgent, LocalAgent];
     const terminal = await openUi(second);
     for (const agent of [second, third]) await cluster.kill(agent, 'SIGKILL');

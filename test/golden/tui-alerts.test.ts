@@ -1,4 +1,4 @@
-/** The page of alerts in the whole UI. After a change: `npm run golden -- -u`, then read the difference. */
+/** Golden screens of the alerts page. After a change, run `npm run golden -- -u` and review the diff. */
 
 import { expect, test } from 'vitest';
 import { frameText } from '../../src/tui/core/screen/frame.ts';
@@ -39,7 +39,7 @@ test.each([
   );
 });
 
-test('without a channel it says how to add one', () => {
+test('shows a hint when there is no alert channel', () => {
   expect(open('', { channels: [], firing: [], mutes: [] }).screen()).toContain('no alert channel');
 });
 
@@ -54,7 +54,7 @@ test.each([
 test.each([
   [{}, 'mail accepted the test message from h1'],
   [{ failure: 'nothing listens' }, 'The test message from h1 failed: nothing listens'],
-])('X tests the channel, and says what happened: %j', (result, words) => {
+])('X tests the channel and reports the result: %j', (result, words) => {
   const { app, calls, screen } = open('j X');
   expect(calls()).toMatchObject([{ route: 'testAlertChannel', input: { params: { name: 'mail' } } }]);
   for (const { page, id } of calls())
@@ -69,7 +69,7 @@ test('X also works on the alert about a channel', () => {
   ]);
 });
 
-test('a command with the URL of a channel stays out of the history', () => {
+test('keeps a command containing a channel URL out of the history', () => {
   const { app } = open();
   app.type(':alert add https://example.com/s3cret');
   app.press('enter');

@@ -1,4 +1,6 @@
-/** The pages of applications and volumes in the whole UI. After a change: `npm run golden -- -u`, then read the difference. */
+/**
+ * Golden screens of the application and volume pages. After a change, run `npm run golden -- -u` and review the diff.
+ */
 import { describe, expect, test } from 'vitest';
 import type { RouteName } from '../../src/api/endpoints.ts';
 import type { ErrorBody } from '../../src/base/core/errors.ts';
@@ -19,7 +21,7 @@ const items = [{ level: 'bad', text: 'volume shop/uploads can fail over', list: 
 const verdict = { level: 'bad', items, lists: { lrps: 'bad', cells: 'bad', tasks: 'ok' } } as const;
 const status = { ...base, now: clusterNow, changes: [], applications: 3, verdict };
 
-/** @param line a command, and after `|` keys */
+/** @param line a command, optionally followed by `|` and the keys to press */
 function open(line: string, options: Partial<TuiAppOptions> = {}, answers = applicationAnswers) {
   const rows = clusterRows('healthy');
   const app = driveTui({
@@ -95,7 +97,7 @@ describe.each([small, { columns: 200, rows: 50 }])('at $columns by $rows', (size
   });
 });
 
-test('80 columns have room for the commit that waits, beside the one in force', () => {
+test('shows the pending commit next to the deployed one at 80 columns', () => {
   const follow = {
     name: 'shop',
     url: 'https://git.test/shop',
@@ -112,7 +114,7 @@ test('80 columns have room for the commit that waits, beside the one in force', 
   expect(open('apps', { data }).screen()).toContain('aaaaaaa (bbbbbbb waiting)');
 });
 
-test('a cluster without applications begins with the LRPs, and so does an operator who has typed already', () => {
+test('stays on the LRP list if there are no applications or the operator has started typing', () => {
   const start = () =>
     driveTui({ size: small, now: clusterNow, rows: () => [], home: (pages) => pages.list({ kind: 'lrps' }) });
   const [without, typing] = [start(), start()];
@@ -126,21 +128,24 @@ test('a cluster without applications begins with the LRPs, and so does an operat
   ]);
 });
 
-test.each(['apps', 'volumes'])('%s says that the server is older', (command) => {
+test.each(['apps', 'volumes'])('%s reports that the server runs an older version', (command) => {
   const error = { code: 'ResourceNotFound', message: 'no such path' } as const;
   expect(open(command, { data: () => [{ kind: 'broken', error }] }).screen()).toContain(
     'an older Skep version',
   );
 });
 
-test.each(['volumes|G', 'volumes|G k', 'volumes shop/db', 'apps shop'])('%s counts no seconds', (line) => {
-  const { app, screen } = open(line);
-  const later = (ms: number): string => {
-    app.send({ kind: 'tick', now: clusterNow + ms });
-    return screen();
-  };
-  expect(later(1_000)).toBe(later(9_000));
-});
+test.each(['volumes|G', 'volumes|G k', 'volumes shop/db', 'apps shop'])(
+  '%s does not change from second to second',
+  (line) => {
+    const { app, screen } = open(line);
+    const later = (ms: number): string => {
+      app.send({ kind: 'tick', now: clusterNow + ms });
+      return screen();
+    };
+    expect(later(1_000)).toBe(later(9_000));
+  },
+);
 
 const db = { domain: 'shop', name: 'db' };
 const uploads = { domain: 'shop', name: 'uploads' };
@@ -188,22 +193,25 @@ test.each([
   ['volumes shop/search', 'Last restore: failed 4m ago: host-a is full'],
   ['volumes|M', 'host-c is down'],
   ['volumes shop/old|b', 'skep volume backup-config shop/old --to TARGET'],
-])('%s says: %s', (line, text) => {
+])('%s shows: %s', (line, text) => {
   expect(open(line).screen()).toContain(text);
 });
 
-test.each(['S', 'a', 'F'])('a viewer learns at once that the key %s needs the role console', (key) => {
-  const ui = open(`|enter j ${key}`, { start: { roles: ['viewer'] } });
-  expect(ui.screen()).toContain('permission denied for your role (viewer)');
-});
+test.each(['S', 'a', 'F'])(
+  'denies key %s to a viewer immediately, because it needs the console role',
+  (key) => {
+    const ui = open(`|enter j ${key}`, { start: { roles: ['viewer'] } });
+    expect(ui.screen()).toContain('permission denied for your role (viewer)');
+  },
+);
 
-test('a viewer reads why the server refuses', () => {
+test('shows a viewer why the server denied the request', () => {
   const ui = open('|e', {}, {});
   ui.reply({ error: { code: 'Unauthorized', message: 'vera may only look', hint: 'ask an operator' } });
   expect(ui.screen()).toContain('vera may only look: ask an operator');
 });
 
-test('an undo states the period, and names the snapshots that it has shown', () => {
+test('an undo shows the period of lost writes, and submits the snapshots it displayed', () => {
   const ui = open('', { home: () => undoDialog('shop_db', 2) });
   ui.press('f5');
   expect(ui.screen()).toMatch(/Writes\s+from\s+the\s+last\s+1 h will be removed/);
@@ -230,14 +238,14 @@ describe('the edited file', () => {
     ['volumes: ["./conf:/conf:ro"]', 'local files are not available'],
     ['build: .', 'Images cannot be built'],
     ['imagee: x', 'imagee'],
-  ])('comes back with the problem above %s', (line, problem) => {
+  ])('reopens with the problem noted above %s', (line, problem) => {
     const ui = edit();
     ui.save(ui.edited().replace('  web:\n', `  web:\n    ${line}\n`));
     const lines = ui.edited().split('\n');
     expect(lines[lines.indexOf(`    ${line}`) - 1]).toMatch(new RegExp(`^# PROBLEM: .*${problem}`));
   });
 
-  test('survives a refused plan, a refused apply, an editor that saves nothing, and one that fails', () => {
+  test('survives a rejected plan, a rejected apply, and an editor that fails or saves nothing', () => {
     const { planApplication: plan, ...answers } = applicationAnswers;
     const ui = edit(answers);
     const text = ui.edited().replace('web:1', 'web:2');
@@ -279,11 +287,11 @@ describe('a drain', () => {
     return ui;
   }
 
-  test('begins when its volumes have moved', () => {
+  test('starts after the volumes have moved', () => {
     expect(moved('done').changes()[1]).toMatchObject(['drainCell', { params: { id: 'host-a' } }]);
   });
 
-  test('does not begin after a move that failed', () => {
+  test('does not start after a failed move', () => {
     const ui = moved('failed');
     expect([ui.changes().length, ui.screen()]).toEqual([
       1,

@@ -1,6 +1,6 @@
 /**
- * The first screen, of one cluster in its situations. drawings/ has these screens as they were designed; where a line
- * differs, the test says why. After a change: `npm run golden -- -u`, then read the difference.
+ * Golden screens of the first page in various cluster states. drawings/ holds the design mockups; where a line differs,
+ * the test explains why. After a change, run `npm run golden -- -u` and review the diff.
  */
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -25,7 +25,7 @@ const theme = roleTheme(unicodeGlyphs);
 
 function open(situation: Situation, size: Size = { columns: 80, rows: 24 }): TuiApp {
   const home = (pages: Parameters<Parameters<typeof driveTui>[0]['home']>[0]) => pages.list({ kind: 'lrps' });
-  // The journal here has nothing that the real server would filter out.
+  // The fixture has no events that the real server would filter out.
   const answer = (query: ViewQuery) =>
     answerView(clusterView(situation, query), query.kind === 'events' ? { ...query, filter: '' } : query);
   const app = driveTui({ size, now: clusterNow, rows: () => [], home, answer, data: paneData });
@@ -41,7 +41,7 @@ describe.each(sizes)('at $columns by $rows', (size) => {
     );
   });
 });
-test('the cells, where there is room for bars and where there is none', async () => {
+test('renders the host list with and without space for bars', async () => {
   for (const size of sizes.slice(0, 2)) {
     const app = open('trouble', size);
     app.press('2');
@@ -50,7 +50,7 @@ test('the cells, where there is room for bars and where there is none', async ()
   }
 });
 
-test('each view of the pane, and the pane of another row', async () => {
+test('renders each view of the pane, and follows the selected row', async () => {
   const app = open('trouble', sizes[1]);
   for (const view of ['why', 'usage', 'instances']) {
     app.press('tab');
@@ -60,14 +60,14 @@ test('each view of the pane, and the pane of another row', async () => {
   await expect(screenText(app.draw(theme), theme)).toMatchFileSnapshot('screens/pane-follows.txt');
 });
 
-/** Lines of a screen that differ from its drawing, counted from 1. Blanks at line ends do not count. */
+/** Returns the 1-based numbers of the lines that differ from the mockup, ignoring trailing spaces. */
 function differing(app: TuiApp, drawing: string, look = theme): readonly number[] {
   const wanted = readFileSync(join(root, `test/golden/drawings/${drawing}.txt`), 'utf8').split('\n');
   const seen = frameText(app.draw(look)).split('\n');
   return wanted.slice(0, -1).flatMap((line, at) => (line === seen[at]?.trimEnd() ? [] : [at + 1]));
 }
 
-/** The words of the list, however wide its columns are: numbers of the lines that differ. */
+/** Returns the numbers of the list lines that differ from the mockup, ignoring column widths. */
 function differingWords(situation: Situation, size: Size, drawing: string): readonly number[] {
   const wanted = readFileSync(join(root, `test/golden/drawings/${drawing}.txt`), 'utf8').split('\n');
   const seen = frameText(open(situation, size).draw(theme)).split('\n');
@@ -75,21 +75,21 @@ function differingWords(situation: Situation, size: Size, drawing: string): read
   return wanted.slice(0, 18).flatMap((line, at) => (words(line) === words(seen[at]) ? [] : [at + 1]));
 }
 
-describe('as drawn', () => {
-  test('on large screens, but for two reasons: they are the same at every width', () => {
+describe('matches the mockups', () => {
+  test('on large screens, except for two reason texts that do not vary with width', () => {
     const [, large, huge] = sizes as [Size, Size, Size];
     expect(differingWords('trouble', large, 'trouble-132x43')).toEqual([7, 8]);
     expect(differingWords('trouble', huge, 'trouble-200x50')).toEqual([7, 8]);
   });
-  test('healthy, but for the row of the cursor, which begins at the top', () => {
+  test('for a healthy cluster, except that the cursor starts at the top', () => {
     const [, , huge] = sizes as [Size, Size, Size];
     expect(differingWords('healthy', huge, 'healthy-200x50')).toEqual([4, 15]);
   });
-  test('in trouble', () => {
+  test('for an unhealthy cluster', () => {
     expect(differing(open('trouble'), 'trouble-80x24')).toEqual([]);
     expect(differing(open('trouble'), 'trouble-ascii', roleTheme(asciiGlyphs))).toEqual([]);
   });
-  test('empty, but for the last line: all pages have the same order of keys, and Ctrl-C quits everywhere', () => {
+  test('for an empty cluster, except the last line: key order and Ctrl-C are the same on every page', () => {
     expect(differing(open('empty'), 'empty-80x24')).toEqual([24]);
   });
 });

@@ -1,4 +1,4 @@
-/** What works the same on every page: the mouse, confirmations, notices and colours. */
+/** Behaviour shared by all pages: the mouse, confirmations, notices and colours. */
 import { expect, test } from 'vitest';
 import { wantsOf } from '../../src/tui/core/app/app.ts';
 import { trafficSeverity } from '../../src/tui/core/routes/traffic.ts';

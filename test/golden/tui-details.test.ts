@@ -1,6 +1,6 @@
 /**
- * Golden screens of the pages that show one thing: pulses, cell, instance, task, tree, describe, records, why, drain.
- * Drawn from fixed data. After a change: `npm run golden -- -u`, then read the difference.
+ * Golden screens of the detail pages, rendered from fixed data: pulses, cell, instance, task, tree, describe, records,
+ * why and drain. After a change, run `npm run golden -- -u` and review the diff.
  */
 import { describe, test } from 'vitest';
 import type { Page } from '../../src/tui/core/page.ts';
@@ -48,7 +48,7 @@ test.each(names)('%s', async (name) => {
   await goldenScreen(open(name), `detail-${name}`);
 });
 
-/** What is laid out in another way where there is room. */
+/** These pages use a different layout on large screens. */
 test.each(['pulses', 'cell', 'instance'])('%s on a large screen', async (name) => {
   await goldenScreen(open(name, largeScreen), `detail-${name}-large`);
 });
@@ -57,21 +57,21 @@ test.each(['instance', 'tree'])('%s in ASCII', async (name) => {
   await goldenScreen(open(name), `detail-${name}-ascii`, 'ascii');
 });
 
-describe('what goes wrong', () => {
-  test('feeds that broke: what was shown stays, the reason is said', async () => {
+describe('error states', () => {
+  test('keeps the last data and shows the reason when feeds fail', async () => {
     for (const name of ['pulses', 'cell', 'instance', 'describe-lrp', 'tree']) {
       const app = open(name);
       app.breakFeeds('no server answers');
       await goldenScreen(app, `detail-${name}-broken`);
     }
   });
-  test('a cluster of which nothing is known yet', async () => {
+  test('renders the loading state before any data arrives', async () => {
     for (const name of ['pulses', 'cell', 'instance', 'tree']) {
       const app = driveDetails(pages[name] ?? ((all) => all.pulses()), smallScreen, { silent: true });
       await goldenScreen(app, `detail-${name}-asking`);
     }
   });
-  test('a cluster where nothing is wrong, and one without a leader', async () => {
+  test('renders a healthy cluster and a cluster without a leader', async () => {
     const calm = open('pulses');
     const servers = clusterStatus.servers.map((server) => ({ ...server, health: 'follower' as const }));
     calm.status({ ...clusterStatus, problems: [], servers });
@@ -82,20 +82,20 @@ describe('what goes wrong', () => {
   });
 });
 
-describe('with keys', () => {
-  test('a shell on a host: hinted at where the cell has it, said why not where it has not', async () => {
+describe('keyboard input', () => {
+  test('offers a host shell where available, and otherwise explains why not', async () => {
     const lets = driveDetails((all) => all.cell('host-12'), largeScreen);
     await goldenScreen(lets, 'detail-cell-host-shell');
     const refuses = open('cell', largeScreen);
     refuses.press('$');
     await goldenScreen(refuses, 'detail-cell-no-host-shell');
   });
-  test('a tree with a branch unfolded', async () => {
+  test('expands a tree branch', async () => {
     const app = open('tree');
     app.press('down', 'down', 'right', 'down', 'down');
     await goldenScreen(app, 'detail-tree-unfolded');
   });
-  test('a text that is searched, then filtered', async () => {
+  test('searches and then filters a text page', async () => {
     const app = open('describe-lrp');
     app.press('/');
     app.type('instances');
@@ -104,12 +104,12 @@ describe('with keys', () => {
     app.press('tab');
     await goldenScreen(app, 'detail-text-filter');
   });
-  test('an instance scrolled to its history', async () => {
+  test('scrolls an instance page to its history', async () => {
     const app = open('instance-crashed');
     app.press('G');
     await goldenScreen(app, 'detail-instance-end');
   });
-  test('records as JSON', async () => {
+  test('shows records as JSON', async () => {
     const app = open('yaml');
     app.press('y');
     await goldenScreen(app, 'detail-json');

@@ -1,6 +1,6 @@
 /**
- * Golden screens of the dialogs over the page that they are opened from, in each state that an operator meets. After a
- * change: `npm run golden -- -u`, then read the difference.
+ * Golden screens of each dialog state, on top of the page that opens the dialog. After a change, run `npm run golden --
+ * -u` and review the diff.
  */
 import { describe, test } from 'vitest';
 import { parse, stringify } from '../../src/cli/yaml.ts';
@@ -22,7 +22,7 @@ const hostile: Target = {
   values: { desired: 2, running: 2 },
 };
 
-/** The dialog over the list of what it is about. */
+/** Opens the dialog on top of the list of `kind`. */
 function over(kind: 'lrps' | 'cells' | 'instances' | 'tasks', dialog: (pages: PageFactories) => Page) {
   return (size: Size = smallScreen): DetailApp => {
     const app = driveDetails((pages) => pages.list({ kind }), size);
@@ -41,39 +41,39 @@ const typeCount = (app: DetailApp): void => {
   app.type('246');
 };
 
-describe('with a plan or a name to type', () => {
-  test('a scale that fits', async () => {
+describe('plans and typed confirmations', () => {
+  test('shows a scaling plan that fits', async () => {
     const app = scale();
     typeCount(app);
-    // The first answers what was typed by then; it asks again for the rest.
+    // The first response covers only part of the input, so the dialog requests another plan.
     app.answer('plan', planThatFits);
     app.answer('plan', planThatFits);
     await goldenScreen(app, 'dialog-scale');
   });
-  test('a drain of which not all fits', async () => {
+  test('shows a drain plan in which some instances do not fit', async () => {
     const app = drain();
     app.answer('plan', planThatDoesNot);
     await goldenScreen(app, 'dialog-drain');
   });
-  test('a removal that wants the name', async () => {
+  test('asks for the name to confirm a removal', async () => {
     await goldenScreen(remove(), 'dialog-remove');
   });
 });
 
 describe('scale', () => {
-  test('before the plan has come, and when there is none', async () => {
+  test('shows that the plan is loading, then that it failed', async () => {
     const app = scale();
     typeCount(app);
     await goldenScreen(app, 'dialog-scale-asking');
     app.fail('plan', 'no server leads: nothing can be planned now');
     await goldenScreen(app, 'dialog-scale-no-plan');
   });
-  test('with a number that makes no sense', async () => {
+  test('rejects an invalid number', async () => {
     const app = scale();
     app.type('x');
     await goldenScreen(app, 'dialog-scale-wrong');
   });
-  test('of many: under way, then some failed', async () => {
+  test('shows progress and partial failure for several services', async () => {
     const app = over('lrps', (pages) => pages.scaleDialog([web, api, hostile], '+2'))();
     await goldenScreen(app, 'dialog-scale-many');
     app.press('enter', 'enter');
@@ -85,18 +85,18 @@ describe('scale', () => {
   });
 });
 
-describe('what cannot be undone', () => {
-  test('the name is typed, the button has the focus', async () => {
+describe('irreversible actions', () => {
+  test('focuses the button after the name is typed', async () => {
     const app = remove();
     app.type('web');
     app.press('enter');
     await goldenScreen(app, 'dialog-remove-typed');
   });
-  test('a name that would draw over the screen', async () => {
+  test('renders a long name with escape sequences safely', async () => {
     const app = over('lrps', (pages) => pages.deleteDialog([hostile]))();
     await goldenScreen(app, 'dialog-remove-hostile');
   });
-  test('stop, an instance, a task', async () => {
+  test('confirms stopping a service, replacing an instance and deleting a task', async () => {
     await goldenScreen(over('lrps', (pages) => pages.stopDialog([web]))(), 'dialog-stop');
     await goldenScreen(over('instances', (pages) => pages.deleteDialog([instance]))(), 'dialog-replace');
     await goldenScreen(over('tasks', (pages) => pages.deleteDialog([ended]))(), 'dialog-task');
@@ -104,26 +104,26 @@ describe('what cannot be undone', () => {
 });
 
 describe('cells', () => {
-  test('a plan that is longer than the screen', async () => {
+  test('scrolls a plan that is longer than the screen', async () => {
     const app = drain();
     app.answer('plan', planThatDoesNot);
     app.press('pagedown', 'pagedown', 'down', 'down', 'down');
     await goldenScreen(app, 'dialog-drain-scrolled');
   });
-  test('cordon, and the end of a drain', async () => {
+  test('renders the cordon and uncordon dialogs', async () => {
     await goldenScreen(over('cells', (pages) => pages.cordonDialog([host]))(), 'dialog-cordon');
     await goldenScreen(over('cells', (pages) => pages.uncordonDialog([host]))(), 'dialog-uncordon');
   });
 });
 
 describe('restart', () => {
-  test('asks, and says what happens then', async () => {
+  test('asks for confirmation and explains the effect', async () => {
     await goldenScreen(restart(), 'dialog-restart');
   });
 });
 
 describe('edit', () => {
-  test('what differs, and a text that makes no sense twice', async () => {
+  test('shows the diff, or an error after two invalid edits', async () => {
     const edit = over('lrps', (pages) =>
       pages.editDialog({ ...web, subject: { kind: 'lrp', guid: 'payments-worker' } }),
     );

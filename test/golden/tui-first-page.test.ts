@@ -1,4 +1,4 @@
-/** The tree of applications, and what one key opens from it. After a change: `npm run golden -- -u`. */
+/** The application tree and the pages that open from it. After a change, run `npm run golden -- -u`. */
 
 import { describe, expect, test } from 'vitest';
 import { wantsOf } from '../../src/tui/core/app/app.ts';
@@ -47,7 +47,7 @@ describe('the tree', () => {
     expect(screen()).toMatch(/✗ shop .*\n.*└ worker .*\n\s*\n/);
   });
 
-  test('takes clicks, and a double click opens', () => {
+  test('selects on click and opens on double click', () => {
     const { app } = openShop({ settings: { mouse: true } });
     const click = () => app.send({ kind: 'mouse', mouse: { kind: 'press', x: 6, y: 4 } });
     click();
@@ -65,7 +65,7 @@ describe('the tree', () => {
     expect(screen()).toContain('of the same type');
   });
 
-  test('opens a shell in an instance that runs, and z stops only the selected service', async () => {
+  test('opens a shell in a running instance, and z stops only the selected service', async () => {
     const { app, press, screen, select } = openShop({ start: { isUnnamed: true } });
     select('├ db');
     await press('S');
@@ -102,7 +102,7 @@ test.each([
   expect(screen()).toContain(text);
 });
 
-test('a way out opens its plan, and runs nothing before the operator agrees', async () => {
+test('a suggested fix opens its plan, and runs nothing until the operator confirms', async () => {
   const { app, press, screen, select } = openShop();
   await press('!');
   select('fail over');
@@ -117,7 +117,7 @@ test('a way out opens its plan, and runs nothing before the operator agrees', as
   expect(app.model.workspace.panes[0]?.request.args).toEqual(['volume', 'rm', '--lost', 'shop/uploads']);
 });
 
-test('the menu begins a command that has no key, and help finds a page', async () => {
+test('the menu prefills a command that has no shortcut, and searching the help opens a page', async () => {
   const { app, press, select } = openShop();
   await press('2', '.');
   select('reboot');
@@ -133,7 +133,7 @@ test.each([
   ['l', 0],
   ['W', 0],
   ['m', 300_000],
-])('the page of %s follows the time, and returns to now', async (key, afterMs) => {
+])('the page opened by %s follows the selected time, and returns to the present', async (key, afterMs) => {
   const { app, press, command } = openShop({
     data: (want) => (want.id === 'apps' ? applicationData(want) : []),
   });
@@ -158,21 +158,18 @@ test('logs show their fields, * shows raw lines, and filters match fields', asyn
   expect(screen().match(/INFO.*|WARN.*/g)).toEqual(['INFO  GET /cart 200 user=ann ms=12']);
 });
 
-test.each(['1', '5'])(
-  'the rows of tab %s are marked as old after a return, until new ones come',
-  async (tab) => {
-    const { app, press, screen } = openShop();
-    await press(tab, '4');
-    app.send({ kind: 'tick', now: clusterNow + 360_000 });
-    app.send({ kind: 'key', key: keyOf(tab) });
-    expect(screen()).toContain('STALE DATA, as of 22:12');
-    expect(screen()).not.toMatch(/^.✓/m);
-    app.feed();
-    expect(screen()).not.toContain('STALE DATA');
-  },
-);
+test.each(['1', '5'])('marks the rows of tab %s as stale on return, until new rows arrive', async (tab) => {
+  const { app, press, screen } = openShop();
+  await press(tab, '4');
+  app.send({ kind: 'tick', now: clusterNow + 360_000 });
+  app.send({ kind: 'key', key: keyOf(tab) });
+  expect(screen()).toContain('STALE DATA, as of 22:12');
+  expect(screen()).not.toMatch(/^.✓/m);
+  app.feed();
+  expect(screen()).not.toContain('STALE DATA');
+});
 
-test('the page returns when the pane of a command closes, and not another console', async () => {
+test("closing a command's pane returns to the page, not to another console", async () => {
   const { app, press, command } = openShop();
   await command('shell web/1');
   await press('ctrl-]', 'q');
@@ -181,7 +178,7 @@ test('the page returns when the pane of a command closes, and not another consol
   expect([app.model.inPanes, app.model.workspace.panes.length]).toEqual([false, 1]);
 });
 
-test('a page of text is marked as old too', async () => {
+test('marks a text page as stale too', async () => {
   const { app, press, screen } = openShop();
   await press('W', '4');
   app.send({ kind: 'tick', now: clusterNow + 360_000 });
@@ -191,13 +188,13 @@ test('a page of text is marked as old too', async () => {
   expect(screen()).not.toContain('as of');
 });
 
-test('a menu does not return over another row', async () => {
+test('does not reopen a menu on a different row', async () => {
   const { press, screen } = openShop();
   await press('.', 'escape', 'j', ']');
   expect(screen()).not.toContain('Actions for');
 });
 
-test('the tab of tasks has no good sign above a failed task', async () => {
+test('marks the tasks tab as failing when a task has failed', async () => {
   const { press, screen } = openShop({
     answer: (query) => answerView(viewData[query.kind].slice(0, 20), query),
   });

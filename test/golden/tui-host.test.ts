@@ -36,7 +36,7 @@ test.each([
       ['Enter inspect', 'enter'],
     ],
   ],
-] as const)('following the screen finds what fills a disk within five keys: %j', (steps) => {
+] as const)('on-screen hints lead to what fills a disk within five keystrokes: %j', (steps) => {
   const app = openFullHost();
   for (const [cue, key] of steps) {
     expect(screen(app)).toContain(cue);

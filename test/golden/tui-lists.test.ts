@@ -1,6 +1,6 @@
 /**
- * Golden screens of the lists, the brain page, help, messages and the prompt, drawn from fixed data. After a change:
- * `npm run golden -- -u`, then read the difference.
+ * Golden screens of the lists, the brain page, help, messages and the prompt, rendered from fixed data. After a change,
+ * run `npm run golden -- -u` and review the diff.
  */
 import { describe, expect, test } from 'vitest';
 import type { ViewKind } from '../../src/api/views/view-shapes.ts';
@@ -60,7 +60,7 @@ describe('pages', () => {
     app.press('?');
     await golden(app, 'help');
   });
-  test('instances at work: marked, changed, sorted, filtered', async () => {
+  test('renders marked, changed, sorted and filtered instances', async () => {
     let rows = viewData.instances;
     const app = driveTui({ size: large, now, rows: () => rows, home: list('instances') });
     app.send({ kind: 'status', status: clusterStatus, skewMs: 0 });
@@ -79,8 +79,8 @@ test.each(['mono', 'ascii'])('LRPs in %s', async (look) => {
   await golden(drive(list('lrps')), `lrps-${look}`, look);
 });
 
-describe('what goes wrong', () => {
-  test('no server, read-only, data that is old', async () => {
+describe('error states', () => {
+  test('shows stale, read-only data when no server responds', async () => {
     const app = drive(list('cells'));
     const error = { code: 'Unavailable', message: 'no server answers' } as const;
     app.send({ kind: 'data', page: 'p0', want: 'rows', data: { kind: 'broken', error } });
@@ -94,7 +94,7 @@ describe('what goes wrong', () => {
     app.send({ kind: 'tick', now: (now + 42_000) as typeof now });
     await golden(app, 'no-server');
   });
-  test('a filter that makes no sense', async () => {
+  test('rejects an invalid filter', async () => {
     const app = drive(list('instances'));
     app.press('/');
     app.type('(wor');
@@ -107,7 +107,7 @@ describe('what goes wrong', () => {
     app.press('enter');
     await golden(app, 'filter-empty');
   });
-  test('rows that have not come yet', async () => {
+  test('shows placeholders while rows load', async () => {
     const app = drive(list('instances'));
     const late = driveTui({ size: small, now, rows: () => [], home: list('lrps'), answer: () => undefined });
     await golden(late, 'asking');
@@ -126,8 +126,8 @@ describe('what goes wrong', () => {
   });
 });
 
-describe('on top', () => {
-  test('a command with its ghost, then completed', async () => {
+describe('prompts and navigation', () => {
+  test('suggests a command inline, then completes it', async () => {
     const app = drive(list('cells'));
     app.press(':');
     app.type('drain host-0');
@@ -135,14 +135,14 @@ describe('on top', () => {
     app.press('tab', 'tab');
     await golden(app, 'command-tab');
   });
-  test('a command that is none', async () => {
+  test('reports an unknown command', async () => {
     const app = drive(list('cells'));
     app.press(':');
     app.type('celsl');
     app.press('enter');
     await golden(app, 'command-wrong');
   });
-  test('the chooser of columns', async () => {
+  test('renders the column picker', async () => {
     const app = drive(list('instances'));
     app.press('L', 'down', 'down', 'space');
     await golden(app, 'columns');
@@ -152,7 +152,7 @@ describe('on top', () => {
     app.press('ctrl-w', 'T', 'T', 'right', 'right', 'right', 'right');
     await golden(app, 'wide');
   });
-  test('crumbs, and a list in a list', async () => {
+  test('shows breadcrumbs in a nested list', async () => {
     const app = drive(list('cells'));
     app.press('down', 'enter');
     await golden(app, 'drill-down');

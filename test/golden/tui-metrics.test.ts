@@ -1,4 +1,4 @@
-/** The charts of the past in the whole UI. After a change: `npm run golden -- -u`, then read the difference. */
+/** Golden screens of the metric history charts. After a change, run `npm run golden -- -u` and review the diff. */
 
 import { expect, test } from 'vitest';
 import type { Data, Page, Want } from '../../src/tui/core/page.ts';
@@ -49,7 +49,7 @@ test.each<[string, string, Fixture, typeof asciiGlyphs]>([
   );
 });
 
-test('the cursor shows the values of a step, and nothing for one that nobody measured', () => {
+test('the cursor shows the values of a step, or a dash if there is no sample', () => {
   const { screen } = open('m g pagedown pagedown pagedown');
   expect(screen).toMatch(
     /CPU, all instances 90%[^]*memory, largest instance 508M of 512M[^]*auth\/0 crashed/,
@@ -57,14 +57,14 @@ test('the cursor shows the values of a step, and nothing for one that nobody mea
   expect(open('m G pageup left left left').screen).toContain('CPU, all instances - ');
 });
 
-test('a task does not count the instances of an LRP with its name', () => {
+test("a task's metrics exclude instances of an LRP with the same name", () => {
   const { screen } = open('', { home: (pages) => pages.metrics({ kind: 'task', name: 'auth' }) });
   expect(screen).toMatch(
     /No metrics found for auth in the last hour\.\s+host-e is running an older Skep version/,
   );
 });
 
-test('an older server is named as the reason', () => {
+test('explains that an older server does not store metrics', () => {
   const error = { code: 'ResourceNotFound', message: 'no such route' } as const;
   const data = (want: Want): Data[] => (want.id === 'hour' ? [{ kind: 'broken', error }] : []);
   expect(open('m', { data }).screen).toContain(

@@ -1,4 +1,4 @@
-/** The page of paths in the whole UI. After a change: `npm run golden -- -u`, then read the difference. */
+/** Golden screen of the network paths page. After a change, run `npm run golden -- -u` and review the diff. */
 
 import { expect, test } from 'vitest';
 import { unicodeGlyphs } from '../../src/tui/core/screen/theme.ts';

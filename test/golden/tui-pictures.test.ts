@@ -1,6 +1,6 @@
 /**
- * The pictures of the documentation, drawn from the same screens as the golden ones. After a change:
- * `npm run pictures`, then look at them.
+ * Generates the screenshots in the docs from the golden screens' fixtures. After a change, run `npm run pictures` and
+ * review them.
  */
 
 import { readdirSync, readFileSync } from 'node:fs';
@@ -33,7 +33,7 @@ function cluster(situation: Situation): Frame {
   return app.draw();
 }
 
-/** What the programs in the panes have written, through the emulator that panes have. */
+/** Output of the programs in the panes, rendered by the real pane emulator. */
 const outputs: readonly string[] = [
   '\x1b[1;32m/ #\x1b[0m wget -qO- 127.0.0.1:8080/health\r\n{"ok":true,"queue":0}\r\n\x1b[1;32m/ #\x1b[0m ',
   '\x1b[7m  PID USER       VSZ STAT COMMAND            \x1b[0m\r\n    1 app       512m S    ./worker\r\n   17 root     1.6m S    sh\r\n   23 root     1.6m R    top\r\n',
@@ -50,7 +50,7 @@ async function panes(): Promise<Frame> {
       onChange: () => undefined,
     });
     await emulator.write(new TextEncoder().encode(output));
-    // Written when it is drawn for the first time after that.
+    // Let the emulator process the write before the first draw.
     await new Promise<void>((resolve) => setTimeout(resolve));
     const state = { state: 'open', cell: `host-0${at + 3}`, message: '', rang: false } as const;
     screens.set(String(at + 1), Object.assign(emulator, state));
@@ -85,7 +85,7 @@ describe('pictures', () => {
     await expect(pictureOf(frame ?? createFrame(1, 1))).toMatchFileSnapshot(join(folder, `${name}.svg`));
   });
 
-  test('each is shown somewhere, and nothing else lies there', () => {
+  test('every picture is used in the docs, and the directory has no other files', () => {
     const texts = ['README.md', 'docs/guides/terminal-ui.md']
       .map((path) => readFileSync(join(root, path), 'utf8'))
       .join('');
@@ -95,7 +95,7 @@ describe('pictures', () => {
   });
 });
 
-test('what is drawn cannot leave the picture', () => {
+test('escapes markup in the rendered text', () => {
   const frame = createFrame(4, 1);
   frame.characters.splice(0, 4, '<', '&', '>', 'x');
   expect(pictureOf(frame)).toContain('&lt;&amp;>x');

@@ -1,4 +1,4 @@
-/** At 80 by 24, while a service fails or the server stalls. */
+/** Tests the UI at 80 by 24 while a service is failing or the server stalls. */
 import { expect, test } from 'vitest';
 import type { ViewRow } from '../../src/api/views/view-shapes.ts';
 import { frameText } from '../../src/tui/core/screen/frame.ts';
@@ -28,19 +28,19 @@ function lrps(count: number, first: ViewRow['values']): ViewRow[] {
   });
 }
 
-test.each([5, 50])('a list of %i LRPs shows the whole reason of the selected one', (count) => {
+test.each([5, 50])('a list of %i LRPs shows the full failure reason of the selected row', (count) => {
   const { app, screen } = open('', { rows: () => lrps(count, { health: 'bad', why }) });
   expect(screen()).toMatch(/a100: exit 1: psycopg2[^]*Connection\s+refused/);
   app.press('j');
   expect(screen()).not.toContain('refused');
 });
 
-test('an LRP that starts and has no ready instance does not have the sign of a well one', () => {
+test('does not mark a starting LRP with no ready instances as healthy', () => {
   const starting = { health: 'ok', state: 'starting', ready: 0, leaving: 0, why: 'starts on h1' };
   expect(open('', { rows: () => lrps(5, starting) }).screen()).toMatch(/! a100 +0\//);
 });
 
-test('the page of an application has whole reasons, and no good sign beside 0/1', () => {
+test('the application page shows full reasons, and does not mark 0/1 as healthy', () => {
   const one = { wanted: 1, ready: 0, completed: 0, instances: [], volumes: [] };
   const services = [
     { ...one, name: 'worker', guid: 'shop_worker', health: 'bad', why },
@@ -70,7 +70,7 @@ test.each([
   'tree',
   'consoles',
   'pulses',
-])(':%s says what it waits for, and from whom', (command) => {
+])(':%s shows what it is waiting for, and from which server', (command) => {
   const { app, screen } = open(command, { answer: () => undefined, data: () => [] });
   const connection = { server: 'h1', since: now, reason: '' };
   app.send({ kind: 'connection', connection: { ...connection, state: 'connected' } });

@@ -1,4 +1,4 @@
-/** The pages of schedules in the whole UI. After a change: `npm run golden -- -u`, then read the difference. */
+/** Golden screens of the schedule pages. After a change, run `npm run golden -- -u` and review the diff. */
 
 import { expect, test } from 'vitest';
 import { frameText } from '../../src/tui/core/screen/frame.ts';
@@ -36,7 +36,7 @@ test.each([
   ['X', 'runSchedule', 'shop_db_dump'],
   ['j Z', 'pauseSchedule', 'report'],
   ['G u', 'resumeSchedule', 'sync'],
-])('%s asks, and then calls %s', (keys, route, name) => {
+])('%s asks for confirmation, then calls %s', (keys, route, name) => {
   const changes = (typed: string) =>
     open(typed).effects.flatMap((one) =>
       'effect' in one && one.effect.do === 'call' && one.effect.changes ? one.effect : [],

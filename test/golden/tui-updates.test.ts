@@ -1,6 +1,6 @@
 /**
- * Golden screens of an update: its page, the history, the plan of another image, and the lists meanwhile. After a change:
- * `npm run golden -- -u`, then read the difference.
+ * Golden screens of an update: its page, the history, the plan for a new image, and the lists during the rollout. After
+ * a change, run `npm run golden -- -u` and review the diff.
  */
 import { describe, expect, test } from 'vitest';
 import type { RolloutView } from '../../src/api/updates/rollout-routes.ts';
@@ -44,7 +44,7 @@ async function golden(app: TuiApp, name: string, look = theme): Promise<void> {
   await expect(screenText(app.draw(look), look)).toMatchFileSnapshot(`screens/${name}.txt`);
 }
 
-/** As if the operator had typed another image and seen the plan. */
+/** Simulates the operator entering a new image and receiving the plan. */
 function planned(size: Size): TuiApp {
   const app = open((pages) => pages.list({ kind: 'lrps' }), size, { phase: 'ended' });
   app.press('i', 'backspace', '1', 'enter');
@@ -67,10 +67,10 @@ describe.each(sizes)('at $columns by $rows', (size) => {
       `history-${at}`,
     );
   });
-  test('the plan of another image', async () => {
+  test('the plan for a new image', async () => {
     await golden(planned(size), `update-plan-${at}`);
   });
-  test('the lists of LRPs and of instances meanwhile', async () => {
+  test('the LRP and instance lists during an update', async () => {
     const scope = { guid: 'shop-api' };
     await golden(
       open((pages) => pages.list({ kind: 'lrps' }), size),
@@ -88,12 +88,12 @@ const problem = {
   index: 3,
   text: 'the replacement of shop-api/3 crashed: exited with status 1',
 };
-test('an update that failed, in ASCII', async () => {
+test('a failed update, in ASCII', async () => {
   const app = open((pages) => pages.update('shop-api'), small, { phase: 'returning', done: 4, problem });
   await golden(app, 'update-returning-ascii', roleTheme(asciiGlyphs));
 });
 
-test('a whole definition, and the built-in editor', async () => {
+test('a full definition, and the built-in editor', async () => {
   const app = open((pages) => pages.history('shop-api'));
   app.press('enter');
   await golden(app, 'definition');

@@ -1,6 +1,6 @@
 /**
- * A server with TLS, and one operator's terminal with contexts of its own: for tests of the verbs about access. A
- * test makes its own, so that no user, context or change of the authorities is left for the next one.
+ * A TLS server and a CLI with its own contexts, for testing the access commands. Each test creates its own, so that no
+ * user, context or CA change leaks into the next test.
  */
 import { onTestFinished } from 'vitest';
 import type { ContextFiles } from '../../src/cli/io.ts';
@@ -9,15 +9,15 @@ import { startTlsServer, type TlsServer } from './tls-server.ts';
 
 export interface AccessCluster {
   readonly server: TlsServer;
-  /** The contexts by name, as their files say. */
+  /** The contents of the context files, by name. */
   readonly contexts: Map<string, string>;
-  /** Those that commands wrote elsewhere, by path. */
+  /** Files that commands wrote elsewhere, by path. */
   readonly written: ReadonlyMap<string, string>;
-  /** Which context was chosen last. */
+  /** Returns the most recently selected context. */
   current(): string | undefined;
-  /** Runs `skep`, with `isLocal` over the server's socket, else with a context. */
+  /** Runs `skep` over the server's socket if `isLocal` is set, otherwise with a context. */
   skep(args: readonly string[], isLocal?: boolean, env?: Readonly<Record<string, string>>): Promise<CliEnd>;
-  /** Writes a record, and waits until the server has it in its copy. */
+  /** Writes a record and waits until it reaches the server's replica. */
   put(key: string, value: object): Promise<void>;
 }
 
@@ -28,7 +28,7 @@ export interface CliEnd {
   readonly err: string;
 }
 
-/** Ends with the test that calls it. */
+/** Shuts down when the calling test finishes. */
 export async function accessCluster(): Promise<AccessCluster> {
   const server = await startTlsServer();
   onTestFinished(() => server.close());
@@ -61,7 +61,7 @@ export async function accessCluster(): Promise<AccessCluster> {
   return cluster;
 }
 
-/** Files of contexts that are in memory. */
+/** In-memory context files. */
 export function contextsIn(kept: Map<string, string>, chosen?: string): ContextFiles {
   let current = chosen;
   return {

@@ -1,6 +1,6 @@
 /**
- * A whole API of one server for tests: in-memory store, replica, and a dispatcher whose cells are socket pairs
- * in the test's hands. Listens on a unix socket and a free port; everything is gone after `close`.
+ * A complete API server for tests: in-memory store, replica, and a dispatcher whose cells are socket pairs controlled
+ * by the test. Listens on a Unix socket and a free port. `close` cleans everything up.
  */
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -44,26 +44,26 @@ export interface ApiServer {
   readonly tcpClient: Client;
   readonly socketPath: string;
   readonly listening: Listening;
-  /** Requests that the dispatcher was asked to open, with the cell's end of each. */
+  /** The streams opened through the dispatcher, with the cell's end of each. */
   readonly opened: { cellId: CellId; request: StreamRequest; cell: Socket }[];
   readonly links: { cellId: CellId; socket: Socket }[];
   readonly streams: { streamId: string; socket: Socket }[];
-  /** What cells have reported: nothing, unless a test does it. */
+  /** Metrics reported by cells. Empty unless a test adds some. */
   readonly figures: LiveMetrics;
   readonly signal: AbortSignal;
   notReady: string | undefined;
-  /** What each cell says about any image. Null: that it cannot tell. Undefined: nothing, until the deadline. */
+  /** Every cell's response to an image query. Null means unknown; undefined lets the query time out. */
   heldImage: HeldImage | null | undefined;
-  /** What `status` says of losses. */
+  /** The fault tolerance that `status` reports. */
   survives: Survives | undefined;
-  /** Takes the quorum away, and waits until the server knows it. */
+  /** Simulates a loss of quorum and waits until the server notices. */
   loseQuorum(): Promise<void>;
   /** Writes records and waits until the API shows them. */
   seed(mutation: Partial<Mutation>): Promise<void>;
   close(): Promise<void>;
 }
 
-/** @param more what a test composes itself: the keeper of backups, the doctor */
+/** @param more components supplied by the test, such as backups or the doctor */
 export async function startApiServer({
   edge,
   ...more

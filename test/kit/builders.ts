@@ -1,6 +1,6 @@
 /**
- * Records for tests, complete from the few fields that a test is about, and a cluster's state made of them
- * the way the replica makes it: from text, by key and revision.
+ * Builds complete records from the few fields a test cares about. Cluster state is built from them as the replica does
+ * it: from encoded text, by key and revision.
  */
 import { type ActualLrp, newActualLrp, type Presence } from '../../src/model/actual-lrp.ts';
 import type { AuctionCell, LrpWork, TaskWork } from '../../src/model/auction.ts';
@@ -26,10 +26,10 @@ import {
   taskKey,
 } from '../../src/store/core/keys.ts';
 
-/** When the records of a test were made. */
+/** The creation time of all test records. */
 export const builtAt = 1_700_000_000_000;
 
-/** A desired LRP; `web` with one instance unless told. */
+/** Builds a desired LRP. Defaults to `web` with one instance. */
 export function buildDesired(
   change: Partial<Omit<DesiredLrp, 'guid'>> & { readonly guid?: string } = {},
 ): DesiredLrp {
@@ -37,7 +37,7 @@ export function buildDesired(
   return { ...desireLrp(spec, builtAt, 'epoch'), ...change, guid: spec.guid };
 }
 
-/** Where an instance is: the fields that a claim sets, by state. */
+/** Overrides for an instance record, including the placement fields that a claim sets. */
 export interface ActualChange extends Partial<Omit<ActualLrp, 'guid' | 'cellId' | 'instanceGuid'>> {
   readonly guid?: string;
   readonly cellId?: string;
@@ -45,7 +45,7 @@ export interface ActualChange extends Partial<Omit<ActualLrp, 'guid' | 'cellId' 
   readonly presence?: Presence;
 }
 
-/** An instance of `web`, index 0, UNCLAIMED unless told; claimed ones get an instance guid of their own. */
+/** Builds an instance, by default `web/0` and UNCLAIMED. Claimed instances get their own instance guid. */
 export function buildActual({ guid = 'web', cellId, instanceGuid, ...change }: ActualChange = {}): ActualLrp {
   const index = change.index ?? 0;
   const fresh = newActualLrp({ guid: guid as ProcessGuid, index, domain: 'default' }, builtAt, 'epoch');
@@ -60,7 +60,7 @@ export function buildActual({ guid = 'web', cellId, instanceGuid, ...change }: A
   };
 }
 
-/** A task, PENDING and given to nobody unless told. */
+/** Builds a task, by default PENDING and unassigned. */
 export function buildTask(
   change: Partial<Omit<Task, 'guid' | 'cellId'>> & { readonly guid?: string; readonly cellId?: string } = {},
 ): Task {
@@ -73,7 +73,7 @@ export function buildTask(
   };
 }
 
-/** A cell's presence: 1,000 MiB of memory and disk and 100 container slots unless told. */
+/** Builds a cell's presence, by default with 1,000 MiB of memory, 1,000,000 MiB of disk and 100 container slots. */
 export function buildCell(
   cellId: string,
   change: Partial<Omit<CellPresence, 'cellId' | 'capacity'>> & {
@@ -102,7 +102,7 @@ export function buildCell(
   };
 }
 
-/** A cell that is drained without a deadline, unless told. */
+/** Builds the spec of a drained cell, by default without a deadline. */
 export function buildDrained(cellId: string, change: Partial<Drain> = {}): CellSpec {
   const drain = { by: 'uid 0', at: builtAt, reason: 'disk swap', force: false, ...change };
   return { v: 1, cellId: cellId as CellId, drain };
@@ -117,13 +117,13 @@ export interface ClusterRecords {
   readonly specs?: readonly CellSpec[];
   readonly roster?: Roster;
   readonly settings?: BrainSettings;
-  /** Names of domains that are fresh; `default` unless told. */
+  /** The names of the fresh domains. Defaults to `default`. */
   readonly domains?: readonly string[];
-  /** Further text under keys: records that cannot be read. */
+  /** Extra raw values by key, such as unreadable records. */
   readonly raw?: Readonly<Record<string, string>>;
 }
 
-/** Key and text of every record, in no special order. */
+/** Returns the key and encoded value of every record, in no particular order. */
 export function clusterRecords(records: ClusterRecords): (readonly [key: string, value: string])[] {
   const pair = (key: string, value: RecordValue): readonly [string, string] => [key, encodeAt(key, value)];
   return [
@@ -147,7 +147,7 @@ export function clusterRecords(records: ClusterRecords): (readonly [key: string,
   ];
 }
 
-/** The state that a replica would have of these records; the n-th has revision n. */
+/** Builds a replica's state from these records. The nth record has revision n. */
 export function buildState(records: ClusterRecords): MutableState {
   const state = new MutableState();
   const stored = clusterRecords(records).map(([key, value], index) => ({ key, value, revision: index + 1 }));
@@ -180,7 +180,7 @@ export function buildAuctionCell(
   };
 }
 
-/** Work for one instance; 1 MiB of disk, as in Diego's simulation, unless told. */
+/** Builds the auction item for one instance. Disk defaults to 1 MiB, as in Diego's simulation. */
 export function buildLrpWork(
   guid: string,
   index: number,

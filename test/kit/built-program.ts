@@ -1,6 +1,6 @@
 /**
- * Builds `skep` once for a run of the tests that start it hundreds of times: the sources need twice as long to start.
- * vitest.config.ts says which projects want it.
+ * Builds `skep` once per run for tests that start it hundreds of times, because starting from source takes twice as
+ * long. vitest.config.ts lists the projects that use this.
  */
 
 import { tmpdir } from 'node:os';
@@ -9,13 +9,13 @@ import type { TestProject } from 'vitest/node';
 import { buildProgram, builtVariable } from './program.ts';
 
 export async function setup(project: TestProject): Promise<void> {
-  // Another project of this run has built it.
+  // Another project in this run has already built it.
   if (process.env[builtVariable] !== undefined) return;
-  // Goes with the run: see owned-run.ts.
+  // Removed when the run ends; see owned-run.ts.
   const folder = join(tmpdir(), 'program');
   await buildProgram(folder);
   project.onTestsRerun(() => buildProgram(folder));
   process.env[builtVariable] = folder;
-  // What Node compiles of it is of use for this run only, too.
+  // Node's compile cache is also only useful for this run.
   process.env['NODE_COMPILE_CACHE'] = join(tmpdir(), 'compiled');
 }

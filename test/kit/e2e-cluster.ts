@@ -1,6 +1,6 @@
 /**
- * A real cluster for end-to-end tests and benchmarks: agents as processes, real etcd, real Docker, and the
- * real CLI beside it. Everything that it made is gone after `stop`, also when the test failed.
+ * A real cluster for end-to-end tests and benchmarks: agent processes, etcd, Docker and the CLI. `stop` cleans
+ * everything up, even after a failed test.
  */
 import { execFile } from 'node:child_process';
 import { mkdirSync, mkdtempSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
@@ -32,7 +32,7 @@ export interface DockerContainer {
   readonly id: string;
   readonly cell: string;
   readonly name: string;
-  /** `web/2`. */
+  /** For example, `web/2`. */
   readonly instance: string;
   readonly running: boolean;
   readonly startedAt: string;
@@ -51,12 +51,12 @@ export interface E2eCluster extends Omit<LocalCluster, 'stop'> {
     args: readonly string[],
     options?: { agent?: LocalAgent; input?: string; deadlineMs?: number; env?: NodeJS.ProcessEnv },
   ): Promise<CliResult>;
-  /** This cluster's containers, as Docker tells them. */
+  /** This cluster's containers, as reported by Docker. */
   containers(filter?: { cell?: string; all?: boolean }): Promise<DockerContainer[]>;
   agentNamed(name: string): LocalAgent;
   /** Call it after a fault or a restart: waits until all running servers and cells have caught up. */
   settled(): Promise<void>;
-  /** Ends every process and removes every container and folder of this cluster. */
+  /** Stops all of the cluster's processes, and removes its containers and directories. */
   stop(): Promise<void>;
 }
 
@@ -66,13 +66,16 @@ export interface E2eOptions {
   readonly settings?: Partial<AgentConfigInput>;
   /** What to run as skep instead of `skepProgram`. */
   readonly program?: readonly string[];
-  /** What lies elsewhere, on a disk of its own: `cell-1`, `cell-2/data`, `cell-2/agent.log`, each with its path there. */
+  /**
+   * Paths to place on another disk, such as `cell-1`, `cell-2/data` or `cell-2/agent.log`, mapped to their symlink
+   * targets.
+   */
   readonly elsewhere?: Readonly<Record<string, string>>;
-  /** Of one agent, by its name, over those of all. */
+  /** Overrides of `settings`, by agent name. */
   readonly own?: Readonly<Record<string, Partial<AgentConfigInput>>>;
 }
 
-/** Starts the cluster and waits until somebody leads and every cell is present. */
+/** Starts the cluster and waits until it has a leader and every cell is present. */
 export async function e2eCluster(options: E2eOptions): Promise<E2eCluster> {
   await ensureTestImage();
   const folder = mkdtempSync(join(tmpdir(), 'skep-e2e-'));
@@ -146,7 +149,7 @@ function tools(
   };
 }
 
-/** @param outside with an outside etcd no server is a voter */
+/** @param outside whether etcd is external, in which case no server is a voter */
 async function untilReady(cluster: LocalCluster, cells: number, outside: boolean): Promise<string> {
   return eventually('the cluster is ready', async () => {
     for (const agent of cluster.agents) {
@@ -164,7 +167,7 @@ async function untilReady(cluster: LocalCluster, cells: number, outside: boolean
       throw new Error(`${status.cells.present} of ${cells} cells are present`);
     const servers = cluster.agents.filter((agent) => agent.isServer).length;
     const voters = status.servers.filter(
-      // A member votes a moment before its agent serves.
+      // A member becomes a voter shortly before its agent starts serving.
       ({ health, apiAddress }) => apiAddress !== '' && (health === 'leader' || health === 'follower'),
     );
     const known = outside ? status.servers : voters;
@@ -179,7 +182,7 @@ interface RunOptions {
   readonly deadlineMs: number;
 }
 
-/** Runs a program to its end. */
+/** Runs a program to completion. */
 export function run(command: string, args: readonly string[], options: RunOptions): Promise<CliResult> {
   return new Promise((resolve) => {
     const child = execFile(
@@ -228,7 +231,7 @@ async function listContainers(
     .filter(Boolean);
   if (ids.length === 0) return [];
   const result = await run('docker', ['inspect', ...ids], { deadlineMs: 60_000 });
-  // A container that went in between is left out; the others are still listed.
+  // A container removed in the meantime is omitted; the others are still listed.
   const inspected = JSON.parse(result.stdout || '[]') as InspectedContainer[];
   return inspected.map((container) => ({
     id: container.Id,
@@ -248,7 +251,7 @@ interface InspectedContainer {
   readonly State: { readonly Running: boolean; readonly StartedAt: string; readonly Pid: number };
 }
 
-/** By the cluster's id as this agent's data folder has it, so that it also works after a failed start. */
+/** Reads the cluster ID from the agent's data directory, so that cleanup also works after a failed start. */
 async function removeContainers(agent: LocalAgent, folder: string): Promise<void> {
   const { readFileSync } = await import('node:fs');
   let clusterId: string;

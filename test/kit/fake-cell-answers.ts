@@ -1,4 +1,4 @@
-/** What the servers of fake-cell-server.ts tell a cell about their records. */
+/** Builds the responses that the servers in fake-cell-server.ts send to a cell. */
 import type { AssignedLrp, CellRequestName, CellRequestParams } from '../../src/api/cells/cell-protocol.ts';
 import type { Socket } from '../../src/base/socket.ts';
 import type { ActualLrp } from '../../src/model/actual-lrp.ts';
@@ -17,9 +17,9 @@ export interface FakeSession {
   readonly server: string;
   readonly pair: SocketPair;
   readonly socket: Socket;
-  /** Ids of what was sent as assigned. */
+  /** The IDs of the assignments already sent. */
   sent: Set<string>;
-  /** The containers in the last report of all. */
+  /** The containers in the last full metrics report. */
   measured: string[];
 }
 
@@ -37,7 +37,7 @@ interface Records {
 
 type Lrps = ReadonlyMap<string, DesiredLrp>;
 
-/** Notes in the link what it now has. */
+/** Returns the cell's assignments, and records them on the link as sent. */
 export function assignedOn(link: FakeSession, records: Records, all: Lrps, full: boolean) {
   const { cellId, secretsStamp, keepsFailures } = records;
   const lrps = [...records.actuals.values()].flatMap((actual) => {

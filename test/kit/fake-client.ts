@@ -1,6 +1,5 @@
 /**
- * A server as a client of the API sees it, without a network: it answers with what a test holds, breaks when it is told,
- * and counts what is open. For tests of the shell of the terminal UI.
+ * A fake API client for testing the terminal UI's shell. It returns test data, fails on demand and counts open streams.
  */
 
 import { type Control, packFrame, unpackFrame } from '../../src/api/cells/stream-frames.ts';
@@ -17,13 +16,13 @@ import { socketPair } from './socket-pair.ts';
 import { answerView } from './tui/view-server.ts';
 
 export interface FakeClient extends Client {
-  /** What the next `status` says; an error refuses, undefined never answers. */
+  /** The result of the next `status` call. An error rejects the call, and undefined makes it hang. */
   status: Status | Error | undefined;
-  /** Routes that were called, and queries of views that were asked, oldest first. */
+  /** The routes called and views queried, oldest first. */
   readonly calls: string[];
-  /** Views, streams and journals that are open now. */
+  /** The number of open views, streams and event logs. */
   readonly open: number;
-  /** Every view, stream and event log that is open breaks. */
+  /** Disconnects every open view, stream and event log. */
   cut(): void;
 }
 
@@ -31,11 +30,11 @@ export interface FakeServer {
   readonly clock: Clock;
   readonly address: string;
   readonly rows?: (kind: ViewKind) => readonly ViewRow[];
-  /** Answers routes, measurements and journals: what a page is told of the want. */
+  /** Returns the data for a page's request: route responses, metrics or events. */
   readonly data?: (want: Want) => readonly Data[];
-  /** Before `data`: throws, or answers a route itself when it gives something. */
+  /** Runs before `data`. May throw, or return a value to use as the route's response. */
   readonly answer?: (route: string, input: unknown) => unknown;
-  /** What a watch begins with. */
+  /** The initial messages of a watch. */
   readonly watched?: readonly WatchMessage[];
   /** What a console and a log print as soon as they are open. */
   readonly output?: string;
@@ -105,7 +104,7 @@ async function statusOf(status: FakeClient['status'], signal: AbortSignal): Prom
 
 const lost = (): SkepError => new SkepError('Unavailable', 'the connection was lost');
 
-/** Says what it begins with and nothing more; throws at the cut, ends with the signal. */
+/** Yields the initial items, then waits. Throws when disconnected, and ends on abort. */
 async function* untilCut<T>(
   signal: AbortSignal,
   cuts: Set<() => void>,
@@ -137,7 +136,7 @@ function streamOf(cuts: Set<() => void>): { readonly left: Socket; readonly righ
 const bytesOf = (value: unknown): Uint8Array => new TextEncoder().encode(JSON.stringify(value));
 const logLines = (output: string): string => JSON.stringify({ at: 1, text: output });
 
-/** A console or a log that has begun. What is typed is taken; it ends when it is told to. */
+/** An open console or log stream. It discards input, and ends when it receives a close message. */
 function openedStream(cuts: Set<() => void>, output: string): Socket {
   const { left, right } = streamOf(cuts);
   const opened: Control = { kind: 'opened', session: 'host-05.1' };
@@ -202,5 +201,5 @@ function viewOf(query: ViewQuery, signal: AbortSignal, { cuts, calls, rows }: Vi
   return { change, close, messages: messages() };
 }
 
-/** A want of a page with that key. */
+/** A data request from the page with this key. */
 export const wantOf = (page: string, want: Want): PageWant => ({ page, want });

@@ -1,4 +1,4 @@
-/** A `skep` command in a pane that says what it was started with, repeats what is typed, and ends at Enter. */
+/** A fake `skep` command for a pane. It prints its arguments, echoes its input and exits on Enter. */
 import type { RunProgram } from '../../src/tui/program-link.ts';
 
 const encode = (text: string): Uint8Array => new TextEncoder().encode(text);

@@ -15,37 +15,37 @@ const hook = '/etc/rig-boot.d/agent';
 
 export interface HostClusterOptions {
   readonly rig: Rig;
-  /** All are cells. */
+  /** Every host runs a cell. */
   readonly hosts: readonly string[];
   /** How many of them are servers too. */
   readonly servers: number;
   /** Node and the bundle, as the hosts see them. */
   readonly program: readonly string[];
   readonly memoryMb?: number;
-  /** The cluster has a mesh. These hosts get an endpoint. */
+  /** If set, enables the mesh and gives these hosts an endpoint. */
   readonly meshEndpoints?: readonly string[] | undefined;
 }
 
 export interface HostCluster {
   readonly hosts: readonly string[];
   readonly servers: readonly string[];
-  /** The command on a host, through the socket of its agent. Never throws for an exit status. */
+  /** Runs `skep` on a host through its agent's socket. Does not throw on a non-zero exit status. */
   skep(args: readonly string[], host?: string): Promise<CliResult>;
-  /** The same; its output. Throws when it fails. */
+  /** Like `skep`, but returns stdout and throws on failure. */
   insist(args: readonly string[], host?: string): Promise<string>;
-  /** Through the socket of a server's agent. */
+  /** Returns a client that uses a server's local socket. */
   api(host?: string): Client;
-  /** Waits until a server leads and every host is a present cell. */
+  /** Waits until there is a leader and every host is present. */
   whole(): Promise<void>;
   /** Waits until the agents have caught up after a fault or restart. @param running default: all hosts */
   settled(running?: readonly string[]): Promise<void>;
-  /** To the agent of the host; KILL goes to its etcd too. Does not wait. */
+  /** Signals the host's agent without waiting. KILL is also sent to its etcd. */
   signalAgent(host: string, signal: 'KILL' | 'TERM'): Promise<void>;
-  /** Starts the agent once an earlier one has ended. */
+  /** Starts the agent once the previous one has exited. */
   startAgent(host: string): Promise<void>;
 }
 
-/** The agents run already, or `foundCluster` starts them. */
+/** Does not start the agents. Use `foundCluster` unless they are already running. */
 export function hostCluster({ rig, hosts, servers, program }: HostClusterOptions): HostCluster {
   const [first = ''] = hosts;
   const skep: HostCluster['skep'] = (args, host = first) => rig.attempt(['exec', host, ...program, ...args]);
@@ -83,7 +83,7 @@ export function hostCluster({ rig, hosts, servers, program }: HostClusterOptions
         })),
       ),
     async signalAgent(host, signal) {
-      // The agent ends its etcd when it is asked to end; both are killed, as a kernel that is out of memory might.
+      // On TERM, the agent stops etcd itself. KILL goes to both, as it might from the OOM killer.
       const etcd = signal === 'KILL' ? ' $(pidof etcd)' : '';
       await rig.must(host, `kill -s ${signal} $(cat /run/agent.pid)${etcd}`);
     },
@@ -98,10 +98,10 @@ export function hostCluster({ rig, hosts, servers, program }: HostClusterOptions
 }
 
 const limits = (deadlineMs = 5_000) => ({ signal: AbortSignal.timeout(2 * deadlineMs), deadlineMs });
-/** Asked again at once when an agent that is starting does not answer. */
+/** Uses a short timeout, so that callers retry quickly while an agent is starting. */
 const statusOf = (client: Client): Promise<Status> => client.call('status', {}, limits(1_000));
 
-/** Founds the cluster on fresh hosts, and waits until all of them are in it. */
+/** Bootstraps a cluster on fresh hosts and waits until all have joined. */
 export async function foundCluster(options: HostClusterOptions): Promise<HostCluster> {
   const { rig, hosts } = options;
   const cluster = hostCluster(options);
@@ -119,7 +119,7 @@ export async function foundCluster(options: HostClusterOptions): Promise<HostClu
   };
   for (const host of others.filter((name) => cluster.servers.includes(name))) {
     await joins(host, 'server');
-    // One after the other: etcd takes one new member at a time.
+    // Join sequentially, because etcd accepts one new member at a time.
     await eventually(`${host} votes`, async () => {
       const { servers } = await statusOf(cluster.api());
       const found = servers.find(({ server }) => server === host);
@@ -139,7 +139,7 @@ interface Joining {
   readonly join: string;
 }
 
-/** Writes the settings of an agent, and what starts it. */
+/** Writes an agent's settings and boot script. */
 export async function startHost(options: HostClusterOptions, host: string, joining?: Joining): Promise<void> {
   const { rig, hosts, servers, program, memoryMb = 2_048, meshEndpoints } = options;
   const address = rig.addressOf(host);

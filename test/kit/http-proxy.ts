@@ -1,4 +1,4 @@
-/** A real HTTP proxy on loopback, which this process gets as that of its host. It leads every name to loopback. */
+/** A real HTTP proxy on loopback, set as this process's proxy. It forwards every hostname to loopback. */
 import { createServer, request } from 'node:http';
 import { connect } from 'node:net';
 import { onTestFinished, vi } from 'vitest';
@@ -9,7 +9,10 @@ export interface HttpProxy extends Listener {
   readonly requests: string[];
 }
 
-/** Until the test ends. It sets both spellings, because programs differ in which they read. */
+/**
+ * Sets the proxy variables until the test ends, in both upper and lower case because programs differ in which they
+ * read.
+ */
 export function useProxy(url: string, noProxy = ''): void {
   const values = { HTTPS_PROXY: url, HTTP_PROXY: url, NO_PROXY: noProxy };
   for (const [name, value] of Object.entries(values))

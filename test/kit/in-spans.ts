@@ -1,4 +1,4 @@
-/** What the API says, with spans in place of its moments: `for 5 s`. So a test need not count them out. */
+/** Replaces the timestamps in an API response with durations such as `for 5 s`, so that tests need not compute them. */
 import { withSpans } from '../../src/api/moments.ts';
 
 export const inSpans = <T>(said: T, now: number): T =>

@@ -11,7 +11,7 @@ beforeEach(() => {
 });
 afterEach(() => rmSync(folder, { recursive: true, force: true }));
 
-/** Another process that wants the same; it writes its name into what it makes, and says whose it got. */
+/** Runs a competing process. It writes its name if it builds the directory, and prints the name that it finds there. */
 function other(name: string): Promise<string> {
   const kit = new URL('made-once.ts', import.meta.url).href;
   const program = `
@@ -25,14 +25,14 @@ function other(name: string): Promise<string> {
   });
 }
 
-describe('what is made once', () => {
-  test('is made by one of those that want it, and is the same for all', async () => {
+describe('madeOnce', () => {
+  test('concurrent processes share a single build', async () => {
     const makers = await Promise.all(['one', 'two', 'three'].map(other));
     expect(new Set(makers).size).toBe(1);
     expect(readdirSync(folder)).toEqual(['it']);
   });
 
-  test('is made by the next when the first one fails, of which nothing is left', () => {
+  test('cleans up a failed build and lets the next caller retry', () => {
     const fail = (to: string): void => {
       writeFileSync(join(to, 'half'), '');
       throw new Error('no room');

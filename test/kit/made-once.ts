@@ -1,13 +1,11 @@
-/**
- * What takes long to make and is the same for several test files, made once in a run of `npm test`. Used by release.ts.
- */
+/** Builds expensive fixtures once per `npm test` run and shares them between test files. Used by release.ts. */
 import { existsSync, mkdirSync, mkdtempSync, renameSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 
 const deadlineMs = 300_000;
 const pauseMs = 100;
 
-/** The folder that the files of this run share, which goes with the run; a plain `vitest run` has none. */
+/** Returns the temporary directory shared by this run's test files, or undefined under plain `vitest run`. */
 export function sharedDirectory(): string | undefined {
   const run = process.env['SKEP_TEST_RUN'];
   if (run === undefined) return undefined;
@@ -16,10 +14,10 @@ export function sharedDirectory(): string | undefined {
 }
 
 /**
- * The path of `name` in the folder, which whoever comes first makes; the others wait for it, as long as making it
- * would take them. Nobody sees a half of it.
- * @param make is given an empty folder to fill
- * @throws Error when somebody else makes it and is not done in time; and what `make` throws
+ * Returns the path of `name` in `folder`. The first caller builds it while the others wait. A partial result is never
+ * visible.
+ * @param make fills an empty directory
+ * @throws Error if another process does not finish building in time, or if `make` throws
  */
 export function madeOnce(folder: string, name: string, make: (to: string) => void): string {
   const path = join(folder, name);
@@ -27,7 +25,7 @@ export function madeOnce(folder: string, name: string, make: (to: string) => voi
   for (let waitedMs = 0; !existsSync(path); waitedMs += pauseMs) {
     if (claimed(claim)) {
       try {
-        // It may have come between the two looks.
+        // Another process may have finished it since the last check.
         if (!existsSync(path)) fill(folder, path, make);
       } finally {
         rmSync(claim, { recursive: true });

@@ -13,10 +13,10 @@ const checkout = fileURLToPath(new URL('../../', import.meta.url)).replace(/\/$/
 export interface MeshHosts extends HostCluster {
   readonly rig: Rig;
   readonly options: HostClusterOptions;
-  /** Its address in the mesh. */
+  /** Returns the host's mesh address. */
   addressOf(host: string): Promise<string>;
   keyOf(host: string): Promise<string>;
-  /** Whether a connection from one host reaches the kernel at an address, which then refuses it. */
+  /** Whether a host can reach an address. A refused connection proves that it can. */
   reaches(from: string, address: string): Promise<boolean>;
   untilReaches(from: string, to: string): Promise<void>;
   /** The host whose key gets the packets for `to`. */
@@ -24,14 +24,14 @@ export interface MeshHosts extends HostCluster {
   /** Writes the settings of a host that joins through h1, and starts its agent. */
   join(host: string, how?: Partial<HostClusterOptions>): Promise<void>;
   untilLogged(host: string, words: string): Promise<void>;
-  /** The last lines about the mesh, of all hosts. */
+  /** Returns the latest mesh log lines from all hosts. */
   logs(): Promise<string>;
 }
 
 export interface MeshOptions {
   /** How many hosts the rig has. */
   readonly count: number;
-  /** Those that form the cluster, with the only server first. */
+  /** The hosts that form the cluster. The first is the only server. */
   readonly hosts: readonly string[];
   readonly endpoints: readonly string[];
   /** h3 and h4 are behind NAT. */

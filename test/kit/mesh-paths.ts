@@ -4,7 +4,7 @@ import type { CellId } from '../../src/model/ids.ts';
 import { PathMap } from '../../src/server/mesh/core/paths.ts';
 
 export interface MeshFixture {
-  /** By `h1 h3` for both ends, or by `h1>h3` for one. */
+  /** Keyed by `h1 h3` for both directions, or `h1>h3` for one. */
   readonly paths?: Readonly<Record<string, Partial<PeerReport>>>;
   readonly hosts?: Readonly<Record<string, Partial<MeshReport> & { readonly ageMs?: number }>>;
 }

@@ -5,7 +5,7 @@ import { expect, test } from 'vitest';
 
 const kit = new URL('owned-run.ts', import.meta.url).href;
 
-/** A run that starts a process in a session of its own, says both names, and then does what `rest` says. */
+/** A test run that starts detached processes, prints its directory and their PIDs, and then executes `rest`. */
 const program = (rest: string): string => `
   import { spawn } from 'node:child_process';
   import { mkdtempSync } from 'node:fs';
@@ -33,15 +33,18 @@ test.each([
   ['SIGINT', 'setInterval(() => undefined, 1_000);'],
   ['SIGKILL', 'setInterval(() => undefined, 1_000);'],
   [undefined, 'await end(); process.exit();'],
-] as const)('a run that ends by %s leaves no process and no folder', async (signal, rest) => {
-  const { TMPDIR: _ofThisRun, ...env } = process.env;
-  const child = spawn(process.execPath, ['--input-type=module', '-e', program(rest)], {
-    env,
-    stdio: ['ignore', 'pipe', 'inherit'],
-  });
-  const [line] = (await once(child.stdout, 'data')) as [Buffer];
-  const { folder, pids } = JSON.parse(line.toString()) as { folder: string; pids: number[] };
-  if (signal !== undefined) child.kill(signal);
-  await expect.poll(() => pids.filter(isAlive)).toEqual([]);
-  await expect.poll(() => existsSync(folder)).toBe(false);
-});
+] as const)(
+  'leaves no processes or directories behind when a run ends (signal: %s)',
+  async (signal, rest) => {
+    const { TMPDIR: _ofThisRun, ...env } = process.env;
+    const child = spawn(process.execPath, ['--input-type=module', '-e', program(rest)], {
+      env,
+      stdio: ['ignore', 'pipe', 'inherit'],
+    });
+    const [line] = (await once(child.stdout, 'data')) as [Buffer];
+    const { folder, pids } = JSON.parse(line.toString()) as { folder: string; pids: number[] };
+    if (signal !== undefined) child.kill(signal);
+    await expect.poll(() => pids.filter(isAlive)).toEqual([]);
+    await expect.poll(() => existsSync(folder)).toBe(false);
+  },
+);

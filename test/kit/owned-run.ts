@@ -1,6 +1,6 @@
 /**
- * Owns what a run of tests or a benchmark starts, much of it in sessions of its own: scripts/sweep.sh takes it away when
- * the run ends, whichever way, Ctrl-C and kill -9 included. Called by bench/run.ts, and by vitest for each run.
+ * Cleans up everything that a test run or benchmark starts, including detached processes. scripts/sweep.sh does so
+ * however the run ends, even on Ctrl-C or kill -9. Called by bench/run.ts and by vitest.
  */
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
@@ -11,10 +11,10 @@ import { basename, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 
 const script = fileURLToPath(new URL('../../scripts/sweep.sh', import.meta.url));
-/** scripts/test.sh makes such a folder too. */
+/** scripts/test.sh uses the same prefix. */
 const prefix = 'skep-run-';
 
-/** Gives this process, and all that it starts from now on, a TMPDIR that marks them. Returns what ends the run. */
+/** Sets a TMPDIR that marks this process and its future children. Returns the teardown function. */
 export function setup(): () => Promise<void> {
   if (basename(tmpdir()).startsWith(prefix)) return async () => undefined;
   const folder = mkdtempSync(join(tmpdir(), prefix));

@@ -1,4 +1,4 @@
-/** Makes the certificates of a real host, and their records, what they would be after 40 days without power. */
+/** Backdates a real host's certificates and their records, as if it had been powered off for 40 days. */
 
 import { silentLog } from '../../src/base/log.ts';
 import { systemClock } from '../../src/base/node/system-clock.ts';
@@ -14,7 +14,10 @@ import { etcdBbs } from '../../src/store/etcd/etcd-bbs.ts';
 const { signal } = new AbortController();
 const past = { clock: { ...systemClock, now: () => Date.now() - 40 * 86_400_000 } };
 
-/** Signs the host's keys in the past, and stores the records through a server's etcd. Returns what its disk must hold. */
+/**
+ * Issues backdated certificates and stores their records in a server's etcd. Returns the PKI data to write to the
+ * host's disk.
+ */
 export async function signedInPast(
   server: { readonly pki: PkiDirectory; readonly etcd: string },
   { name, address, held }: { readonly name: string; readonly address: string; readonly held: HostPki },

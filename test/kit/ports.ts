@@ -3,8 +3,8 @@ import { once } from 'node:events';
 import { createServer, type Server } from 'node:net';
 
 /**
- * Distinct ports, each free on every one of the addresses at this moment. All are held until all are found,
- * and each call of this process gets others, so that tests in one file do not meet.
+ * Returns distinct ports that are currently free on all the addresses. Each is held until all are found. Successive
+ * calls return different ports, so tests in one file do not collide.
  */
 export async function freePorts(
   count: number,
@@ -26,7 +26,7 @@ export async function freePorts(
   }
 }
 
-/** The first of three free ports in a row on 127.0.0.1, as `skep dev` and install.sh take them. */
+/** Returns the first of three consecutive free ports on 127.0.0.1, as `skep dev` and install.sh need. */
 export async function portsInARow(): Promise<number> {
   for (let tries = 0; tries < 20; tries++) {
     const [first = 0, second, third] = await freePorts(3);
@@ -35,8 +35,8 @@ export async function portsInARow(): Promise<number> {
   throw new Error('no three free ports in a row on 127.0.0.1');
 }
 
-// Below the range from which Linux takes the local ports of outgoing connections (32768-60999). Files that run side by
-// side have a quarter each: a port is free for a moment between being found here and being listened at.
+// Stay below Linux's ephemeral port range (32768-60999). Parallel test files get a quarter each, because a port is
+// briefly unclaimed between being found and being used.
 const place = (Number(process.env['VITEST_POOL_ID'] ?? 1) - 1) % 4;
 const low = 15_000 + place * 4_250;
 const high = low + 4_249;
@@ -47,7 +47,7 @@ function candidate(): number {
   return next;
 }
 
-/** Listens on the port at each address; shorter than asked when one is taken. */
+/** Listens on the port at each address. Returns fewer servers if the port is taken on one of them. */
 async function holdAll(port: number, addresses: readonly string[]): Promise<Server[]> {
   const servers: Server[] = [];
   for (const host of addresses) {

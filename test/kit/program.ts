@@ -1,4 +1,4 @@
-/** What tests and benchmarks start as `skep`: the built program where somebody has built it, otherwise the sources. */
+/** The `skep` command for tests and benchmarks: the built program if available, otherwise the sources. */
 import { execFile, execFileSync } from 'node:child_process';
 import { cpSync } from 'node:fs';
 import { join } from 'node:path';
@@ -8,7 +8,7 @@ import { promisify } from 'node:util';
 const root = fileURLToPath(new URL('../../', import.meta.url));
 const script = join(root, 'scripts/build.ts');
 
-/** Names the folder with the built program, for every process of a run of tests. */
+/** The environment variable that points every process of a test run to the built program. */
 export const builtVariable = 'SKEP_TEST_PROGRAM';
 const built = process.env[builtVariable];
 
@@ -18,7 +18,7 @@ export const skepProgram: readonly [string, ...string[]] =
     ? [process.execPath, '--disable-warning=ExperimentalWarning', join(root, 'src/cli/main.ts')]
     : [process.execPath, join(built, 'skep.mjs')];
 
-/** Builds the checkout's sources into a folder, whose `skep.mjs` starts them. */
+/** Builds the checkout into a directory, with `skep.mjs` as the entry point. */
 export async function buildProgram(folder: string): Promise<void> {
   await promisify(execFile)(process.execPath, [script, '--out', folder], { timeout: 600_000 });
 }

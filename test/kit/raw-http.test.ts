@@ -1,8 +1,8 @@
-/** What raw-http.ts waits for before it puts pieces together. */
+/** Tests how many bytes raw-http.ts waits for before it concatenates chunks. */
 import { expect, test } from 'vitest';
 import { neededOf } from './raw-http.ts';
 
-test('an answer is waited for whole, behind interim ones too', () => {
+test('waits for the complete response, even after interim responses', () => {
   const interim = 'HTTP/1.1 100 Continue\r\n\r\n';
   const head = 'HTTP/1.1 200 OK\r\nContent-Length: 1000\r\n\r\n';
   expect(neededOf(Buffer.from(`${head}abc`))).toBe(head.length + 1_000);

@@ -1,13 +1,10 @@
-/**
- * HTTP as bytes over one TLS connection, for tests that say what no client says: each request gets the answer that
- * comes back, however the request was spoiled.
- */
+/** Raw HTTP over one TLS connection, for sending malformed requests that a normal client cannot produce. */
 import { connect, type TLSSocket } from 'node:tls';
 import type { TlsSource } from '../../src/base/certificates.ts';
 
 export interface RawAnswer {
   readonly status: number;
-  /** Names in small letters. */
+  /** Header names are lowercase. */
   readonly headers: ReadonlyMap<string, string>;
   readonly body: string;
 }
@@ -15,15 +12,14 @@ export interface RawAnswer {
 export interface RawHttp {
   readonly isOpen: boolean;
   /**
-   * Sends the bytes and resolves with the next answer; undefined when the server ends the connection without one, or
-   * says nothing within the deadline.
-   * @param hasBody false for answers to HEAD
+   * Sends the bytes and resolves with the next response, or undefined if the server closes the connection or times out.
+   * @param hasBody false for HEAD requests
    */
   ask(bytes: Uint8Array | string, hasBody?: boolean): Promise<RawAnswer | undefined>;
   /**
-   * Whether the server ended the connection without a byte in answer to what was asked last, and only after the time
-   * for which it had said that it would keep it unused: the request met a connection that was being closed, nobody
-   * has read it, and it may be sent again on another one (RFC 9110 9.2.2, RFC 9112 9.5).
+   * True if the server closed the connection after its advertised keep-alive timeout, without sending any response to
+   * the last request. That request was never read and may be retried on a new connection (RFC 9110 9.2.2, RFC 9112
+   * 9.5).
    */
   readonly endedUnused: boolean;
   close(): void;
@@ -44,7 +40,7 @@ export async function rawHttp(address: string, holder: TlsSource): Promise<RawHt
     opening.once('error', reject);
   });
   let received: Buffer = Buffer.alloc(0);
-  // Put together when enough is there: answers of many megabytes come in thousands of pieces.
+  // Concatenated only once enough has arrived, because large responses come in thousands of chunks.
   let pieces: Buffer[] = [];
   let waiting = 0;
   let needed = 0;
@@ -57,7 +53,8 @@ export async function rawHttp(address: string, holder: TlsSource): Promise<RawHt
   };
   let isOpen = true;
   let askedAt = 0;
-  // Never, until the server says how long. It counts from its answer, which comes later than this does.
+  // Infinite until the server advertises a timeout. Measured from the request, so it is slightly earlier than the
+  // server's deadline.
   let keptUntil = Number.POSITIVE_INFINITY;
   let endedAt = 0;
   let wake = (): void => undefined;
@@ -107,15 +104,15 @@ export async function rawHttp(address: string, holder: TlsSource): Promise<RawHt
   };
 }
 
-/** How long the server keeps the connection for more, by its own word; for ever when it gives none. */
+/** Returns the server's advertised keep-alive timeout, or infinity if there is none. */
 function keptForMs({ headers }: RawAnswer): number {
   const seconds = /\btimeout=(\d+)/.exec(headers.get('keep-alive') ?? '')?.[1];
   return seconds === undefined ? Number.POSITIVE_INFINITY : Number(seconds) * 1_000;
 }
 
 /**
- * How many bytes the first answer has with the interim ones before it, as far as its head tells. A caller that put an
- * answer of many megabytes together again for each piece took as long as a server that does not answer.
+ * Returns the length of the first response, including interim responses, according to its headers. Concatenating a
+ * large response after every chunk would be slow enough to look like a timeout.
  */
 export function neededOf(bytes: Buffer): number {
   const end = bytes.indexOf('\r\n\r\n');
@@ -127,10 +124,10 @@ export function neededOf(bytes: Buffer): number {
 
 const statusOf = (head: string): number => Number(head.split(' ', 2)[1]);
 
-/** 101 is the last that is said in HTTP. */
+/** 101 is final, because the connection then switches protocols. */
 const isInterim = (status: number): boolean => status >= 100 && status < 200 && status !== 101;
 
-/** The first whole answer and its length; interim answers (100) are skipped. */
+/** Returns the first complete response and its length, skipping interim (1xx) responses. */
 function parseAnswer(bytes: Buffer, hasBody: boolean): [RawAnswer, number] | undefined {
   const end = bytes.indexOf('\r\n\r\n');
   if (end < 0) return undefined;

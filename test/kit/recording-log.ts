@@ -1,4 +1,4 @@
-/** A log that a test looks into. */
+/** A log that records its entries for tests to inspect. */
 import type { Log, LogFields } from '../../src/base/log.ts';
 
 export interface LogLine {

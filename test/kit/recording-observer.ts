@@ -1,14 +1,14 @@
-/** Follows a Bbs and keeps what it was told, so that a test can say what must have arrived. */
+/** Follows a Bbs and records every notification, for tests to assert on. */
 import type { Bbs, BbsObserver, Change, Snapshot } from '../../src/store/bbs.ts';
 
 export interface Recording extends BbsObserver {
-  /** Key → value, as the snapshot and the changes since make it. */
+  /** The values by key, built from the snapshot and later changes. */
   readonly content: ReadonlyMap<string, string>;
   readonly snapshots: readonly Snapshot[];
   readonly batches: readonly { readonly changes: readonly Change[]; readonly revision: number }[];
-  /** Reasons, and undefined for "current again", in order. */
+  /** The staleness reasons in order. Undefined marks a recovery. */
   readonly stale: readonly (string | undefined)[];
-  /** Stops following; resolves when `follow` has. */
+  /** Stops following, and waits for `follow` to return. */
   stop(): Promise<void>;
 }
 

@@ -1,7 +1,7 @@
-/** What a promise was refused with, for tests that look at it. */
+/** Captures a promise's rejection for tests to inspect. */
 import { SkepError } from '../../src/base/core/errors.ts';
 
-/** Throws when it was accepted, and when it failed with anything but a `SkepError`. */
+/** Throws if the promise resolves, or rejects with anything but a `SkepError`. */
 export async function refusal(promise: Promise<unknown>): Promise<SkepError> {
   try {
     await promise;

@@ -1,4 +1,4 @@
-/** The hosts that test/rig/rig.sh makes, from TypeScript. */
+/** A TypeScript wrapper for the hosts that test/rig/rig.sh creates. */
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
@@ -12,7 +12,7 @@ const upDeadlineMs = 600_000;
 export interface RigOptions {
   /** At most six letters. */
   readonly name: string;
-  /** The first three numbers of its addresses. Several rigs may have the same: they do not see each other. */
+  /** The first three octets of the addresses. Rigs are isolated, so they can share a range. */
   readonly network?: string;
   /** More variables for rig.sh, such as RIG_SHARE. */
   readonly env?: NodeJS.ProcessEnv;
@@ -23,14 +23,14 @@ export interface Rig {
   readonly folder: string;
   /** Runs a command of rig.sh. Never throws for an exit status. */
   attempt(words: readonly string[], deadlineMs?: number): Promise<CliResult>;
-  /** The same; throws what it says when it fails. */
+  /** Like `attempt`, but returns stdout and throws on failure. */
   run(words: readonly string[], deadlineMs?: number): Promise<string>;
-  /** A shell command in a host, in /root. Never throws for an exit status. */
+  /** Runs a shell command in /root on a host. Does not throw on a non-zero exit status. */
   shell(host: string, command: string, deadlineMs?: number): Promise<CliResult>;
-  /** The same; throws when it fails. */
+  /** Like `shell`, but returns stdout and throws on failure. */
   must(host: string, command: string): Promise<string>;
   addressOf(host: string): string;
-  /** The root folder of a host as this machine sees it; undefined while the host is off. */
+  /** Returns a host's root directory as seen from this machine, or undefined while the host is off. */
   rootOf(host: string): string | undefined;
   /** For `nsenter --net=`. */
   networkOf(host: string): string;
@@ -68,7 +68,7 @@ export function rigOf({
         const [pid = ''] = readFileSync(join(folder, 'hosts', host, 'init.pid'), 'utf8').split(' ');
         return pid === '' ? undefined : `/proc/${pid}/root`;
       } catch {
-        // No pid file: it is off.
+        // No PID file, so the host is off.
         return undefined;
       }
     },
@@ -76,7 +76,7 @@ export function rigOf({
   };
 }
 
-/** Why this machine cannot have hosts; undefined when it can. */
+/** Returns the reason this machine cannot run a rig, or undefined if it can. */
 export async function whyNoHosts(): Promise<string | undefined> {
   const { code, stderr } = await run('bash', [script, 'check'], { deadlineMs: 30_000 });
   return code === 0 ? undefined : stderr.trim();

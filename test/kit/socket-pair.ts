@@ -9,9 +9,9 @@ import type { Socket, SocketEnd } from '../../src/base/socket.ts';
 export interface SocketPair {
   readonly left: Socket;
   readonly right: Socket;
-  /** From now on pings are not answered, as if the peer's host had lost power. */
+  /** Stops answering pings, as if the peer's host had lost power. */
   silence(): void;
-  /** The wire breaks: both ends close with 1006 and what was on its way is lost. */
+  /** Drops the connection. Both ends close with 1006, and messages in flight are lost. */
   cut(): void;
 }
 
@@ -70,7 +70,7 @@ export function socketPair(options: { readonly maxQueued?: number } = {}): Socke
       if (end !== undefined) {
         throw new SkepError('Unavailable', `the socket has ended: ${end.code} ${end.reason}`);
       }
-      // A copy, because the sender may reuse its memory. The `slice` of a Buffer makes none.
+      // Copy, because the sender may reuse its memory. A Buffer's own `slice` does not copy.
       theirs.queue.push(typeof data === 'string' ? data : Uint8Array.prototype.slice.call(data));
       theirs.bytes += sizeOf(data);
       theirs.wakeReader();

@@ -1,4 +1,4 @@
-/** A TCP proxy on loopback with faults by hand, between a client and a real server. */
+/** A TCP proxy on loopback that injects faults between a client and a real server. */
 import { connect, createServer, type Socket } from 'node:net';
 
 export type Silence = 'nothing' | 'answers' | 'everything';
@@ -6,22 +6,22 @@ export type Silence = 'nothing' | 'answers' | 'everything';
 export interface TcpProxy {
   /** As `host:port`. */
   readonly address: string;
-  /** Connections that are open now. */
+  /** The number of open connections. */
   readonly connections: number;
-  /** Resets every connection; new ones are taken. */
+  /** Resets every open connection, but still accepts new ones. */
   dropConnections(): void;
   /** The open connections stop carrying data without being closed. New ones work. */
   stallConnections(): void;
-  /** While refusing, every connection is reset, and every new one at once. */
+  /** While enabled, resets all existing and new connections. */
   refuse(refusing: boolean): void;
-  /** What is swallowed without anybody being told: everything, as when a cable is cut, or only the answers. */
+  /** Silently drops all traffic, as if a cable were cut, or only the responses. */
   silence(what: Silence): void;
-  /** While holding, nothing passes and nothing is lost, as between two hosts whose packets are dropped. */
+  /** While enabled, pauses traffic without losing data, as TCP does while packets are being dropped. */
   hold(holding: boolean): void;
   close(): Promise<void>;
 }
 
-/** @param port the server's, on 127.0.0.1 */
+/** @param port the server's port on 127.0.0.1 */
 export async function tcpProxy(port: number): Promise<TcpProxy> {
   const pairs = new Set<readonly [Socket, Socket]>();
   let refusing = false;
@@ -44,7 +44,7 @@ export async function tcpProxy(port: number): Promise<TcpProxy> {
       from.on('data', (data) => {
         if (silent === 'nothing' || (silent === 'answers' && from === client)) to.write(data);
       });
-      // A reset is what this is for; the other side learns of it by the close.
+      // Resets are expected here. Pass them on by closing the other side.
       from.on('error', () => to.destroy());
       from.on('close', () => {
         to.destroy();

@@ -1,4 +1,4 @@
-/** Which files of tests `npm test` runs, which `npm run test:slow` runs, and what each needs of the machine. */
+/** Splits the test files between `npm test` and `npm run test:slow`, and lists their prerequisites. */
 import { globSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
 
@@ -53,7 +53,7 @@ export const slowFiles: readonly string[] = [
   'test/repo/test-counts',
 ];
 
-/** The first row that fits counts, and a file without one needs nothing. `all`: root, Docker and every program. */
+/** The first matching entry applies, and unlisted files need nothing. `all` means root, Docker and every program. */
 export const fileNeeds: Readonly<Record<string, readonly string[] | 'all'>> = {
   'test/contract/alerts/': [],
   'test/contract/completion': ['zsh', 'fish'],
@@ -78,7 +78,7 @@ export const fits = (name: string, path: string): boolean =>
   name.endsWith('/') ? path.startsWith(name) : path === `${name}.test.ts`;
 
 export interface FileChoice {
-  /** The other command runs them. */
+  /** The files that belong to the other test command. */
   readonly elsewhere: readonly string[];
   readonly skipped: readonly { readonly path: string; readonly lacking: string }[];
 }
@@ -98,7 +98,7 @@ export function chooseFiles(paths: readonly string[], part: string, lacks: reado
 export const allTestFiles = (): string[] =>
   globSync('{src,test}/**/*.test.ts', { cwd: fileURLToPath(new URL('../..', import.meta.url)) }).sort();
 
-/** What scripts/test.sh has missed: `root`, `Docker`, and names of programs. */
+/** The prerequisites that scripts/test.sh found missing: `root`, `Docker` or program names. */
 export const lacksOfThisRun = (): string[] => process.env['SKEP_TEST_LACKS']?.match(/\S+/g) ?? [];
 
 export const filesOfThisRun = (): FileChoice =>

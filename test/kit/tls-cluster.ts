@@ -1,6 +1,6 @@
 /**
- * Real agents with TLS on this machine, each with an address, a folder and a log of its own; the first one founds the
- * cluster. Everything that it made is gone after `close`. Used by the end-to-end tests about certificates.
+ * Real agents with TLS on this machine, each with its own address, directory and log. The first bootstraps the cluster,
+ * and `close` cleans everything up. Used by the end-to-end certificate tests.
  */
 import { type ChildProcess, spawn } from 'node:child_process';
 import { X509Certificate } from 'node:crypto';
@@ -35,7 +35,7 @@ export interface TlsAgent {
   process: ChildProcess | undefined;
 }
 
-/** What lies in a host's `pki/host.json`. */
+/** The contents of a host's `pki/host.json`. */
 export interface TlsHost {
   readonly cluster: { readonly certificate: string; readonly key: string; readonly ca: string };
   readonly store?: { readonly ca: string; readonly certificate: string };
@@ -62,7 +62,7 @@ export class TlsCluster {
     this.ports = ports;
   }
 
-  /** Starts a host, or starts it again with what it has. */
+  /** Starts a host, or restarts it with its existing data. */
   start(name: string, address: string, more: readonly string[] = [], ports = this.ports): TlsAgent {
     const known = this.agents.find((agent) => agent.name === name);
     const agent = known ?? { name, address, folder: join(this.folder, name), process: undefined };
@@ -98,19 +98,19 @@ export class TlsCluster {
     return found;
   }
 
-  /** In order, and waits for its end. */
+  /** Stops the agent gracefully and waits for it to exit. */
   async stop(agent: TlsAgent): Promise<void> {
     await ended(agent, 'SIGTERM');
   }
 
-  /** As when the host loses power: agent and etcd are gone at once. */
+  /** Kills the agent and its etcd, as in a power failure. */
   async kill(agent: TlsAgent): Promise<void> {
     const etcd = this.etcd(agent);
     await ended(agent, 'SIGKILL');
     try {
       process.kill(etcd.pid, 'SIGKILL');
     } catch (error) {
-      // It was started anew or has ended meanwhile: the tests look at what comes back.
+      // etcd may already have restarted or exited, which is fine: the tests check the recovery.
       if ((error as NodeJS.ErrnoException).code !== 'ESRCH') throw error;
     }
   }
@@ -125,7 +125,7 @@ export class TlsCluster {
     );
   }
 
-  /** This host's etcd, as its agent noted it. */
+  /** Returns the etcd process that this host's agent recorded. */
   etcd(agent: TlsAgent): { readonly pid: number; readonly args: readonly string[] } {
     return this.#json(agent, 'etcd/etcd.pid.json') as { pid: number; args: string[] };
   }
@@ -134,7 +134,7 @@ export class TlsCluster {
     return this.#json(agent, 'pki/host.json') as TlsHost;
   }
 
-  /** Roles in the certificate that it shows: `server+cell`. */
+  /** Returns the roles in the agent's certificate, such as `server+cell`. */
   roles(agent: TlsAgent): string {
     const names = new X509Certificate(this.host(agent).cluster.certificate).subjectAltName ?? '';
     return /skep:\/\/[^/]+\/([a-z+]+)\//.exec(names)?.[1] ?? names;
@@ -144,7 +144,7 @@ export class TlsCluster {
     return readFileSync(join(agent.folder, 'agent.log'), 'utf8');
   }
 
-  /** By the local socket of one agent: the first, unless said. */
+  /** Runs `skep` through an agent's local socket. Defaults to the first agent. */
   skep(
     args: readonly string[],
     env: Readonly<Record<string, string>> = {},
@@ -157,7 +157,7 @@ export class TlsCluster {
     return run(command, [...program, ...args], { env: { ...rest, ...own, ...env }, deadlineMs });
   }
 
-  /** A join token in a file of its own. */
+  /** Writes a new join token to a file and returns its path. */
   async token(role: 'server' | 'cell', file: string): Promise<string> {
     const { stdout } = await this.skep(['token', 'create', '--role', role]);
     const path = join(this.folder, file);
@@ -165,7 +165,7 @@ export class TlsCluster {
     return path;
   }
 
-  /** Its containers of one LRP, with when they were made. */
+  /** Lists an LRP's containers with their creation times. */
   async containers(guid: string): Promise<string> {
     const format = '{{.ID}} {{.Label "skep.cell"}} {{.CreatedAt}}';
     const filters = [...this.#filters(), '--filter', `label=skep.guid=${guid}`];
@@ -175,7 +175,7 @@ export class TlsCluster {
     return stdout.split('\n').sort().join('\n');
   }
 
-  /** What the agents said, for a test that failed: a run elsewhere leaves nothing else. */
+  /** Prints the agents' logs for a failed test. They are the only evidence a remote run leaves. */
   tell(): void {
     for (const agent of this.agents) {
       const lines = this.log(agent).trimEnd().split('\n');
@@ -185,7 +185,7 @@ export class TlsCluster {
 
   async close(): Promise<void> {
     await Promise.all(this.agents.map((agent) => this.stop(agent)));
-    // Where the founder never started there is nothing else to take away.
+    // If the first agent never started, there are no containers to remove.
     if (existsSync(join(this.folder, 'a/data/cluster.json'))) {
       const listed = await run('docker', ['ps', '-aq', ...this.#filters()], { deadlineMs: 30_000 });
       const ids = listed.stdout.split('\n').filter(Boolean);
@@ -206,8 +206,8 @@ export class TlsCluster {
 }
 
 /**
- * Waits until the founder, `a`, leads.
- * @param address of the founder
+ * Starts the first agent, `a`, and waits until it is the leader.
+ * @param address the address of that agent
  */
 export async function tlsCluster(address = '127.0.0.1', program?: readonly string[]): Promise<TlsCluster> {
   const folder = mkdtempSync(join(tmpdir(), 'skep-tls-e2e-'));
@@ -228,7 +228,7 @@ export async function tlsCluster(address = '127.0.0.1', program?: readonly strin
   }
 }
 
-/** How a TLS handshake and one request end: what came back, or the error. */
+/** Sends one request over TLS, and returns the response or the error. */
 export function knock(
   port: number,
   holder: object,
@@ -253,7 +253,7 @@ async function ended({ process: child }: TlsAgent, signal: NodeJS.Signals): Prom
   if (child === undefined || child.exitCode !== null || child.signalCode !== null) return;
   const over = new Promise<void>((resolve) => child.once('exit', () => resolve()));
   child.kill(signal);
-  // One that a test holds still hears nothing else.
+  // An agent suspended with SIGSTOP handles the signal only after it resumes.
   child.kill('SIGCONT');
   await over;
 }

@@ -1,6 +1,6 @@
 /**
- * A server with TLS for tests: in-memory store, real listener, real dispatcher, authorities of its own, and a virtual
- * clock that begins now, because OpenSSL looks at the real one as well. Everything is gone after `close`.
+ * A TLS server for tests, with an in-memory store, a real listener and dispatcher, and its own CAs. The virtual clock
+ * starts at the current time, because OpenSSL uses the real one. `close` cleans everything up.
  */
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -44,18 +44,18 @@ export interface TlsServer {
   readonly clock: VirtualClock;
   readonly listening: Listening;
   readonly socketPath: string;
-  /** A certificate of this cluster. */
+  /** Issues a certificate from this cluster's CA. */
   holder(name: string, roles: readonly Role[], life?: number): Promise<Holder>;
-  /** Over TLS; without a holder as nobody. */
+  /** Returns a TLS client, which is anonymous without a holder. */
   client(holder?: TlsSource): Client;
-  /** Over the local socket, proved or not. */
+  /** Returns a client for the local socket, with or without proof of identity. */
   local(isProved: boolean): Client;
-  /** The server's own certificate from now on. */
+  /** Replaces the server's certificate. */
   replace(material: TlsMaterial): void;
   close(): Promise<void>;
 }
 
-/** Two fresh authorities. */
+/** Creates new cluster and store CAs. */
 export async function testCaSet(clusterId: string, now: number): Promise<CaSet> {
   const validity = { notBefore: now - 60_000, notAfter: now + lifeMs.authority };
   const cluster = await x509Maker.authority(`Skep cluster ${clusterId}`, validity);
@@ -89,11 +89,11 @@ export async function holderOf(
 }
 
 export interface TlsServerOptions {
-  /** What the server tells; silent unless given. */
+  /** The server's log. Silent by default. */
   readonly log?: Log | undefined;
-  /** What a test composes itself: a planner, the doctor. */
+  /** Components supplied by the test, such as a planner or the doctor. */
   readonly more?: Partial<ApiOptions> | undefined;
-  /** Before it listens. */
+  /** Runs before the server starts listening. */
   readonly prepare?: ((api: Api) => void) | undefined;
 }
 

@@ -1,4 +1,4 @@
-/** Compose files with Traefik's labels, and what they become. */
+/** Builds Compose files with Traefik labels, and translates them into routes. */
 import { expect } from 'vitest';
 import type { Stored } from '../../src/compose/traefik/definitions.ts';
 import { sortFiles } from '../../src/compose/traefik/own-files.ts';

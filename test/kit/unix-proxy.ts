@@ -1,4 +1,4 @@
-/** A unix socket that leads to another one while it is open: a container engine that comes and goes. */
+/** A Unix socket proxy that can be opened and closed, to simulate a container engine going down and coming back. */
 import { once } from 'node:events';
 import { rmSync } from 'node:fs';
 import { connect, createServer, type Server, type Socket } from 'node:net';
@@ -6,7 +6,7 @@ import { connect, createServer, type Server, type Socket } from 'node:net';
 export interface UnixProxy {
   readonly path: string;
   open(): Promise<void>;
-  /** Cuts every connection and removes the socket; no error when it is closed. */
+  /** Drops every connection and removes the socket. Does nothing if already closed. */
   close(): Promise<void>;
 }
 
@@ -50,7 +50,7 @@ export function unixProxy(path: string, to: string): UnixProxy {
   };
 }
 
-/** The engine that the tests use. */
+/** Returns the socket of the engine that the tests use. */
 export function dockerSocket(): string {
   return (process.env['DOCKER_HOST'] ?? 'unix:///var/run/docker.sock').replace('unix://', '');
 }

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { virtualClock } from './virtual-clock.ts';
 
-test('timers fire in order of time, then of setting, and see their own moment', async () => {
+test('timers fire at their due time, with ties in creation order', async () => {
   const clock = virtualClock(0);
   const seen: string[] = [];
   clock.after(20, () => seen.push(`c@${clock.now()}`));
@@ -15,7 +15,7 @@ test('timers fire in order of time, then of setting, and see their own moment', 
   expect(seen).toEqual(['a@10', 'b@10', 'c@20']);
 });
 
-test('a clock that is set moves no timer', async () => {
+test('setting the wall clock does not affect timers', async () => {
   const clock = virtualClock(0);
   const seen: number[] = [];
   clock.after(10, () => seen.push(clock.now()));
@@ -26,7 +26,7 @@ test('a clock that is set moves no timer', async () => {
   expect(clock.monotonic() - before).toBe(10);
 });
 
-test('sleeps chain within one advance, and an abort ends one with its reason', async () => {
+test('consecutive sleeps complete within one advance, and an abort rejects with its reason', async () => {
   const clock = virtualClock(0);
   const abort = new AbortController();
   const woken: number[] = [];
@@ -43,7 +43,7 @@ test('sleeps chain within one advance, and an abort ends one with its reason', a
   expect(clock.pendingTimers).toBe(0);
 });
 
-test('advanceUntil stops at the condition and throws beyond its bound', async () => {
+test('advanceUntil stops when the condition holds and throws on timeout', async () => {
   const clock = virtualClock(0);
   let done = false;
   clock.after(100, () => {

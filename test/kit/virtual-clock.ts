@@ -1,21 +1,21 @@
 /**
- * Time that moves only when told: for unit tests and the simulation. Timers fire in the order of their time,
- * those of one moment in the order they were set; between them every promise that can settle does.
+ * A manually advanced clock for unit tests and the simulation. Timers fire in time order, with ties in creation order.
+ * Pending promises settle between timers.
  */
 import type { Clock } from '../../src/base/clock.ts';
 
 export interface VirtualClock extends Clock {
-  /** Somebody sets the clock: the time of day jumps by `ms`, also back; no timer notices. */
+  /** Shifts the wall clock forward or back by `ms`, without affecting timers. */
   set(ms: number): void;
-  /** Moves time by `ms`, firing what falls due on the way, and what that sets in turn. */
+  /** Advances by `ms` and fires all timers that fall due, including newly created ones. */
   advance(ms: number): Promise<void>;
   /** Moves time from timer to timer until `condition` holds; throws when that takes more than `maxMs`. */
   advanceUntil(condition: () => boolean, maxMs: number): Promise<void>;
   /** Fires every timer, and those they set, until none is left; throws when that takes more than `maxMs`. */
   runAll(maxMs: number): Promise<void>;
-  /** Lets every promise settle that can, without moving time. */
+  /** Lets pending promises settle without advancing time. */
   settle(): Promise<void>;
-  /** Timers that are set. */
+  /** The number of pending timers. */
   readonly pendingTimers: number;
 }
 
@@ -24,7 +24,7 @@ interface Entry {
   readonly run: () => void;
 }
 
-/** Far from every time of day, so that a test notices who confuses the two. */
+/** Far from any wall-clock value, so that tests catch code that confuses the two clocks. */
 const monotonicStartMs = 1_000_000_000;
 
 /** @param startMs milliseconds since the epoch */
@@ -50,7 +50,7 @@ export function virtualClock(startMs = 1_700_000_000_000): VirtualClock {
     if (index >= 0) entries.splice(index, 1);
   }
 
-  /** Fires the next timer when it is due by `untilMs`; false when none is. */
+  /** Fires the next timer if it is due by `untilMs`, and otherwise returns false. */
   async function step(untilMs: number): Promise<boolean> {
     await settle();
     const next = entries.at(-1);
@@ -105,7 +105,7 @@ function settle(): Promise<void> {
   return new Promise((resolve) => setImmediate(resolve));
 }
 
-/** `Clock.sleep`, made of `Clock.after`. */
+/** Implements `Clock.sleep` with `Clock.after`. */
 export function sleepOn(clock: Pick<Clock, 'after'>, ms: number, signal: AbortSignal): Promise<void> {
   return new Promise((resolve, reject) => {
     if (signal.aborted) return reject(signal.reason as Error);

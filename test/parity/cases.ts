@@ -1,4 +1,4 @@
-/** The cases in `cases/`, and what Compose was recorded to show for them. */
+/** The cases in `cases/`, and their recorded results under Compose. */
 import { execFileSync } from 'node:child_process';
 import { cpSync, existsSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -13,7 +13,7 @@ export type Facts = Readonly<Record<string, string>>;
 
 export const allCases = readdirSync(casesFolder).filter((name) => !name.includes('.'));
 
-/** What `machine` shows depends on the machine, and the images of `databases` take long to make. */
+/** Not recorded: `machine`, whose results depend on the machine, and `databases`, whose images are slow to build. */
 export const recordedCases = allCases.filter((name) => !['machine', 'databases'].includes(name));
 
 export const probesOf = (name: string): string[] =>
@@ -36,7 +36,7 @@ export const recordOf = (name: string): Facts =>
 export const writeRecord = (name: string, facts: Facts): void =>
   writeFileSync(recordFile(name), formatFacts(facts));
 
-/** Gives the hosts the images of these cases, and the first one their files in `folder`. */
+/** Loads the cases' images on all hosts, and copies their files to `folder` on the first. */
 export async function install(rig: Rig, hosts: readonly string[], cases: readonly string[], folder: string) {
   const [first = ''] = hosts;
   const root = rig.rootOf(first) ?? '';

@@ -1,4 +1,4 @@
-/** The cases in `commands/topics`. Each types the same commands under Compose and under Skep, on one shared host. */
+/** The cases in `commands/topics`. Each runs the same commands under Compose and Skep, on one shared host. */
 
 import { execFileSync } from 'node:child_process';
 import { cpSync, existsSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';

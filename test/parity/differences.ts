@@ -1,13 +1,13 @@
-/** Every deliberate difference from Compose in the cases. What Compose shows is in the record of the case. */
+/** Every deliberate difference from Compose in the cases. Compose's own results are in each case's recording. */
 
 export interface Difference {
   /** `PROBE, NAME`. */
   readonly fact: string;
-  /** What it is under Skep. */
+  /** The value under Skep. */
   readonly skep: string;
-  /** Words that Skep prints when the difference matters. */
+  /** The text that Skep prints when the difference matters. */
   readonly finding: string;
-  /** Words of docs/reference/compose.md. */
+  /** A quote from docs/reference/compose.md. */
   readonly manual: string;
 }
 

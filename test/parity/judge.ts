@@ -1,4 +1,4 @@
-/** Compares what a case has shown on both sides with the list of differences. */
+/** Checks a case's results under Compose and Skep against the list of known differences. */
 import type { Facts } from './cases.ts';
 import type { Difference } from './differences.ts';
 import type { UnderSkep } from './under-skep.ts';
@@ -10,7 +10,7 @@ const shown = (value: string | undefined): string =>
 export const unequal = (one: Facts, other: Facts): string[] =>
   Object.keys({ ...one, ...other }).filter((fact) => one[fact] !== other[fact]);
 
-/** Empty: all is as listed. */
+/** Returns the mismatches, or an empty list if everything is as listed. */
 export function faultsOf(
   probes: readonly string[],
   compose: Facts,

@@ -1,6 +1,6 @@
 /**
- * `npm run parity -- [CASE…] [--record] [--verbose]`: runs the cases under Docker Compose and under Skep, and compares
- * what their commands do and their processes see. `--record` writes down what Compose shows, for CI.
+ * `npm run parity -- [CASE…] [--record] [--verbose]` runs the cases under Docker Compose and Skep, and compares what
+ * their commands do and their processes see. `--record` saves Compose's results for CI.
  */
 
 import { tmpdir } from 'node:os';

@@ -8,7 +8,10 @@ import { rigOf } from '../kit/rig.ts';
 import { type Facts, install } from './cases.ts';
 import { watch } from './watch.ts';
 
-/** The command, with its first word. Debian 12 has only the old one in Python, which reads files differently. */
+/**
+ * Returns the Compose command line. Ignores the old Python version, the only one in Debian 12, because it parses files
+ * differently.
+ */
 export function findCompose(): readonly string[] | undefined {
   return [['docker', 'compose'], ['docker-compose']].find(([program = '', ...words]) => {
     const { status, stdout } = spawnSync(program, [...words, 'version'], {
@@ -27,7 +30,7 @@ export async function underCompose(
   const folder = mkdtempSync(join(tmpdir(), 'skep-parity-'));
   try {
     await rig.run(['up', '1']);
-    // Compose reads the files here, and the engine mounts them there, under the same paths.
+    // Compose reads the files locally and the engine mounts them on the rig host, so the paths must match.
     await install(rig, ['h1'], cases, folder);
     cpSync(join(rig.rootOf('h1') ?? '', folder), folder, { recursive: true, verbatimSymlinks: true });
     const env = { ...process.env, DOCKER_HOST: `unix://${rig.rootOf('h1')}/run/docker.sock` };

@@ -7,11 +7,11 @@ const folder = '/root/cases';
 
 export interface UnderSkep {
   readonly facts: Facts;
-  /** All that `skep up` has printed before it applied the file: findings and plan. */
+  /** The output of `skep up` before it applied the file: findings and plan. */
   readonly said: string;
 }
 
-/** @param bundle the built program. Absent: that of this run of tests */
+/** @param bundle the built program, by default the one for this test run */
 export async function underSkep(cases: readonly string[], bundle?: string): Promise<Map<string, UnderSkep>> {
   const cluster = await networkHosts({ servers: 1, count: 2, bundle });
   const { rig, hosts } = cluster;

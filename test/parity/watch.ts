@@ -1,16 +1,16 @@
-/** Reads what the probes print. It asks the engines, so that both sides are read in the same way. */
+/** Collects the probes' output directly from the engines, so that Compose and Skep are read the same way. */
 import { setTimeout as sleep } from 'node:timers/promises';
 import Docker from 'dockerode';
 import type { Rig } from '../kit/rig.ts';
 import { type Facts, probesOf } from './cases.ts';
 
-/** It ends what hangs, and judges nothing. */
+/** Only guards against hangs. It is not a performance limit. */
 const limitMs = 420_000;
 
 export interface Side {
   readonly rig: Rig;
   readonly hosts: readonly string[];
-  /** A probe has asked for it. */
+  /** Stops a service at a probe's request. */
   stop(name: string, service: string): Promise<unknown>;
 }
 

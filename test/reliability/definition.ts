@@ -1,17 +1,17 @@
-/** What a row says of itself, and what it runs on. */
+/** Describes a reliability scenario (a "row") and the testbed it runs on. */
 import type { Notes } from './notes.ts';
 import type { Host } from './quiet/hosts.ts';
 
 export interface RowDescription {
-  /** Its number. It never changes. */
+  /** The row's number, which never changes. */
   readonly id: number;
   readonly name: string;
   readonly fault: string;
-  /** What Skep must do then. It has no measured number. */
+  /** How Skep must respond to the fault. Must not contain measured figures. */
   readonly outcome: string;
-  /** The manual shows the worst measurement whose name fits. Without it, the manual counts the checks that failed. */
+  /** The manual shows the worst measurement whose name matches. If unset, it shows the number of failed checks. */
   readonly headline?: RegExp;
-  /** Findings of the final check for a quiet cluster whose cause the row leaves in place. */
+  /** Findings to ignore in the final quiet-cluster check, because the row leaves their cause in place. */
   readonly expectedNoise?: RegExp;
   /** Debian packages, beyond those of its testbed. */
   readonly packages?: readonly string[];
@@ -24,9 +24,9 @@ export interface Playable extends RowDescription {
 export interface Testbed {
   readonly name: string;
   readonly packages: readonly string[];
-  /** Its rows run in one process on the same hosts, until one breaks off. Otherwise each row gets new hosts. */
+  /** Run the rows in one process on the same hosts, until one aborts. Otherwise each row gets new hosts. */
   readonly isShared?: boolean;
-  /** Makes the hosts that a row runs inside of. Returns the words that run a command there. */
+  /** Creates the hosts that a row runs in. Returns the command prefix for running there. */
   enter?(): Promise<readonly string[]>;
   /** The hosts that must be quiet after each row. Defaults to those of the rig. */
   readonly quietHosts?: readonly Host[];

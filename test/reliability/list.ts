@@ -1,4 +1,4 @@
-/** All rows, in the order in which they are played. */
+/** All rows, in execution order. */
 
 import { openApiRow } from './api/rows.ts';
 import { threeBareHosts } from './app-failover/cluster.ts';

@@ -25,7 +25,7 @@ function playLongRun(notes: Notes): void {
   );
   const { status, stdout } = spawnSync('sh', ['scripts/test.sh', ...files], {
     cwd: project,
-    // The script sweeps a directory of its own. Inside ours, the paths of sockets could get too long.
+    // The script manages its own temporary directory. Nesting it in ours could make socket paths too long.
     env: { ...process.env, SKEP_LONG_RUN: '1', TMPDIR: undefined },
     stdio: ['ignore', 'pipe', 2],
     encoding: 'utf8',

@@ -1,13 +1,13 @@
-/** What a row measures and says while it is played. */
+/** The measurements and progress output of a running row. */
 
 export interface Measurement {
   readonly what: string;
   readonly value: string;
   readonly limit: string;
   readonly isMet: boolean;
-  /** How much of its budget it has used, to find the worst one. */
+  /** The fraction of the budget used, for finding the worst measurement. */
   readonly used: number;
-  /** What was seen in place of what must hold. */
+  /** What was observed when the check failed. */
   readonly detail?: string;
 }
 
@@ -27,7 +27,7 @@ export class Notes {
     );
   }
 
-  /** A time that was measured, and the longest that is good. */
+  /** Records a duration and checks it against its limit. */
   time(what: string, ms: number, limitMs: number): void {
     const shown = `${(ms / 1_000).toFixed(ms < 1_000 ? 2 : 1)} s`;
     this.#note({
@@ -39,7 +39,7 @@ export class Notes {
     });
   }
 
-  /** Something that was counted; what is good is a count too. */
+  /** Records a count and checks it against a maximum, or a minimum if `isAtLeast` is set. */
   count(what: string, value: number, limit: number, isAtLeast = false): void {
     const isMet = isAtLeast ? value >= limit : value <= limit;
     const used = isAtLeast ? limit / (value || 1) : value / (limit || 1);
@@ -47,7 +47,7 @@ export class Notes {
     this.#note({ what, value: String(value), limit: shown, isMet, used });
   }
 
-  /** Something that must hold. */
+  /** Records a pass/fail check. */
   holds(what: string, isMet: boolean, detail = ''): void {
     this.#note({
       what,

@@ -1,6 +1,6 @@
 /**
- * One row of the fault list as it is played: what it may do to the hosts, what it measures and what it says. Every
- * fault that may cost a container its life goes through here, so that the checker knows of it.
+ * The context of a running row: fault injection, measurements and output. Every fault that can kill a container goes
+ * through here, so that the checker knows about it.
  */
 
 import type { Status } from '../../src/api/status/status-shapes.ts';
@@ -18,7 +18,7 @@ import { rig } from './hosts/rig.ts';
 import type { StoreWatch } from './hosts/store-watch.ts';
 import { Notes } from './notes.ts';
 
-/** What a session of rows shares. A row that makes a new store replaces the watch. */
+/** State shared by the rows of a session. A row that creates a new store replaces the watch. */
 export interface Lab {
   readonly cluster: Cluster;
   readonly engines: Engines;
@@ -28,7 +28,7 @@ export interface Lab {
 }
 
 export interface RowDefinition extends RowDescription {
-  /** A row without load makes its own changes: it replaces the store, or counts everything. */
+  /** Set to false to disable the background load, for rows that replace the store or count every change. */
   readonly hasLoad?: boolean;
   play(row: Row): Promise<void>;
 }
@@ -36,13 +36,13 @@ export interface RowDefinition extends RowDescription {
 export class Row extends Notes {
   readonly lab: Lab;
   readonly rng: Rng;
-  /** All names of the row begin with it. */
+  /** The prefix of every name that the row creates. */
   readonly prefix: string;
   readonly losses: { -readonly [K in keyof Loss]: Loss[K] }[] = [];
   readonly kills: Kill[] = [];
-  /** LRPs whose instances the row has replaced. Their containers start and end with good cause. */
+  /** LRPs whose instances the row replaces, so their container starts and exits are expected. */
   readonly replaced = new Set<string>();
-  /** Changes that the row itself asked for. */
+  /** Changes requested by the row itself. */
   readonly writes: Write[] = [];
   load: Load | undefined;
 
@@ -63,25 +63,25 @@ export class Row extends Notes {
     return new Promise((resolve) => setTimeout(resolve, ms));
   }
 
-  /** Waits until it does not throw; how long it took from `from` on. */
+  /** Retries `attempt` until it succeeds, and returns the time elapsed since `from`. */
   async took(what: string, from: number, withinMs: number, attempt: () => Promise<unknown>): Promise<number> {
     await within(withinMs, what, attempt);
     return Date.now() - from;
   }
 
-  /** Waits until the cluster is whole again: how long that took from `from` on, and the longest that is good. */
+  /** Waits for the cluster to recover, and checks the time since `from` against `limitMs`. */
   async timeWhole(what: string, from: number, withinMs: number, limitMs: number): Promise<void> {
     this.time(what, await this.took('whole', from, withinMs, () => this.lab.cluster.whole()), limitMs);
   }
 
-  /** Makes an LRP and waits until all of it runs. */
+  /** Creates an LRP and waits until all its instances are running. */
   async runs(name: string, instances: number, memoryMb?: number): Promise<string> {
     const guid = await this.asks(name, instances, memoryMb);
     await this.untilRunning(guid, instances, 60_000);
     return guid;
   }
 
-  /** Makes an LRP. */
+  /** Creates an LRP without waiting for it to start. */
   async asks(name: string, instances: number, memoryMb?: number): Promise<string> {
     const guid = `${this.prefix}-${name}`;
     const body = sleeper(guid, instances, memoryMb);
@@ -94,7 +94,7 @@ export class Row extends Notes {
     await this.#change(guid, instances, (client) => client.call('updateLrp', update, call()));
   }
 
-  /** Through the first server that answers; an answer is waited for. */
+  /** Tries each server until one acknowledges the change. */
   async #change(
     guid: string,
     instances: number,
@@ -114,7 +114,7 @@ export class Row extends Notes {
     throw new Error(`no server acknowledges ${guid}: ${reasons.join('; ')}`);
   }
 
-  /** By the first server that is current. */
+  /** Reads from the first server that is not stale. */
   async instances(guid: string): Promise<ActualLrp[]> {
     const reasons: string[] = [];
     for (const server of servers) {
@@ -130,7 +130,7 @@ export class Row extends Notes {
     throw new Error(reasons.join('; '));
   }
 
-  /** @returns how long from the call on */
+  /** @returns the time elapsed since the call */
   async untilRunning(
     guid: string,
     count: number,
@@ -152,7 +152,7 @@ export class Row extends Notes {
     return status.leader?.server ?? '';
   }
 
-  /** From now on the host may count as lost; ends when the returned function is called. */
+  /** Tells the checker that the host may be lost, until the returned function is called. */
   lose(host: string, isOff = false): () => void {
     const loss: { -readonly [K in keyof Loss]: Loss[K] } = { host, isOff, from: Date.now(), to: undefined };
     this.losses.push(loss);
@@ -161,7 +161,7 @@ export class Row extends Notes {
     };
   }
 
-  /** Power cut; the returned function starts it again, and its agent with it. */
+  /** Cuts the power. The returned function boots the host and its agent again. */
   async cutPower(host: string): Promise<() => Promise<void>> {
     const back = this.lose(host, true);
     await rig('kill', host);
@@ -171,7 +171,7 @@ export class Row extends Notes {
     };
   }
 
-  /** The first start of one of the containers after a time. */
+  /** Waits for the instance's first container start after the given time. */
   async startedElsewhere(guid: string, index: number, after: number, withinMs: number): Promise<EngineEvent> {
     return within(withinMs, `${guid}/${index} was started again`, async () => {
       const found = this.lab.engines.events.find(
@@ -183,7 +183,7 @@ export class Row extends Notes {
     });
   }
 
-  /** Waits for a change of the store after a time. */
+  /** Waits for a matching store change after the time `from`. */
   changed(
     what: string,
     withinMs: number,
@@ -193,7 +193,7 @@ export class Row extends Notes {
     return this.lab.store.until(what, withinMs, from, test);
   }
 
-  /** Who took the lead after a time, with when it was seen. */
+  /** Waits until a server other than `notHost` becomes the leader after `from`. */
   newLeader(from: number, notHost: string, withinMs = 30_000): Promise<StoreChange> {
     return this.changed('another server leads', withinMs, from, ({ key, value }) => {
       if (key !== '/skep/v1/brain/leader' || value === undefined) return false;
@@ -201,7 +201,7 @@ export class Row extends Notes {
     });
   }
 
-  /** How often the lead went to another server since a time. */
+  /** Counts the leader changes since `from`. */
   leaderChanges(from: number): number {
     const { changes } = this.lab.store.history();
     const leaders = changes.flatMap(({ key, value, seenAt }) =>
@@ -213,7 +213,7 @@ export class Row extends Notes {
       .length;
   }
 
-  /** Containers of the row that started after a time and had run before. */
+  /** Counts the restarts of the row's `steady` instances since `from`. */
   restarts(from: number): number {
     const starts = this.lab.engines.events.filter(
       (event) => event.kind === 'lrp' && event.action === 'start' && event.guid.startsWith(this.prefix),

@@ -1,6 +1,6 @@
 /**
- * Plays rows one after the other on one cluster: waits until it is whole, lets somebody use it, breaks what the row
- * breaks, waits until desired is actual again, and holds everything that was seen against the promises.
+ * Runs rows in sequence on one cluster. For each, waits until the cluster is healthy, starts the load, injects the
+ * faults, waits for convergence and checks the invariants.
  */
 
 import { existsSync } from 'node:fs';
@@ -18,10 +18,10 @@ import { currentRevision, watchStore } from './hosts/store-watch.ts';
 import type { Notes } from './notes.ts';
 import { call, type Lab, Row, type RowDefinition } from './row.ts';
 
-/** How long a cluster has after a heal, until desired is actual. */
+/** The time the cluster has to converge after the faults end. */
 const agreeWithinMs = 30_000;
 
-/** The first row of a process opens it. */
+/** Opened by the first row in the process. */
 let sharedLab: Lab | undefined;
 
 export const withCluster = (definition: RowDefinition): Playable => ({
@@ -58,7 +58,7 @@ async function play(row: Row, definition: RowDefinition): Promise<void> {
   await row.load?.stop();
   await agree(row);
   await row.lab.store.caughtUp();
-  // Before the row is cleared away, which is no part of what is judged.
+  // Check before the cleanup, which is not under test.
   const { violations, ...counted } = judge(row);
   row.say(`the checker has read ${JSON.stringify(counted)}`);
   row.holds('writes, claims, containers and tasks are right', violations.length === 0, violations.join('; '));
@@ -80,7 +80,7 @@ function judge(row: Row): CheckResult {
   );
 }
 
-/** Desired, what the API says and what the engines run become the same. */
+/** Waits until the desired state, the API and the engines agree. */
 async function agree(row: Row): Promise<void> {
   const from = Date.now();
   const ms = await row.took('desired is actual', from, 2 * agreeWithinMs, async () => {
@@ -106,7 +106,7 @@ async function disagreement({ lab }: Row): Promise<string[]> {
   return found;
 }
 
-/** Everything that runs is removed, through the API. */
+/** Removes the row's workloads through the API. */
 async function clean({ lab, prefix }: Row): Promise<void> {
   const client = lab.cluster.client((await lab.cluster.anyStatus()).server);
   await eventually('the LRPs of the row are gone', async () => {
@@ -118,7 +118,7 @@ async function clean({ lab, prefix }: Row): Promise<void> {
     }
     if (left.length > 0) throw new Error(`${left.length} are left`);
   });
-  // They would be problems of the next rows, and a new channel would get them as alerts.
+  // Failed tasks would show up as problems in later rows, and as alerts on a new channel.
   await eventually('its failed tasks are gone', async () => {
     const { rows } = await client.call('listTasks', { query: {} }, call());
     for (const { guid, failed } of rows)

@@ -1,20 +1,20 @@
-/** What rows run on. All of them use the rig of hosts/rig.ts, one after the other. */
+/** The environments that rows run on. They take turns using the rig in hosts/rig.ts. */
 import type { Rig } from '../kit/rig.ts';
 import type { Testbed } from './definition.ts';
 import { hosts } from './hosts/cluster.ts';
 import { bareRig, clientNetwork, rigScript, usualRig } from './hosts/rig.ts';
 import { vmHost } from './quiet/hosts.ts';
 
-/** For the rig, and for Skep on hosts that see the programs of this machine. */
+/** Packages for the rig, and for Skep on hosts that share this machine's programs. */
 const usual =
   `docker.io iproute2 iptables ebtables e2fsprogs curl busybox-static procps openssl etcd-server nftables
   dnsmasq-base conntrack haproxy keepalived rsync restic xfsprogs`.split(/\s+/);
 const bare = [...usual, 'debootstrap', 'openssh-client'];
 
 async function enterClientNetwork(rig: Rig): Promise<string[]> {
-  // The first bare hosts need the time of debootstrap.
+  // Creating bare hosts for the first time runs debootstrap, which is slow.
   await rig.run(['up', String(hosts.length)], 1_200_000);
-  // With the weight of one process, a busy machine starves five hosts beyond what any lease bears.
+  // With the CPU weight of one process, five hosts on a busy machine would starve until their leases expire.
   await rig.run(['weigh', String(hosts.length * 4)]);
   return ['nsenter', `--net=${clientNetwork}`];
 }
@@ -35,7 +35,7 @@ export const fiveBareHosts: Testbed = {
 
 export const fiveEmptyHosts: Testbed = { ...fiveBareHosts, name: 'five empty hosts', isShared: false };
 
-/** For rows that want a Docker beside them. This machine may have none running. */
+/** For rows that need a local Docker, which this machine may not be running. */
 export const insideOneHost: Testbed = {
   name: 'inside one host',
   packages: usual,
@@ -54,6 +54,6 @@ export const ownVm: Testbed = {
   packages: [...bare, 'qemu-system-x86'],
   quietHosts: [vmHost],
 };
-/** Each start of that host takes minutes. */
+/** Shared, because this host takes minutes to boot. */
 export const sharedVm: Testbed = { ...ownVm, name: 'QEMU host', isShared: true };
 export const thisMachine: Testbed = { name: 'this machine', packages: usual };

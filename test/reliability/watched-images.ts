@@ -30,11 +30,11 @@ const patienceMs = 240_000;
 
 interface Fixture {
   readonly cluster: E2eCluster;
-  /** Of the proxy before the registry. */
+  /** The address of the proxy in front of the registry. */
   readonly host: string;
-  /** What the registry was asked, such as `HEAD /v2/db/manifests/1.1`. */
+  /** The requests to the registry, such as `HEAD /v2/db/manifests/1.1`. */
   readonly asked: string[];
-  /** The bodies that the webhook got. */
+  /** The request bodies that the webhook received. */
   readonly alerts: string[];
   skep(words: string): Promise<string>;
   /** @param version the program writes it to its volume, and exits if it is `bad` */
@@ -74,7 +74,7 @@ async function reported(fixture: Fixture): Promise<void> {
   await push('web:stable', 'moved');
   for (const tag of ['1.2', '2.0']) await push(`db:${tag}`, tag);
   asked.length = 0;
-  // With another setting, Skep asks at once.
+  // Changing the setting triggers an immediate check.
   for (const name of ['web', 'db']) await skep(`update ${name} --watch-image-every 1m --yes`);
   await until('both are alerts', () => [/web:stable/, /db:1\.2/].every((one) => one.test(alerts.join())));
   holds(
@@ -136,7 +136,7 @@ async function wentBack(fixture: Fixture): Promise<void> {
   holds('a bad version goes back, and its alert speaks of the data', /data/.test(alert() ?? ''));
 }
 
-/** A proxy before the registry, which is also the webhook. */
+/** A proxy in front of the registry, which doubles as the webhook. */
 async function frontOf(registry: string) {
   const [asked, alerts]: [string[], string[]] = [[], []];
   const server = createServer((incoming, answer) => {

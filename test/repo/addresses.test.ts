@@ -1,8 +1,8 @@
-/** An address of IPv6 needs brackets before a port. So one function joins the two, and nothing else does. */
+/** An IPv6 address needs brackets before a port, so only one function may join addresses and ports. */
 import { expect, test } from 'vitest';
 import { isTest, type Source, sources, withoutComments } from './sources.ts';
 
-/** `${address}:${port}`. Two ports beside each other are no address. */
+/** Matches `${address}:${port}`, but not a pair of ports. */
 const joined = /\$\{(?![^{}]*[pP]ort)[^{}]*\}:\$\{[^{}]*[pP]ort/;
 const owner = 'src/model/address.ts';
 
@@ -22,8 +22,8 @@ test.each([
   '`${config.address}:${config.ports.api}`',
   '`http://${host}:${port}/x`',
   '`${a(b)}:${ports.join()}`',
-])('bites on %s', (text) => expect(joinsByHand({ path: 'x', text })).toHaveLength(1));
+])('detects %s', (text) => expect(joinsByHand({ path: 'x', text })).toHaveLength(1));
 
-test.each(['`${hostPort}:${containerPort}`', '`${name}:${tag}`'])('leaves %s alone', (text) =>
+test.each(['`${hostPort}:${containerPort}`', '`${name}:${tag}`'])('allows %s', (text) =>
   expect(joinsByHand({ path: 'x', text })).toEqual([]),
 );

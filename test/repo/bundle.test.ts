@@ -1,6 +1,6 @@
 /**
- * What the program as installed loads: `skep ps` from shell to prompt is mostly reading and running modules (DESIGN.md
- * section 5), so what it must not load is held here, where a new import shows, not in a time that depends on the machine.
+ * Checks which modules the bundle loads. The run time of `skep ps` is mostly module loading (DESIGN.md section 5), and
+ * checking imports catches regressions without machine-dependent timing.
  */
 import { spawnSync } from 'node:child_process';
 import { existsSync, mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs';
@@ -20,7 +20,7 @@ afterAll(() => rmSync(folder, { recursive: true, force: true }));
 
 const parts = (): string[] => readdirSync(folder).filter((file) => file.endsWith('.mjs'));
 
-/** The one part that holds this source. */
+/** Returns the single chunk that contains this source file. */
 function partOf(source: string): string {
   const holders = parts().filter((part) => sourcesOf(part).some((each) => each.endsWith(source)));
   expect(holders, source).toHaveLength(1);
@@ -30,7 +30,7 @@ function partOf(source: string): string {
 const sourcesOf = (part: string): string[] =>
   (JSON.parse(readFileSync(join(folder, `${part}.map`), 'utf8')) as { sources: string[] }).sources;
 
-/** Every source that is loaded with these parts, before anything is imported on demand. */
+/** Returns the source files that these chunks load statically. */
 function loadedWith(first: readonly string[]): string[] {
   const loaded = new Set(first);
   for (const part of loaded) {
@@ -40,7 +40,7 @@ function loadedWith(first: readonly string[]): string[] {
   return [...loaded].flatMap(sourcesOf);
 }
 
-test('all that `skep ps` needs is one part', () => {
+test('everything that `skep ps` needs is in one chunk', () => {
   const needed = [
     'src/cli/workloads/ps.ts',
     'src/client/client.ts',
@@ -51,7 +51,7 @@ test('all that `skep ps` needs is one part', () => {
   expect(new Set(needed.map(partOf)).size).toBe(1);
 });
 
-test('a command on the local socket loads no schemas, no TLS, no WebSockets and nothing of the agent', () => {
+test('a command on the local socket loads no schema, TLS, WebSocket or agent code', () => {
   const loaded = loadedWith(['skep.mjs', partOf('src/cli/workloads/ps.ts'), partOf('src/client/client.ts')]);
   expect(loaded.filter((source) => source.endsWith('src/cli/cli.ts'))).toHaveLength(1);
   expect(loaded.filter((source) => source.includes('node_modules/commander/')).length).toBeGreaterThan(0);
@@ -61,13 +61,13 @@ test('a command on the local socket loads no schemas, no TLS, no WebSockets and 
   expect(loaded.filter((source) => heavy.test(source))).toEqual([]);
 });
 
-test('a server loads nodemailer only for a mail', () => {
+test('a server loads nodemailer only to send email', () => {
   const hasMailer = (source: string): boolean =>
     loadedWith([partOf(source)]).some((each) => each.includes('node_modules/nodemailer/'));
   expect(['src/daemon/server.ts', 'node/send-mail.ts'].map(hasMailer)).toEqual([false, true]);
 });
 
-test('the OpenAPI document is a file beside the program, and in no part of it', () => {
+test('ships the OpenAPI document as a separate file, outside the chunks', () => {
   const read = (file: string): string => readFileSync(join(folder, file), 'utf8');
   expect(read('reference/openapi.json')).toContain('"operationId"');
   expect(parts().filter((part) => read(part).includes('operationId'))).toEqual([]);
@@ -77,19 +77,19 @@ test('the build includes the Prometheus rules that the manual links to', () => {
   expect(readFileSync(join(folder, 'packaging/prometheus/skep-alerts.yml'), 'utf8')).toContain('alert:');
 });
 
-test('a cell loads the code that sends only for a sink', () => {
+test('a cell loads the log shipping code only when it has a sink', () => {
   const ofSinks = (source: string): string[] =>
     loadedWith([partOf(source)]).flatMap((each) => /src\/agent\/log-sinks\/(.*)/.exec(each)?.[1] ?? []);
   expect(ofSinks('src/daemon/cell.ts')).toEqual(['follow.ts']);
   expect(ofSinks('src/agent/log-sinks/run.ts')).toContain('syslog.ts');
 });
 
-test('it has Node run none of its heavier modules, which an ES import of node:http alone would', () => {
+test('`skep ps` loads none of the heavy built-in modules that importing node:http would', () => {
   const tell = "process.on('exit', () => console.log(process.moduleLoadList.join(';')))";
   const args = ['--import', `data:text/javascript,${tell}`, join(folder, 'skep.mjs'), 'ps'];
   const env = { ...process.env, SKEP_SERVER: join(folder, 'no.sock'), SKEP_CONTEXT: '' };
   const { stdout, stderr } = spawnSync(process.execPath, args, { env, encoding: 'utf8', timeout: 60_000 });
-  // As far as the connection it got, and no further.
+  // The command got as far as connecting.
   expect(stderr).toContain('there is no socket');
   const loaded = stdout.trim().split(';');
   expect(loaded).toContain('NativeModule net');
@@ -97,7 +97,7 @@ test('it has Node run none of its heavier modules, which an ES import of node:ht
   expect(loaded.filter((name) => heavy.includes(name.replace('NativeModule ', '')))).toEqual([]);
 });
 
-test("Node's own modules are never imported with a part as ES modules, which would read all that they export", () => {
+test('no chunk imports Node built-ins as ES modules, which would evaluate all their exports', () => {
   const importing = parts().filter((part) =>
     /(?:from|import) ?["']node:/.test(readFileSync(join(folder, part), 'utf8')),
   );

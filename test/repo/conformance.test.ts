@@ -1,4 +1,4 @@
-/** The table of conformance with Diego is complete, and neither it nor the markers in tests contradict each other. */
+/** Checks that the Diego conformance table is complete and consistent with the markers in test titles. */
 import { readFileSync } from 'node:fs';
 import { describe, expect, test } from 'vitest';
 import type { Behaviour, Section } from '../../scripts/conformance/behaviour.ts';
@@ -9,11 +9,11 @@ import { diegoPage, repositoryMarkers } from '../../scripts/conformance.ts';
 
 const markers = repositoryMarkers();
 
-test('all 366 behaviours are there, and nothing contradicts itself', () => {
+test('lists all 366 behaviours without contradictions', () => {
   expect(problemsOf(sections, markers)).toEqual([]);
 });
 
-test('only the rows of port forwarding and copying files may be missing', () => {
+test('only the port forwarding and file copy rows may be unimplemented', () => {
   const rows = sections.flatMap(({ behaviours }) => Object.entries(behaviours));
   const missing = rows.flatMap(([number, { notYet, partly }]) => ((notYet ?? partly) ? Number(number) : []));
   expect(missing.filter((number) => number < 230 || number > 233)).toEqual([]);
@@ -36,7 +36,7 @@ describe('markers', () => {
     ['test.each(rows)(`[diego 12-14] %s`, f);', [12, 13, 14]],
     ["['[diego 1] [diego 366] a row', f],", [1, 366]],
     ["test('diego 12', f);", []],
-  ])('of %s', (text, expected) => {
+  ])('are parsed from %s', (text, expected) => {
     expect(numbers(text)).toEqual(expected);
     expect(problems(text)).toEqual([]);
   });
@@ -47,12 +47,12 @@ describe('markers', () => {
     "test('[diego 9-3] a', f);",
     "test('[diego x] a', f);",
     'x = [diego 3];',
-  ])('that say nothing are noticed: %s', (text) => {
+  ])('are reported when invalid: %s', (text) => {
     expect(numbers(text)).toEqual([]);
     expect(problems(text)).toHaveLength(1);
   });
 
-  test('carry the names around the test', () => {
+  test('include the enclosing describe titles', () => {
     const text =
       "describe('a task', () => {\n  describe('that runs', () => {\n  });\n  test('[diego 5] ends', f);\n});";
     expect(findMarkers([{ path: 'x.test.ts', text }]).tests.get(5)).toEqual([
@@ -73,7 +73,7 @@ describe('the table', () => {
   const faults = (change: Readonly<Record<number, Behaviour | undefined>>) =>
     problemsOf(whole(change), marked);
 
-  test('that is whole has no problem', () => expect(faults({ 7: { does: 'x' } })).toEqual([]));
+  test('is accepted when complete', () => expect(faults({ 7: { does: 'x' } })).toEqual([]));
   test.each([
     ['a number missing', { 3: undefined }],
     ['a number too many', { 367: { does: 'x', differs: 'y' } }],
@@ -83,7 +83,7 @@ describe('the table', () => {
     ['two verdicts', { 7: { does: 'x', differs: 'y', partly: 'y' } }],
     ['no reason', { 3: { does: 'x', differs: ' ' } }],
     ['too long', { 3: { does: 'x'.repeat(121), differs: 'y' } }],
-  ])('is refused with %s', (_name, change) => expect(faults(change)).toHaveLength(1));
+  ])('is rejected with %s', (_name, change) => expect(faults(change)).toHaveLength(1));
 
   test('is printed with the status, the reason, the test and the totals', () => {
     const report = renderReport(whole({ 7: { does: 'a', partly: 'b' } }), marked).split('\n');

@@ -1,6 +1,6 @@
 /**
- * The program has one way to write a file that survives a power cut, src/base/durable.ts. The installer has
- * packaging/install/disk.sh. This finds every other.
+ * Finds file writes that bypass the crash-safe helpers: src/base/durable.ts in the program, and
+ * packaging/install/disk.sh in the installer.
  */
 import { readdirSync, readFileSync } from 'node:fs';
 import { expect, test } from 'vitest';
@@ -62,7 +62,7 @@ const writers = /^(writeFile|appendFile|createWriteStream|copyFile|cp|rename|ope
 const fsImports = /import\s+(?:(?:\*\s+as\s+)?(\w+)|\{([^}]*)\})\s+from\s+'node:fs(?:\/promises)?'/g;
 const onlyReads = /^[^,]*$|, 'r'$|, constants\.O_RDONLY\b/;
 
-/** Name in the file → the function of Node that it stands for. */
+/** Maps each local name to the node:fs function it refers to. */
 function namesOfFs(code: string): [string, string][] {
   return [...code.matchAll(fsImports)].flatMap(([, whole, list = '']): [string, string][] => {
     if (whole !== undefined) {
@@ -76,7 +76,7 @@ function namesOfFs(code: string): [string, string][] {
   });
 }
 
-/** The functions by which a file writes, without their ending `Sync`. */
+/** Returns the write functions that a file uses, without the `Sync` suffix. */
 function writesOf(text: string): string {
   const code = withoutComments(text);
   const found = namesOfFs(code).flatMap(([name, real]) => {
@@ -88,7 +88,7 @@ function writesOf(text: string): string {
   return [...new Set(found)].sort().join(' ');
 }
 
-test('the program writes files through src/base/durable.ts, but for the listed exceptions', () => {
+test('the program writes files through src/base/durable.ts, apart from the listed exceptions', () => {
   const found = sources('src')
     .filter(({ path }) => !isTest(path))
     .map(({ path, text }) => [path, writesOf(text)])
@@ -104,11 +104,11 @@ test.each([
   ["import { open } from 'node:fs/promises';\nawait open(join(a, b), 'w');", 'open'],
   ["import { openSync } from 'node:fs';\nopenSync(a, flags);", 'open'],
   ["import { open, readFile } from 'node:fs/promises';\nawait open(join(a, b));\nawait open(a, 'r');", ''],
-])('sees how this writes: %s', (text, calls) => {
+])('detects the write calls in: %s', (text, calls) => {
   expect(writesOf(text)).toBe(calls);
 });
 
-/** What a line of the installer may write to by itself, and why. */
+/** The paths that the installer may write to directly, and why. */
 const looseTargets: readonly (readonly [target: RegExp, reason: string])[] = [
   [/^\$WORK\b|^\/dev\/null$/, 'lasts for one run'],
   [/^\$(LOG|LOG_FILE|DOCKERD_LOG|PID_FILE|DOCKERD_PID)$/, 'a log or a pid'],
@@ -136,7 +136,7 @@ function targetsOf(script: string): string[] {
   );
 }
 
-test('the installer writes files through packaging/install/disk.sh, but for the listed exceptions', () => {
+test('the installer writes files through packaging/install/disk.sh, apart from the listed exceptions', () => {
   const parts = readdirSync(`${root}packaging/install`).filter((name) => name !== 'disk.sh');
   const loose = ['install.sh', ...parts.map((name) => `packaging/install/${name}`)].flatMap((path) =>
     targetsOf(readFileSync(`${root}${path}`, 'utf8'))
@@ -150,6 +150,6 @@ test.each([
   ['echo a >"$CONFIG"', ['$CONFIG']],
   ['if a; then mv -f "$WORK/a" "$UNIT"; fi', ['$UNIT']],
   ['a | tee /etc/b >>$STATE/c 2>&1', ['$STATE/c', '/etc/b']],
-])('sees where this writes: %s', (line, targets) => {
+])('detects the write targets in: %s', (line, targets) => {
   expect(targetsOf(line)).toEqual(targets);
 });

@@ -1,4 +1,4 @@
-/** The schemas for editors take what Skep takes, and refuse the usual mistakes. */
+/** Checks that the editor schemas accept what Skep accepts, and reject common mistakes. */
 import { globSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { Ajv } from 'ajv';
@@ -11,7 +11,7 @@ import { root } from './sources.ts';
 
 const read = (path: string): string => readFileSync(join(root, path), 'utf8');
 
-/** Returns a function that lists where a text of YAML is wrong. An unknown keyword in the schema throws. */
+/** Returns a function that lists the invalid paths in a YAML text. Throws on an unknown schema keyword. */
 function validatorOf(file: string): (yaml: string) => string[] {
   const ajv = new Ajv({ strictTypes: false, validateFormats: false, allErrors: true });
   const validate = ajv.compile(JSON.parse(currentPage(`docs/reference/${file}`)) as object);
@@ -35,7 +35,7 @@ describe('x-skep', () => {
     `services: {db: {image: db, volumes: ["data:/data"]}}\nvolumes: {data: {x-skep: {${fields}}}}`;
   const isRefused = (yaml: string): boolean => translated(yaml).spec === undefined;
 
-  test('the examples of the manual pass', () => {
+  test("accepts the manual's examples", () => {
     const own = examples.filter(({ yaml }) => yaml.includes('x-skep:'));
     expect(own.length).toBeGreaterThan(5);
     expect(own.flatMap(({ page, yaml }) => faultsOf(yaml).map((fault) => `${page} ${fault}`))).toEqual([]);
@@ -53,7 +53,9 @@ describe('x-skep', () => {
     volume('backup: "off", standby: false'),
     volume('backup: {target: /mnt/backups/data}'),
     'services:\n  web:\n    image: shop\n    x-skep:\n    x-other: 1\nvolumes:\n  data:\n',
-  ])('both take %s', (yaml) => expect([faultsOf(yaml), isRefused(yaml)]).toEqual([[], false]));
+  ])('the schema and Skep both accept %s', (yaml) =>
+    expect([faultsOf(yaml), isRefused(yaml)]).toEqual([[], false]),
+  );
 
   test.each([
     [service('route: [shop.example.com]'), '/services/web/x-skep/route'],
@@ -71,7 +73,7 @@ describe('x-skep', () => {
     [service('lrp: {guid: other}'), '/services/web/x-skep/lrp/guid'],
     [volume('backup: daily'), '/volumes/data/x-skep/backup'],
     [`${service('')}\nx-skep: {plain: LOG_LEVEL}`, '/x-skep/plain'],
-  ])('both refuse %s', (yaml, place) => {
+  ])('the schema and Skep both reject %s', (yaml, place) => {
     expect(faultsOf(yaml)).toContain(place);
     expect(isRefused(yaml)).toBe(true);
   });
@@ -81,13 +83,13 @@ describe('agent.yaml', () => {
   const faultsOf = validatorOf('agent.schema.json');
   const template = read('packaging/agent.yaml');
 
-  test('the template passes, also with the defaults in its comments', () => {
+  test('accepts the template and its commented-out defaults', () => {
     const defaults = template.split('# Default values:')[1]?.replace(/^# /gm, '') ?? '';
     expect(defaults).toContain('hostPorts');
     expect([template, defaults].flatMap(faultsOf)).toEqual([]);
   });
 
-  test('the examples of the manual pass', () => {
+  test("accepts the manual's examples", () => {
     const settings = Object.keys(agentConfigSchema.shape).filter((name) => name !== 'name');
     const own = examples.filter(({ yaml }) => settings.some((name) => `\n${yaml}`.includes(`\n${name}:`)));
     expect(own.length).toBeGreaterThan(1);
@@ -101,7 +103,7 @@ describe('agent.yaml', () => {
     ['dataDir: data', '/dataDir'],
     ['ports: {api: 70000}', '/ports/api'],
     ['cell: {devices: [{name: zigbee}]}', '/cell/devices/0/path'],
-  ])('both refuse %s', (yaml, place) => {
+  ])('the schema and Skep both reject %s', (yaml, place) => {
     expect(faultsOf(yaml)).toContain(place);
     expect(checkAgentConfig({ name: 'host', ...(parse(yaml) as object) }).ok).toBe(false);
   });

@@ -1,4 +1,4 @@
-/** The real command line reads every `skep` command of the manual, and the real reader every Compose file. */
+/** Checks every `skep` command and Compose file in the manual with the real parsers. */
 import { globSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
@@ -12,7 +12,7 @@ import { readingOf, readTexts } from '../kit/applications/compose-files.ts';
 import { parsedLine, skepCalls } from '../kit/cli/parsed-line.ts';
 import { root } from './sources.ts';
 
-/** The pages of the commands are their help, whose examples help.test.ts parses. */
+/** Skips the command reference, which is generated from the help. help.test.ts parses those examples. */
 const pages = globSync(['README.md', 'CHANGELOG.md', 'docs/**/*.md'], { cwd: root })
   .filter((path) => !path.startsWith('docs/reference/commands'))
   .map((path) => ({ path, text: readFileSync(join(root, path), 'utf8') }));
@@ -21,10 +21,10 @@ const fenced = /^ *```(\w*)\n([^]*?)^ *```/gm;
 const blocksOf = (text: string) =>
   [...text.matchAll(fenced)].map(([, language = '', body = '']) => ({ language, body }));
 
-/** A command is the first word of a line or of a pipe. A prompt, variables or a key of YAML may come before it. */
+/** A command starts a line or follows a pipe. A prompt, variables or a YAML key may precede it. */
 const commandStart = /(?:^\s*(?:[\w-]*[$#] +|- (?:run: )?)?(?:\w+=\S* )*|\| )(skep(?: .*)?)$/;
 
-/** The commands of the blocks of code, which are whole. */
+/** Returns the commands in code blocks, which must be complete. */
 const typedIn = (text: string): string[][] =>
   blocksOf(text)
     .flatMap(({ body }) => body.replaceAll('\\\n', ' ').split('\n'))
@@ -37,7 +37,7 @@ const namedIn = (text: string): string[][] =>
     .filter((span) => span.startsWith('skep '))
     .flatMap(skepCalls);
 
-/** `skep` reads two forms before its parser does: `skep help`, and flags alone, which open the terminal UI. */
+/** `skep` handles two forms before parsing: `skep help`, and flags alone, which open the terminal UI. */
 function forParser(typed: readonly string[]): readonly string[] {
   const [first = ''] = sortWords(verbs, typed).words;
   if (first === 'help') return [...typed.slice(1).filter((word) => word !== '--man'), '--help'];
@@ -47,7 +47,7 @@ function forParser(typed: readonly string[]): readonly string[] {
 const refusalOf = (words: readonly string[]): Promise<string | undefined> =>
   parsedLine(forParser(words)).then(
     () => undefined,
-    // Help and the version end a command too.
+    // `--help` and `--version` also throw, with exit code 0.
     (error: unknown) => ((error as { exitCode?: number }).exitCode === 0 ? undefined : messageOf(error)),
   );
 
@@ -105,7 +105,7 @@ describe('commands', () => {
     block('yaml', 'steps:\n  - run: skep up --now'),
     'Type `skep volume mv`.',
     '| `skep volume move --fast` |',
-  ])('bites on %j', async (text) => expect(await wrongCommands(text)).toHaveLength(1));
+  ])('detects the error in %j', async (text) => expect(await wrongCommands(text)).toHaveLength(1));
 
   test('lets a sentence name a command without its arguments', async () => {
     expect(await wrongCommands('`skep volume move` and `skep update --image` ask first.')).toEqual([]);
@@ -122,5 +122,5 @@ describe('Compose files', () => {
   test.each([
     'services: {web: {image: web:1, x-skep: {route: [shop.example.com]}}}\n',
     'volumes: {data: {x-skep: {standby: often}}}\n',
-  ])('bites on %j', (file) => expect(findingsOf(file)).toHaveLength(1));
+  ])('detects the error in %j', (file) => expect(findingsOf(file)).toHaveLength(1));
 });

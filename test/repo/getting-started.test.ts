@@ -21,14 +21,14 @@ async function parse(line: string): Promise<void> {
 
 test('the page has under 900 words', () => expect(page.trim().split(/\s+/).length).toBeLessThan(900));
 
-test('the shell can read every command', () => {
+test('every command is valid shell syntax', () => {
   expect(() => execFileSync('sh', ['-n'], { input: lines.join('\n') })).not.toThrow();
 });
 
 test.each(startingWith('skep'))('%s parses', (line) => expect(parse(line)).resolves.toBeUndefined());
 
 test.each(['skep launch', 'skep up --now', 'skep volume backup', 'skep https list-all'])(
-  'bites on %s',
+  'rejects %s',
   (line) => expect(parse(line)).rejects.toThrow(),
 );
 
@@ -37,7 +37,7 @@ test('the README needs two lines for three hosts', async () => {
   for (const line of threeHosts) await parse(line);
 });
 
-test('the package is of this release', () => {
+test('the package name has the current version', () => {
   const { version } = JSON.parse(readFileSync(join(root, 'package.json'), 'utf8')) as { version: string };
   expect(page.match(/skep-[\d.]+tgz/g)).toEqual([`skep-${version}.tgz`]);
 });

@@ -1,6 +1,6 @@
 /**
- * What may import what. The compiler keeps the rings apart (tsconfig.*.json); this keeps the columns apart,
- * the cores free of packages, and every package in the one folder that owns it. CONTRIBUTING.md has the map.
+ * Import rules. The compiler separates the rings (tsconfig.*.json). This test separates the columns, keeps impure
+ * packages out of the cores, and confines each package to the directories that own it. See CONTRIBUTING.md for the map.
  */
 
 import { readFileSync } from 'node:fs';
@@ -26,10 +26,10 @@ const allowed: Readonly<Record<string, readonly string[]>> = {
   cli: ['model', 'base', 'api', 'client', 'compose'],
 };
 
-/** The daemon looks after etcd, certificates and sockets: it builds these adapters itself. */
+/** The daemon manages etcd, certificates and sockets, so it builds these adapters itself. */
 const daemonBuilds = ['src/store/etcd/', 'src/base/node/', 'src/server/http/'];
 
-/** The folders that own a foreign thing. Only composition roots and tests import them. */
+/** The directories that wrap an external system. Only composition roots and tests import them. */
 const adapters = [
   'src/store/etcd/',
   'src/agent/docker/',
@@ -79,15 +79,15 @@ const owners: Readonly<Record<string, readonly string[]>> = {
   '@xterm/addon-serialize': ['src/agent/terminal/'],
   re2js: ['src/base/linear-expression.ts', 'src/server/'],
   croner: ['src/api/schedules/calendar.ts'],
-  // Pure: how many cells a text takes.
+  // Pure: computes the display width of text.
   'string-width': ['src/tui/core/'],
   '@lydell/node-pty': ['src/agent/host/'],
   '@peculiar/x509': ['src/base/node/'],
-  // What @peculiar/x509 cannot be loaded without.
+  // Required by @peculiar/x509.
   'reflect-metadata': ['src/base/node/'],
 };
 
-/** Packages that compute and do nothing else. */
+/** Packages without side effects. */
 const purePackages: readonly string[] = ['zod', 'string-width', 'yaml', 'smol-toml', 'ipaddr.js', 'croner'];
 
 const packageName = (spec: string): string =>
@@ -96,7 +96,7 @@ const packageName = (spec: string): string =>
     .slice(0, spec.startsWith('@') ? 2 : 1)
     .join('/');
 
-/** These put a process together, so they may import anything. */
+/** Composition roots assemble a process, so they may import anything. */
 const isRoot = (path: string): boolean =>
   /^src\/(cli\/(run\/|main\.ts)|daemon\/(agent|agent-config-file|cell|explain|failover|fence|firewall|mirror|mirror-tunnel|program-doctor|reload|router|server|server-doctor|watchdog-program)\.ts)/.test(
     path,
@@ -104,7 +104,7 @@ const isRoot = (path: string): boolean =>
 
 const column = (path: string): string => path.split('/')[1] ?? '';
 
-/** What is wrong with one import of one source file, or nothing. */
+/** Returns the rule that an import violates, if any. */
 function offence(from: string, spec: string): string | undefined {
   const says = (why: string) => `${from} imports ${spec}: ${why}`;
   if (spec.startsWith('node:')) return isCore(from) ? says('a core does no I/O') : undefined;
@@ -142,7 +142,7 @@ test('every import in src respects columns, rings and owners', () => {
   expect(offences(shipped)).toEqual([]);
 });
 
-/** One circle of imports for each that there is, also through types and through modules that are loaded on demand. */
+/** Finds import cycles, including those through type-only and dynamic imports. */
 function circles(files: readonly Source[]): string[] {
   const targets = new Map(
     files.map(({ path, text }) => [path, imports(text).map((spec) => posix.join(posix.dirname(path), spec))]),
@@ -157,14 +157,14 @@ function circles(files: readonly Source[]): string[] {
   return files.flatMap(({ path }) => from(path, []));
 }
 
-test('no imports run in a circle', () => {
+test('there are no import cycles', () => {
   expect(circles(shipped)).toEqual([]);
 });
 
 test.each([
   ['a type', "import type { A } from './a.ts';"],
   ['a module that is loaded on demand', "const { a } = await import('./a.ts');"],
-])('a circle through %s is seen', (_what, text) => {
+])('detects a cycle through %s', (_what, text) => {
   const files = [
     { path: 'src/a.ts', text: "import { b } from './b.ts';" },
     { path: 'src/b.ts', text },
@@ -172,18 +172,18 @@ test.each([
   expect(circles(files)).toEqual(['src/a.ts → src/b.ts → src/a.ts']);
 });
 
-test('every file lies in a known column', () => {
+test('every file is in a known column', () => {
   expect(shipped.map((file) => file.path).filter((path) => !(column(path) in allowed))).toEqual([]);
 });
 
-test('every package that has an owner is one that package.json pins', () => {
+test('every package with an owner is listed in package.json', () => {
   const manifest = JSON.parse(readFileSync(`${root}package.json`, 'utf8')) as {
     devDependencies: Record<string, string>;
   };
   expect(Object.keys(owners).filter((name) => !manifest.devDependencies[name])).toEqual([]);
 });
 
-test('every adapter folder is in the edge ring, and out of the shell ring', () => {
+test('every adapter directory is in the edge ring and excluded from the shell ring', () => {
   const edge = readFileSync(`${root}tsconfig.edge.json`, 'utf8');
   const shell = readFileSync(`${root}tsconfig.shell.json`, 'utf8');
   expect(adapters.filter((folder) => !edge.includes(`"${folder}**/*.ts"`))).toEqual([]);

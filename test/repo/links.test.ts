@@ -1,4 +1,4 @@
-/** Every link between the pages leads somewhere, and every page that the code names exists. */
+/** Checks that links between pages resolve, and that every page mentioned in the code exists. */
 import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { dirname, join, normalize } from 'node:path';
 import { describe, expect, test } from 'vitest';
@@ -16,10 +16,10 @@ const pages = [
   ...filesIn('docs').filter((path) => path.endsWith('.md')),
 ];
 
-/** Without blocks of code, where `#` begins a comment and brackets are no links. */
+/** Strips code blocks, where `#` starts a comment and brackets are not links. */
 const prose = (text: string): string => text.replace(/^```[\s\S]*?^```/gm, '');
 
-/** The anchors of a page's headings, as forges make them. */
+/** Returns a page's heading anchors, as Git hosting sites generate them. */
 const anchorsOf = (text: string): string[] =>
   [...prose(text).matchAll(/^#+ (.*)$/gm)].map(([, title = '']) =>
     title
@@ -28,7 +28,7 @@ const anchorsOf = (text: string): string[] =>
       .replaceAll(' ', '-'),
   );
 
-/** The links of a page that lead nowhere. */
+/** Returns a page's broken links. */
 function broken(path: string, text: string): string[] {
   const links = [...prose(text).matchAll(/\]\(([^)\s]+)\)/g)].map(([, link = '']) => link);
   return links
@@ -45,17 +45,17 @@ describe('links', () => {
   test.each(pages)('%s', (path) => expect(broken(path, read(path))).toEqual([]));
 
   test.each(['[x](nowhere.md)', '[x](docs/guides/disaster-recovery.md#nothing)', '# Here\n[x](#there)'])(
-    'bites on %s',
+    'detects the broken link in %s',
     (text) => expect(broken('README.md', text)).toHaveLength(1),
   );
 
-  test('lets other hosts, headings and code be', () => {
+  test('accepts valid anchors, and ignores external links and code blocks', () => {
     const text = '# Where to begin?\n[x](#where-to-begin) [x](https://x.test/y)\n```\n[x](nowhere.md)\n```\n';
     expect(broken('README.md', text)).toEqual([]);
   });
 });
 
-test('pages that code and settings name exist', () => {
+test('every page mentioned in code or settings exists', () => {
   const others = ['install.sh', ...filesIn('packaging').filter((path) => /\.(sh|ya?ml)$/.test(path))];
   const texts = [
     ...sources('src', 'scripts', 'test', 'bench'),

@@ -1,4 +1,4 @@
-/** The alerts name the metrics that there are, with the labels that they have. */
+/** Checks that the alert rules use only existing metrics and labels. */
 import { describe, expect, test } from 'vitest';
 import { readAlerts } from '../../scripts/reference/metrics.ts';
 import { type MetricDefinition, metricCatalogue } from '../../src/base/core/metric-catalogue.ts';
@@ -6,7 +6,9 @@ import { type MetricDefinition, metricCatalogue } from '../../src/base/core/metr
 const catalogue: Readonly<Record<string, MetricDefinition>> = metricCatalogue;
 const rules = readAlerts();
 
-/** Our metrics in an expression, with the labels that it selects by; names of series become those of metrics. */
+/**
+ * Returns the Skep metrics in an expression, with their selector labels. Histogram series are mapped to their metric.
+ */
 function used(expr: string): { readonly name: string; readonly labels: string[] }[] {
   return [...expr.matchAll(/\b((?:skep|process|nodejs)_\w+)(?:\{([^}]*)\})?/g)].map(
     ([, name = '', selector = '']) => ({
@@ -16,7 +18,7 @@ function used(expr: string): { readonly name: string; readonly labels: string[] 
   );
 }
 
-/** What is wrong with one expression. */
+/** Returns the unknown metrics and labels in an expression. */
 function faults(expr: string): string[] {
   return used(expr).flatMap(({ name, labels }) => {
     const metric = catalogue[name];
@@ -27,12 +29,12 @@ function faults(expr: string): string[] {
 }
 
 describe('the alerts', () => {
-  test.each(rules)('$alert asks for metrics that there are', ({ expr }) => {
+  test.each(rules)('$alert uses only existing metrics', ({ expr }) => {
     expect(faults(expr)).toEqual([]);
     expect(used(expr).length + Number(/\bup\{/.test(expr))).toBeGreaterThan(0);
   });
 
-  test.each(rules)('$alert says how bad it is and what to do', ({ labels, annotations }) => {
+  test.each(rules)('$alert has a severity, summary and description', ({ labels, annotations }) => {
     expect(['warning', 'critical']).toContain(labels.severity);
     expect(annotations.summary).toMatch(/^\S.*[^.]$/);
     expect(annotations.description).toMatch(/\.$/);

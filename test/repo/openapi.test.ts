@@ -1,4 +1,7 @@
-/** docs/reference/openapi.json and http.md say what the table of routes says. reference.test.ts keeps them current. */
+/**
+ * Checks docs/reference/openapi.json and http.md against the route table. reference.test.ts checks that they are up to
+ * date.
+ */
 import { Ajv2020 } from 'ajv/dist/2020.js';
 import { describe, expect, test } from 'vitest';
 import { z } from 'zod';
@@ -19,7 +22,7 @@ const bodyOf = (name: RouteName): Shape =>
   operationOf(name).requestBody?.content['application/json']?.schema ?? {};
 const resolve = (shape: Shape): Shape => schemas[shape.$ref?.split('/').at(-1) ?? ''] ?? shape;
 
-/** Asks zod itself, and not the generator. */
+/** Reads the fields from zod directly, independently of the generator. */
 function fieldsOf(schema: unknown): string[] {
   if (schema === undefined) return [];
   if (schema instanceof z.ZodUnion) return schema.options.flatMap(fieldsOf);
@@ -49,7 +52,7 @@ function objectsIn(shape: Shape): Shape[] {
   return [resolve(shape), ...inner.flatMap((one) => (typeof one === 'object' ? objectsIn(one) : []))];
 }
 
-/** The paths of the fields that zod knows, and none of the documented shapes has. */
+/** Returns the paths of fields that are in the zod schema but in none of the documented shapes. */
 function missingFields(known: Shape, documented: readonly Shape[], path: string): string[] {
   const fields = objectsIn(known).flatMap(({ properties = {} }) => Object.entries(properties));
   return fields.flatMap(([field, shape]) => {
@@ -58,7 +61,7 @@ function missingFields(known: Shape, documented: readonly Shape[], path: string)
   });
 }
 
-test('the document has each field of each answer, at every depth', () => {
+test('the document has every response field, at every depth', () => {
   const missing = names.flatMap((name) => {
     const known = z.toJSONSchema(routes[name].response, { unrepresentable: 'any' }) as Shape;
     const documented = operationOf(name).responses[200].content['application/json']?.schema ?? {};
@@ -91,18 +94,18 @@ test.each<[RouteName, string[]]>([
   ['desireLrp', ['operator', 'admin']],
   ['applyApplication', ['operator', 'admin', 'deployer']],
   ['addUser', ['admin']],
-])('%s is for the roles %j', (name, roles) => expect(operationOf(name)['x-roles']).toEqual(roles));
+])('%s allows the roles %j', (name, roles) => expect(operationOf(name)['x-roles']).toEqual(roles));
 
-test('fields of one name each get their own comment', () => {
+test('fields with the same name get their own descriptions', () => {
   const descriptionOf = (type: string, field: string) => schemas[type]?.properties?.[field]?.description;
   expect(descriptionOf('PublishedPortInput', 'hostPort')).toBe('Port to publish on every host.');
   expect(descriptionOf('RolloutView', 'at')).toBe('When it was requested, in ms since 1970.');
   expect(descriptionOf('DefinitionView', 'at')).toBe('When it was created, in ms since 1970.');
-  // It reaches the field through `unwrap`.
+  // This schema reuses the field through `unwrap`.
   expect(descriptionOf('UpdatedFieldsInput', 'stopGraceMs')).toBe(descriptionOf('DesiredLrp', 'stopGraceMs'));
 });
 
-test('only what may be anything has no type', () => {
+test('every field has a type', () => {
   const untyped = Object.entries(schemas).flatMap(([name, shape]) => {
     const found: string[] = [];
     mapShape(shape, (one) => {
@@ -115,11 +118,11 @@ test('only what may be anything has no type', () => {
   expect(untyped).toEqual([]);
 });
 
-test('it has nothing that only JavaScript or the generator understands', () => {
+test('the document has no syntax specific to JavaScript or the generator', () => {
   expect(text.match(/\\\\[pP]\{|\\\\0|"prefixItems"|"constant"|"shortForm"|"\$defs"/g)).toBeNull();
 });
 
-test('no union has a constant beside another text or number, because generated clients fail on that', () => {
+test('no union mixes a constant with another string or number, which breaks generated clients', () => {
   const unions = text.match(/"anyOf":\[[^\]]*"type":"(string|number|integer)","const"[^\]]*\]/g) ?? [];
   expect(unions.filter((union) => !union.endsWith('{"type":"null"}]'))).toEqual([]);
 });

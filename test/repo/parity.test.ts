@@ -1,4 +1,4 @@
-/** The list of differences from Compose fits the cases and the manual, and the comparison can fail. */
+/** Checks the list of Compose differences against the cases and the manual, and that the comparison can fail. */
 
 import { readFileSync } from 'node:fs';
 import { expect, test } from 'vitest';
@@ -10,9 +10,9 @@ import { faultsOf } from '../parity/judge.ts';
 const manual = readFileSync(new URL('../../docs/reference/compose.md', import.meta.url), 'utf8');
 const probes = [...allCases.flatMap(probesOf), ...commandCases];
 
-test('no two probes have one name', () => expect(probes).toEqual([...new Set(probes)]));
+test('probe names are unique', () => expect(probes).toEqual([...new Set(probes)]));
 
-test.each(differences)('"$fact" is of a probe, and docs/reference/compose.md says it', (one) => {
+test.each(differences)('"$fact" belongs to a probe and is documented in docs/reference/compose.md', (one) => {
   expect(probes).toContain(one.fact.split(',')[0]);
   expect(manual.includes(one.manual), one.manual).toBe(true);
 });

@@ -1,8 +1,8 @@
-/** A short program runs through src/base/short-program.ts, which demands a deadline. This finds every other way. */
+/** Finds process spawns that bypass src/base/short-program.ts, which enforces a timeout. */
 import { expect, test } from 'vitest';
 import { isTest, sources, withoutComments } from './sources.ts';
 
-/** File → why it starts a process by itself. */
+/** The files that spawn processes directly, and why. */
 const exceptions: Readonly<Record<string, string>> = {
   'src/base/short-program.ts': 'the one way',
   'src/base/run-program.ts': 'the way for programs that move much data',

@@ -1,6 +1,6 @@
 /**
- * Every row of reference/scheduling-and-reliability.md A.8 and every swarmkit scenario of B.1 is a named test: a row that
- * loses its test, or its name, is noticed here. The 37 simulations of A.7 are in core/auction-simulation.test.ts.
+ * Checks that every row of A.8 and every swarmkit scenario of B.1 in reference/scheduling-and-reliability.md is named
+ * in a test title. The 37 simulations of A.7 are in core/auction-simulation.test.ts.
  */
 import { expect, test } from 'vitest';
 import { isTest, sources } from './sources.ts';
@@ -16,7 +16,7 @@ const rows: readonly (readonly [row: number, what: string, files: readonly strin
   [7, 'placement tags', ['core/auction/auction-rules.test.ts']],
   [8, 'zone before cell', ['core/auction/auction.test.ts']],
   [9, 'then the emptier cell', ['core/auction/auction.test.ts']],
-  // A cell of ours returns nothing: what it cannot start is a crash, what it never starts is placed anew.
+  // Skep's cells never hand work back. A failed start is a crash, and an instance that never starts is rescheduled.
   [10, 'the cell returns the LRP as failed', ['core/converge-lrp.test.ts']],
   [11, 'which resources are short', ['core/auction/auction.test.ts']],
   [12, 'a batch of everything', ['core/auction/auction.test.ts', 'core/auction/auction-rules.test.ts']],

@@ -1,4 +1,4 @@
-/** The pages of docs/reference are what the code says now. */
+/** Checks that the generated pages in docs/reference are up to date. */
 import { expect, test } from 'vitest';
 import { currentPage, pages } from '../../scripts/reference.ts';
 
@@ -8,7 +8,7 @@ test.each(Object.keys(pages))('%s is current', async (path) => {
 });
 
 test.each(Object.keys(pages).filter((path) => !path.includes('/commands')))(
-  '%s says what each setting, field and route means',
+  '%s describes every setting, field and route',
   (path) => {
     const silent = currentPage(path)
       .split('\n')

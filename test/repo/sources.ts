@@ -7,7 +7,7 @@ export const root = fileURLToPath(new URL('../../', import.meta.url));
 
 export type Source = { readonly path: string; readonly text: string };
 
-/** Every TypeScript file under the named folders, with paths relative to the root. */
+/** Returns every TypeScript file in these directories, with paths relative to the root. */
 export function sources(...folders: readonly string[]): Source[] {
   return folders.flatMap((folder) =>
     list(join(root, folder))
@@ -44,7 +44,7 @@ const specifiers = [
   /\brequire\(\s*['"]([^'"]+)['"]\s*\)/g,
 ];
 
-/** What a file imports: static, for its side effects, dynamic, `import('x').Type`, or required. */
+/** Returns a file's import specifiers: static, side-effect, dynamic, `import('x').Type` and `require`. */
 export function imports(text: string): string[] {
   const code = withoutComments(text);
   return specifiers.flatMap((pattern) => [...code.matchAll(pattern)].map((match) => match[1] ?? ''));

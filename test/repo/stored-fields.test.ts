@@ -1,4 +1,7 @@
-/** An older release never drops a field: what the last release did not store has a row in the table of capabilities. */
+/**
+ * Prevents an older release from dropping a field: every field added since the last release needs a row in the
+ * capabilities table.
+ */
 import { readFileSync } from 'node:fs';
 import { expect, test } from 'vitest';
 import { z } from 'zod';
@@ -25,9 +28,9 @@ const listedIn = (rows: readonly Capability[]): string[] =>
 
 function withoutRow(fields: readonly string[], rows: readonly Capability[]): string[] {
   const known = new Set(released);
-  // An older release reads no record of a kind that it does not know.
+  // An older release ignores record kinds that it does not know.
   const kinds = new Set(released.map((line) => line.split(' ')[0]));
-  // The readers of a released format would drop the field. Format 1 says that this does no harm.
+  // Readers of a released format would drop the field. Format 1 declares that to be harmless.
   const listed = listedIn(rows.filter(({ format }) => format === 1 || format > lastReleasedFormat));
   const isListed = (field: string): boolean =>
     listed.some((one) => field === one || field.startsWith(`${one}.`) || field.startsWith(`${one}=`));
@@ -38,7 +41,7 @@ test('each new field and value has a row in src/model/capabilities.ts', () => {
   expect(withoutRow(today, allCapabilities)).toEqual([]);
 });
 
-test('a new field is found, also deep in a list, until a row gives it a new format', () => {
+test('reports a new field, even nested in a list, until a row gives it a new format', () => {
   const sidecars = z.array(z.object({ kind: z.enum(['vpn']) })).optional();
   const fields = storedFields({ domain: domainSchema.extend({ sidecars }) });
   expect(withoutRow(fields, [])).toEqual([
@@ -51,7 +54,7 @@ test('a new field is found, also deep in a list, until a row gives it a new form
   expect(withoutRow(fields, [{ ...row, format: lastReleasedFormat + 1 }])).toEqual([]);
 });
 
-test('no field of the last release is gone', () => {
+test('no field from the last release has been removed', () => {
   const fields = new Set(today);
   expect(released.filter((field) => !fields.has(field))).toEqual([]);
 });
@@ -71,12 +74,12 @@ function movedFields(rows: readonly Capability[]): string[] {
 
 test('each released field keeps its format', () => expect(movedFields(allCapabilities)).toEqual([]));
 
-test('a released row that gets another format is found', () => {
+test('detects a format change in a released row', () => {
   const raised = allCapabilities.map((row) => (row.servers === 'request-wait' ? { ...row, format: 4 } : row));
   expect(movedFields(raised)).toEqual(['settings requestWaitSeconds']);
 });
 
-test('a new kind names a new format in `since`, so that it stops a rollback', () => {
+test('a new record kind sets `since` to a new format, so that it blocks a rollback', () => {
   const unmarked = Object.entries(kindRows).filter(
     ([kind, { since = 1 }]) =>
       since > newestFormat ||

@@ -1,6 +1,6 @@
 /**
- * The fields and enum values of every stored record, as paths, and the format that each one gives its record.
- * Only after a release: `sh scripts/node.sh test/repo/stored-fields.ts >test/repo/released-fields.txt`.
+ * Lists the fields and enum values of every stored record as paths, with the format each requires. Regenerate only
+ * after a release: `sh scripts/node.sh test/repo/stored-fields.ts >test/repo/released-fields.txt`.
  */
 import { z } from 'zod';
 import * as auth from '../../src/model/auth.ts';
@@ -13,7 +13,10 @@ import { type Kind, kindRows } from '../../src/store/core/kinds.ts';
 
 const schemas = Object.fromEntries(Object.entries(kindRows).map(([kind, { schema }]) => [kind, schema]));
 
-/** These do not pass through the codec, so they cannot have a later format. Move one there before it gets a field. */
+/**
+ * These records bypass the codec, so they cannot have a newer format. Move a record into the codec before adding a
+ * field.
+ */
 export const plainRecords = {
   pushedImage: pushedSchema,
   registry: registrySchema,
@@ -51,12 +54,12 @@ export const storedFields = (
     [...new Set(pathsOf(schema, ''))].sort().map((path) => `${kind} ${path}`),
   );
 
-/** What the rules of format 2 read in every record. */
+/** The fields that the format 2 rules read in every record. */
 const blankRecord = { serviceRange: defaultServiceRange, placement: {}, labels: {} };
-/** The fields whose value these rules compare. For all others it is enough that they are there and not empty. */
+/** Fields whose value matters to those rules. All others only need to be present and non-empty. */
 const sampleValues: Readonly<Record<string, unknown>> = { generation: 2, everyCell: true };
 
-/** The format that a release must know to read a record with this field. It asks the codec, with a made-up record. */
+/** Returns the format needed to read a record with this field, by passing a synthetic record to the codec. */
 export function formatOfField(field: string, format = formatOf): number {
   const [kind = '', path = '', value = sampleValues[path] ?? [{}]] = field.split(/[ =]/);
   if (kind in plainRecords) return 1;

@@ -1,4 +1,4 @@
-/** What `npm test` says at its end, from a real run of Vitest. */
+/** Tests the final summary of `npm test` with a real Vitest run. */
 import { spawnSync } from 'node:child_process';
 import { mkdtempSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -6,7 +6,7 @@ import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
 import { root } from './sources.ts';
 
-test('skipped tests are counted, and each file says why', () => {
+test('counts skipped tests and lists the reasons per file', () => {
   const folder = mkdtempSync(join(tmpdir(), 'skep-counts-'));
   onTestFinished(() => rmSync(folder, { recursive: true }));
   symlinkSync(join(root, 'node_modules'), join(folder, 'node_modules'));

@@ -1,4 +1,4 @@
-/** Nothing leaves CI: its two commands run each file of tests once. */
+/** Checks that CI's two test commands together run every test file exactly once. */
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';

@@ -10,7 +10,7 @@ type Rule = (file: Source) => string[];
 
 const at = (file: Source, line: number, why: string): string => `${file.path}:${line} ${why}`;
 
-/** A rule that refuses a pattern on any line. */
+/** A rule that forbids a pattern on any line. */
 function noMatch(pattern: RegExp, why: string, read: (text: string) => string = (text) => text): Rule {
   return (file) =>
     read(file.text)
@@ -35,25 +35,25 @@ const sample = (text: string, path = 'src/x/core/sample.ts'): Source => ({ path,
 
 describe('purity of cores', () => {
   test('holds', () => expect(shipped.filter((f) => isCore(f.path)).flatMap(ambient)).toEqual([]));
-  test.each(['const t = performance.now();', 'const d = new Date();'])('bites on %s', (text) =>
+  test.each(['const t = performance.now();', 'const d = new Date();'])('detects %s', (text) =>
     expect(ambient(sample(text))).toHaveLength(1),
   );
-  test('lets a comment or a given time be', () => {
+  test('allows comments and explicit timestamps', () => {
     expect(ambient(sample('// never new Date() here\nconst d = new Date(now);'))).toEqual([]);
   });
 });
 
 describe('skipped tests', () => {
   const tests = everything.filter((file) => !file.path.startsWith('src/') || isTest(file.path));
-  test('say why they cannot run here', () => {
+  test('give a reason', () => {
     const good = sample("test.skipIf(because(noDocker))('x', f);");
     expect([silentSkip(good), tests.flatMap(silentSkip)].flat()).toEqual([]);
     expect(silentSkip(sample("test.skipIf(!docker)('x', f);"))).toHaveLength(1);
   });
 });
 
-/** npm gives a signal to the shell of a script alone, which would end and leave the program behind. */
-test('npm scripts that start processes take the place of their shell', () => {
+/** npm signals only a script's shell, which would exit and leave the program running. */
+test('npm scripts that start processes use exec', () => {
   const { scripts } = JSON.parse(readFileSync(new URL('../../package.json', import.meta.url), 'utf8')) as {
     scripts: Record<string, string>;
   };
@@ -61,7 +61,7 @@ test('npm scripts that start processes take the place of their shell', () => {
   expect(starting.filter((name) => !scripts[name]?.startsWith('exec '))).toEqual([]);
 });
 
-/** Every test file belongs to a project of vitest.config.ts: one that does not is never run, in silence. */
+/** A test file outside every project in vitest.config.ts would silently never run. */
 describe('test files', () => {
   const patterns = (config.test?.projects ?? []).flatMap((project) => {
     const { test: options } = project as { test: { include: string[] } };
@@ -72,10 +72,11 @@ describe('test files', () => {
   test('are all run', () => {
     expect(homeless(sources('src', 'test', 'bench', 'scripts').map((file) => file.path))).toEqual([]);
   });
-  test('in no project are noticed', () => expect(homeless(['test/oops/x.test.ts'])).toHaveLength(1));
+  test('are detected if they belong to no project', () =>
+    expect(homeless(['test/oops/x.test.ts'])).toHaveLength(1));
 });
 
-test("the checkout's Node is also where the npm package `node` would have it", () => {
+test("the checkout's Node is also available at the path of the npm package `node`", () => {
   execFileSync('sh', ['scripts/prepare.sh'], { cwd: root });
   const version = execFileSync(join(root, 'node_modules/node/bin/node'), ['--version'], { encoding: 'utf8' });
   expect(version.trim()).toBe(process.version);

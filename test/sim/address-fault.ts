@@ -1,4 +1,4 @@
-/** The promises about addresses: they stay while the LRP exists, and no two services have the same one. */
+/** Address invariants: a service keeps its address while its LRP exists, and no two services share one. */
 import type { Service } from '../../src/model/service.ts';
 
 interface AddressChange {
@@ -11,7 +11,7 @@ interface AddressChange {
 
 const addressesOf = ({ address, instances = [] }: Service): string[] => [address, ...instances];
 
-/** What is wrong with a change. Undefined: nothing. */
+/** Returns the invariant that a change violates, if any. */
 export function addressFault({ before, after, services, isDesired }: AddressChange): string | undefined {
   if (after === undefined) return isDesired ? 'lost its address' : undefined;
   if (before !== undefined && before.address !== after.address)

@@ -1,12 +1,12 @@
 /**
- * Whether a host may take an instance at all, apart from room: read independently of the auction's filters, for
- * clusters from a dump, whose LRPs have rules. Source: reference/diego.md 1.20.
+ * Checks whether a host is eligible for an instance, ignoring capacity. Implemented independently of the auction's
+ * filters, for dumped clusters whose LRPs have placement rules. Source: reference/diego.md 1.20.
  */
 import type { CellPresence } from '../../src/model/cell.ts';
 import type { CellSpec } from '../../src/model/cell-spec.ts';
 import type { DesiredLrp } from '../../src/model/desired-lrp.ts';
 
-/** True: it may; undefined: that depends on what else is where, and is not judged here. */
+/** Returns undefined if eligibility depends on where other instances run, which is not checked here. */
 export function admits(cell: CellPresence, spec: CellSpec | undefined, lrp: DesiredLrp): boolean | undefined {
   const { os, arch, tags, runtime, volumeDrivers, sticky, sameCellAs, notWith, maxPerCell } = lrp.placement;
   if (spec?.cordon !== undefined || spec?.drain !== undefined) return false;

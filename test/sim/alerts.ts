@@ -1,6 +1,7 @@
 /**
- * Receivers of alerts, and a watcher that looks at the cluster by itself. Every problem that lasts must be sent and ended,
- * no server sends a message twice in one term, and there is no storm. One channel always works, and one has faults.
+ * Alert receivers and an independent observer of the cluster. Every lasting problem must be sent and resolved, no
+ * server may send a message twice in one term, and there must be no alert storm. One channel always works; the other
+ * has faults.
  */
 import type { AlertMessage } from '../../src/api/alerts/alert-message.ts';
 import { routes } from '../../src/api/endpoints.ts';
@@ -20,7 +21,7 @@ import type { SimProcess } from './process.ts';
 
 const channels = ['steady', 'moody'] as const;
 const lookEveryMs = 2_000;
-/** For the leader's looks, and a write to a slow store. */
+/** Allows for the leader's polling interval and a write to a slow store. */
 const slackMs = 20_000;
 const majorityMs = 45_000;
 const coverMs = 70_000;
@@ -33,23 +34,23 @@ const moods: readonly Behaviour[] = [
   { does: 'hang', takes: true },
 ];
 
-/** The faults of a script are too short for most alerts. */
+/** Adds a long outage, because scripted faults are too short to trigger most alerts. */
 export function longOutage(seed: number, untilMs: number): Fault[] {
   const kind = seed % 3 === 0 ? 'quorum-lost' : 'host-lost';
   return untilMs < 150_000 ? [] : [{ atMs: 60_000, forMs: 70_000, kind, pick: seed }];
 }
 
 class Receiver {
-  /** When each message came first, by its id. */
+  /** The first arrival time of each message, by ID. */
   readonly arrivals = new Map<string, number>();
   readonly heard = new Set<string>();
-  /** Keys whose end it has not got. */
+  /** The keys of alerts whose resolution has not arrived. */
   readonly open = new Set<string>();
 }
 
 interface Stretch {
   readonly since: number;
-  /** Another one begins another stretch. */
+  /** The period restarts when this value changes. */
   readonly under: string;
 }
 
@@ -57,7 +58,7 @@ export class SimAlerts {
   readonly #cluster: Cluster;
   readonly #rng: Rng;
   readonly #receivers = new Map<string, Receiver>(channels.map((name) => [name, new Receiver()]));
-  /** By the id of an alert, of all that were ever seen in the store. */
+  /** Every alert ever seen in the store, by ID. */
   readonly #stored = new Map<string, { readonly key: string; readonly isEvent: boolean }>();
   readonly #sent = new Set<string>();
   readonly #lasted = new Set<string>();
@@ -145,7 +146,7 @@ export class SimAlerts {
     return alerts;
   }
 
-  /** Undefined: no server leads with a current copy. */
+  /** Returns undefined if there is no leader with an up-to-date replica. */
   #incidents(): Incident[] | undefined {
     const running = this.#cluster.servers.find(({ isLeading }) => isLeading)?.running;
     if (running === undefined || running.process.isPaused || running.api.replica.staleReason !== '') return;
@@ -185,12 +186,13 @@ export class SimAlerts {
     this.#stretches = stretches;
   }
 
-  /** What receivers still lack. */
+  /** The messages that the receivers are still owed. */
   get missing(): string[] {
     const present = new Set(this.#incidents()?.flatMap(({ key, covers }) => [key, ...covers]));
     const isSilent = this.#cluster.world.clock.now() - this.#heartbeatAt > 65_000;
     const lacks = [...this.#receivers].flatMap(([name, { heard, open }]) => {
-      // A channel hears nothing of its own failure. A server that was only cut off drops what it could not send.
+      // A channel is not notified of its own failure. A server that was only partitioned drops the messages it could
+      // not send.
       const isOwed = (key: string) =>
         key !== `alert.channel ${name}` && (name === 'steady' || !key.startsWith('quorum.'));
       return [

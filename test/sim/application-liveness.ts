@@ -1,4 +1,4 @@
-/** What the leader's loops must have finished some time after the last fault. It reads the store, and no server's copy. */
+/** Checks that the leader's loops finish their work after the last fault. Reads the store directly, not a replica. */
 
 import type { Application, Revision } from '../../src/model/application-record.ts';
 import type { ClusterBackup } from '../../src/model/cluster-backup.ts';
@@ -123,7 +123,10 @@ function autoscaleProblems(cluster: Cluster): string[] {
   });
 }
 
-/** The later image was tried once. A fault may have made it fail, or may have kept Skep from pinning the first one. */
+/**
+ * The newer image must have been tried once. A fault may have failed the attempt, or kept Skep from pinning the first
+ * image.
+ */
 function watchProblems(cluster: Cluster): string[] {
   const feed = lrpsOf(cluster).find(({ guid }) => guid === 'feed');
   if (feed === undefined) return [];

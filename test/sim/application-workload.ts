@@ -1,6 +1,6 @@
 /**
- * Operators who give work to the leader's loops. They apply and change the application `shop` with its routes, set the
- * secret of the LRP `reader`, move the CPU target of the LRP `busy`, and let Skep update the image of `feed`.
+ * Simulated operators who generate work for the leader's loops. They deploy and change `shop` and its routes, set the
+ * secret of `reader`, change the CPU target of `busy`, and enable automatic image updates for `feed`.
  */
 
 import { routes } from '../../src/api/endpoints.ts';
@@ -23,7 +23,7 @@ const update = { steadyMs: 1_000, watchMs: 1_000, timeoutMs: 40_000 };
 const token = { params: { name: 'token' }, query: { kind: 'secret' } } as const;
 const watchImage = { everyMs: 60_000, autoUpdate: '00:00-24:00' };
 const busy = 'busy' as ProcessGuid;
-/** An operator sees what one command did before the next. */
+/** Gives each command time to take effect before the next retry. */
 const mendEveryMs = 5_000;
 
 export class ApplicationWorkload {
@@ -40,7 +40,7 @@ export class ApplicationWorkload {
   /** Calls the API every few seconds until the signal aborts. */
   async run(meanMs: number, signal: AbortSignal): Promise<void> {
     const { cluster, rng } = this.#client;
-    // Nothing can be planned before the cells are there.
+    // Wait first, because nothing can be planned until the cells have registered.
     while (await pause(cluster.world.clock, 1_000 + Math.floor(rng.next() * 2 * meanMs), signal)) {
       const chance = rng.next();
       if (chance < 0.2 && !this.#has('feed')) this.#run('feed', { image: 'feed:1.1', watchImage });
@@ -56,7 +56,7 @@ export class ApplicationWorkload {
     }
   }
 
-  /** Repeats what has failed and said so. What a loop has forgotten stays undone. */
+  /** Retries only operations that reported a failure, so work that a loop silently dropped stays undone. */
   mend(): void {
     const { cluster } = this.#client;
     const now = cluster.world.clock.now();
@@ -156,7 +156,7 @@ export class ApplicationWorkload {
     });
   }
 
-  /** Each container uses half a core. So one target needs the most instances, and the other the fewest. */
+  /** Each container uses half a core, so one target scales to the maximum and the other to the minimum. */
   #setTarget(): void {
     const cpuPercent = this.#client.oneOf([20, 500]);
     const autoscale = { min: 1, max: 3, cpuPercent, downAfterMs: 5_000 };
@@ -172,7 +172,7 @@ export class ApplicationWorkload {
     this.#client.call(`run ${guid}`, (context, call) => operations.desireLrp(context, { body }, call));
   }
 
-  /** No cell may use the network of its host, so none sends the callback, and the loop stores that. */
+  /** No cell allows host networking, so none sends the callback, and the loop records that. */
   #callBack(): void {
     const guid = `calls-${++this.#tasks}`;
     const own = { networkMode: 'host', completionCallbackUrl: 'http://receiver.test' };

@@ -1,4 +1,4 @@
-/** Calls the real handlers of some server. Every refusal must be an error of the catalogue, and every call must end. */
+/** Calls the real handlers on a random server. Every error must be from the catalogue, and every call must finish. */
 
 import { SkepError } from '../../src/base/core/errors.ts';
 import { intBetween, type Rng } from '../../src/base/core/rng.ts';
@@ -6,7 +6,7 @@ import { defaults } from '../../src/model/defaults.ts';
 import type { ApiContext, Call } from '../../src/server/context.ts';
 import type { Cluster } from './cluster.ts';
 
-/** Every handler promises to end sooner. */
+/** Every handler must finish within this time. */
 const callMaxMs = defaults.changeCallMs;
 
 export interface CallStats {
@@ -20,7 +20,7 @@ export class Client {
   readonly stats: CallStats = { calls: 0, acknowledged: 0, refused: 0, unanswered: 0 };
   readonly cluster: Cluster;
   readonly rng: Rng;
-  /** Calls that have not ended. */
+  /** Calls in flight. */
   readonly open = new Set<AbortController>();
 
   constructor(cluster: Cluster, rng: Rng) {
@@ -28,7 +28,7 @@ export class Client {
     this.rng = rng;
   }
 
-  /** Calls a server that runs; the answer of one that dies or stops meanwhile is never heard. */
+  /** Calls a running server. If it dies or stops in the meantime, the response never arrives. */
   call(what: string, work: (context: ApiContext, call: Call) => Promise<unknown>): void {
     const { world, servers, fail } = this.cluster;
     const server = this.oneOf(servers.filter(({ running }) => running !== undefined));

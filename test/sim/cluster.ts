@@ -1,6 +1,6 @@
 /**
- * The whole cluster in memory: servers on one store, hosts with engines and agents, the network between them,
- * and the checkers that watch it all. Nothing in it happens but on the clock it is given.
+ * A complete in-memory cluster: servers sharing one store, hosts with engines and agents, the network, and the
+ * checkers. Everything is driven by the given clock.
  */
 
 import type { Clock } from '../../src/base/clock.ts';
@@ -37,19 +37,19 @@ export interface ClusterOptions {
   readonly log: EventLog;
   readonly servers: number;
   readonly cells: number;
-  /** One zone and cells of one size; else both are drawn. */
+  /** Use one zone and equally sized cells. Otherwise both are random. */
   readonly alike?: boolean | undefined;
   /** Cells have disks for volumes, and containers write to them. */
   readonly hasVolumes?: boolean | undefined;
-  /** Servers and cells have what the work of all leader loops needs, and leaders are deposed while a loop writes. */
+  /** Enables everything that the leader loops need, and deposes leaders while a loop is writing. */
   readonly hasApplications?: boolean | undefined;
-  /** How likely a request of a cell arrives twice. */
+  /** The probability that a cell's request arrives twice. */
   readonly duplicates: number;
-  /** How likely the answer of a call to the store is lost. */
+  /** The probability that a response from the store is lost. */
   readonly lostAnswers: number;
-  /** Begin with it: then `cells` does not count. */
+  /** The initial state. If set, `cells` is ignored. */
   readonly dump?: DumpedCluster | undefined;
-  /** What followed applications read. Absent: the repository of `site`. */
+  /** The repository for Git deployments. Defaults to that of `site`. */
   readonly git?: Git | undefined;
   fail(message: string): void;
 }
@@ -111,7 +111,7 @@ export class Cluster {
     this.checker.adopt();
   }
 
-  /** Before `start`: what ran when the dump was taken runs. */
+  /** Starts the containers that were running when the dump was taken. Call it before `start`. */
   async preload(): Promise<void> {
     for (const host of this.hosts) {
       const mine = this.#dump?.containers.filter(({ cellId }) => cellId === host.cellId) ?? [];
@@ -124,19 +124,22 @@ export class Cluster {
     for (const host of this.hosts) host.startAgent();
   }
 
-  /** What was started before may still misbehave. */
+  /** When `calm` was called. Containers started earlier may still misbehave. */
   get calmSince(): number {
     return this.#calmSince;
   }
 
-  /** No fault that is drawn by chance any more, and every image behaves. */
+  /** Stops random faults and makes every image healthy. */
   calm(): void {
     this.#calmSince = this.world.clock.now();
     healImages(this.world.images);
     for (const { faults } of this.servers) faults.lostAnswers = 0;
   }
 
-  /** No server reaches the store, and without a leader of its own no lease ends in it. Returns how it ends. */
+  /**
+   * Cuts all servers off from the store. Leases do not expire meanwhile, as the store has no leader. Returns a function
+   * that restores quorum.
+   */
   loseQuorum(): () => void {
     const turn = (by: 1 | -1): void => {
       for (const server of this.servers) {
@@ -215,7 +218,7 @@ export class Cluster {
       capacity,
       overheadMemoryMb: real?.overheadMemoryMb ?? drawnMb,
       servers,
-      // Only a cell that can keep volumes takes applications.
+      // Only cells that support volumes accept applications.
       disk: this.ledger || this.hasApplications ? new SimDisk(this.world) : undefined,
       watch: (who, process, isStopping) => this.containers.watch(who, process, isStopping),
     });
@@ -233,7 +236,7 @@ export class Cluster {
   }
 }
 
-/** No server is called as a cell is: the network knows hosts by name. */
+/** Server names must differ from cell names, because the network identifies hosts by name. */
 function serverNames(count: number, dump: DumpedCluster | undefined): string[] {
   const prefix = dump?.cells.some(({ cellId }) => /^s\d+$/.test(cellId)) ? 'server-' : 's';
   return Array.from({ length: count }, (_, n) => `${prefix}${n + 1}`);

@@ -1,6 +1,6 @@
 /**
- * Watches what agents do to containers: nothing is created, stopped or removed but for a cause that the store
- * knows, a task's action starts once in total, and an agent that ends leaves everything as it is.
+ * Checks what agents do to containers: every create, stop and remove must have a cause in the store, a task starts at
+ * most once, and a stopping agent changes nothing.
  */
 
 import type { ContainerIdentity } from '../../src/agent/core/container.ts';
@@ -24,7 +24,6 @@ export class ContainerChecker {
   readonly #options: ContainerCheckerOptions;
   readonly #hosts: SimHost[] = [];
   readonly #seen = new Map<SimHost, number>();
-  /** How often each task's action was started, over all hosts. */
   /** By instance guid: the containers that were created for it. Undefined is the main one. */
   readonly #made = new Map<string, Set<string | undefined>>();
   readonly #taskStarts = new Map<string, number>();
@@ -38,7 +37,7 @@ export class ContainerChecker {
     this.#seen.set(host, 0);
   }
 
-  /** What an agent asks for, before it is done. */
+  /** Checks an agent's engine calls before they run. */
   watch(host: SimHost, process: SimProcess, isStopping: () => boolean): EngineWatch {
     const calm = (verb: string): void => {
       if (isStopping()) this.#options.fail(`${host.name} asks the engine to ${verb} while its agent stops`);
@@ -64,7 +63,7 @@ export class ContainerChecker {
     };
   }
 
-  /** After every step of the simulation: takes note of what the engines did. */
+  /** Records the engines' new calls. Runs after every simulation step. */
   look(): void {
     for (const host of this.#hosts) {
       const { calls } = host.engine;
@@ -102,7 +101,7 @@ export class ContainerChecker {
     );
   }
 
-  /** An agent that has been told that an instance or attempt is over must not begin it. */
+  /** An agent must not start an instance or attempt that it knows has been withdrawn. */
   #knowsBetter(host: SimHost, process: SimProcess, identity: ContainerIdentity, verb: string): void {
     const { guid, index, instanceGuid } = identity;
     const withdrawnAt = this.#options.store.withdrawnAt.get(instanceGuid);
@@ -134,7 +133,7 @@ export class ContainerChecker {
       this.#options.fail(`${host.name} would ${verb} ${guid}/${index} ${instanceGuid}: the store wants it`);
   }
 
-  /** Still its cell's claim, not to be stopped, and not replaced by one that runs. */
+  /** Whether the instance is still claimed by its cell, not retiring, and without a running replacement. */
   #isClaimed(host: SimHost, { guid, index, instanceGuid }: ContainerIdentity): boolean {
     const { actual } = this.#options.store;
     const key = `/skep/v1/actual/${guid}/${index}`;

@@ -1,7 +1,6 @@
 /**
- * Crashes between every two writes: one story of a cluster is told again and again, and each time the leader dies
- * after another one of its writes, or an agent after another one of its engine's deeds, before it hears of it. In
- * the end everything is as wanted, each index runs exactly once, and nothing is left over.
+ * Replays one scenario with a crash at every point: the leader dies after each write in turn, or an agent after each
+ * engine call, before seeing the result. The cluster must converge, with each index running once and nothing left over.
  */
 import { expect, test } from 'vitest';
 import type { ProcessGuid } from '../../src/model/ids.ts';
@@ -9,7 +8,7 @@ import { operations } from '../../src/server/http/operations.ts';
 import { situation } from './liveness.ts';
 import { call, drain, Scenario } from './scenario.ts';
 
-/** Four instances are wanted, scaled down, and one cell is drained; asked of a server that is not the leader. */
+/** Starts four instances, scales down and drains a cell, all through a follower. */
 async function tell(scenario: Scenario): Promise<void> {
   const { leader } = scenario;
   const asked = scenario.cluster.servers.find((one) => one !== leader) ?? leader;
@@ -24,7 +23,7 @@ async function tell(scenario: Scenario): Promise<void> {
   await scenario.advance(5_000);
 }
 
-/** What died comes back; then everything must be as wanted. */
+/** Restarts whatever died, and asserts that the cluster converges. */
 async function settle(scenario: Scenario): Promise<void> {
   for (const server of scenario.cluster.servers) server.start();
   for (const host of scenario.cluster.hosts) host.startAgent();
@@ -44,7 +43,7 @@ async function settle(scenario: Scenario): Promise<void> {
 
 const open = (): Promise<Scenario> => Scenario.open({ servers: 2, cells: 3 });
 
-test('the leader dies after each of its writes in turn', async () => {
+test('converges whichever write the leader dies after', async () => {
   const calm = await open();
   const { leader } = calm;
   const before = leader.writes;
@@ -64,7 +63,7 @@ test('the leader dies after each of its writes in turn', async () => {
   }
 });
 
-test('an agent dies after each deed of its engine in turn', async () => {
+test('converges whichever engine call an agent dies after', async () => {
   for (const cellId of ['c1', 'c2']) {
     let hasDied = true;
     for (let count = 1; hasDied; count++) {
@@ -73,7 +72,7 @@ test('an agent dies after each deed of its engine in turn', async () => {
       const { agent } = host;
       host.dieAfterEngineCalls(count);
       const restart = (): void => host.startAgent();
-      // A host brings its agent up again after three seconds; without, a drain of it would wait for ever.
+      // Restart a dead agent every three seconds. Otherwise draining its host would never finish.
       const revive = (): void => {
         if (host.agent === undefined) restart();
         scenario.after(3_000, revive);
@@ -88,7 +87,7 @@ test('an agent dies after each deed of its engine in turn', async () => {
   }
 });
 
-test('an agent dies after each call of its engine, while an instance with sidecars starts and crashes', async () => {
+test('a crashing instance with sidecars recovers whichever engine call its agent dies after', async () => {
   const small = { image: 'web', memoryMb: 10, diskMb: 10 };
   const sidecars = [
     { ...small, name: 'vpn' },

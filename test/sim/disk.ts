@@ -65,7 +65,7 @@ export class SimDisk {
     };
     const copier = fakeCopier(folders, process.clock);
     this.copier = copier;
-    // From a moment to longer than a short limit of the pause.
+    // Ranges from nearly instant to longer than a short pause limit.
     copier.state.runMs = Math.round(10 * 200 ** this.#rng.next());
     const lacking = (): never => {
       throw new SkepError('InvalidConfig', 'a simulated cell makes no archives');

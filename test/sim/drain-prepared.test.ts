@@ -1,4 +1,4 @@
-/** The only writer of a volume with a driver stops in a drain only when the next cell has its image. */
+/** During a drain, the sole writer of a driver volume stops only after the next cell has its image. */
 import { expect, test } from 'vitest';
 import { routes } from '../../src/api/endpoints.ts';
 import type { ApiContext } from '../../src/server/context.ts';
@@ -6,7 +6,7 @@ import { operations } from '../../src/server/http/operations.ts';
 import { nfs } from '../kit/volumes/volume-play.ts';
 import { call, Scenario } from './scenario.ts';
 
-test('the drain says why it waits, and continues when the registry has the image again', async () => {
+test('a drain reports why it is waiting, and continues once the image is available again', async () => {
   const scenario = await Scenario.open({ servers: 1, cells: 2, hasApplications: true });
   const api = scenario.leader.running?.api as ApiContext;
   const volume = {

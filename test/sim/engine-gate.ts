@@ -1,6 +1,6 @@
 /**
- * The container engine as one run of an agent sees it: calls take time, answers reach the agent only while it
- * lives and is not paused. What was asked is done even if the agent dies or gives up meanwhile, as dockerd does.
+ * The container engine as one agent process sees it. Calls take time, and responses arrive only while the agent is
+ * alive and not paused. As with dockerd, a request completes even if the agent dies or gives up.
  */
 
 import type { ContainerSpec, Runtime, RuntimeInfo } from '../../src/agent/runtime.ts';
@@ -10,7 +10,7 @@ import { intBetween, type Rng } from '../../src/base/core/rng.ts';
 import type { FakeRuntime } from '../kit/cells/fake-runtime.ts';
 import { awaited, type SimProcess } from './process.ts';
 
-/** Hears what an agent asks for, before it is done. */
+/** Observes an agent's requests before they run. */
 export interface EngineWatch {
   create(spec: ContainerSpec): void;
   change(verb: 'start' | 'stop' | 'remove', id: string): void;
@@ -22,9 +22,9 @@ export interface EngineGateOptions {
   readonly rng: Rng;
   readonly engine: FakeRuntime;
   readonly watch: EngineWatch;
-  /** What this engine says of itself instead of the fake one's. */
+  /** Overrides for the fake engine's info. */
   readonly info?: Partial<RuntimeInfo> | undefined;
-  /** Called when the engine has done a change, before the agent hears of it. */
+  /** Called after the engine makes a change, before the agent receives the response. */
   done(): void;
 }
 

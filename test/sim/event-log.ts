@@ -1,7 +1,4 @@
-/**
- * What happened in a simulation, one line an event, readable by a human. The digest over all lines is what two
- * runs of one seed are compared by.
- */
+/** A human-readable simulation log with one line per event. Its digest is used to compare two runs of the same seed. */
 import { createHash } from 'node:crypto';
 import type { Log, LogFields } from '../../src/base/log.ts';
 
@@ -12,7 +9,7 @@ export class EventLog {
   readonly #now: () => number;
   readonly #print: ((line: string) => void) | undefined;
 
-  /** @param print gets every line at once, for a run that is watched */
+  /** @param print receives each line immediately, for live output */
   constructor(now: () => number, print?: (line: string) => void) {
     this.#now = now;
     this.#startMs = now();
@@ -28,12 +25,12 @@ export class EventLog {
     this.#print?.(line);
   }
 
-  /** Of all lines so far. */
+  /** Returns the hash of all lines so far. */
   digest(): string {
     return this.#digest.copy().digest('hex');
   }
 
-  /** The program's own log as lines of this one; what it says for debugging is left out. */
+  /** Returns a `Log` that writes to this event log, dropping debug messages. */
   logOf(who: string): Log {
     const add = (event: string, fields: LogFields = {}): void => {
       const told = Object.entries(fields).filter(([, value]) => value !== undefined);

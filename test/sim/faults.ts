@@ -1,6 +1,6 @@
 /**
- * What goes wrong in a simulation: a script drawn from the seed, and how each fault is done and undone. Which
- * kinds a run has is drawn too, because faults that are rare together are found apart.
+ * Generates a fault script from the seed, and injects and reverts each fault. Each run uses a random subset of the
+ * fault kinds, to reach cases that are rare when all are enabled.
  */
 
 import { SkepError } from '../../src/base/core/errors.ts';
@@ -59,11 +59,11 @@ export const faultKinds = [
 export type FaultKind = (typeof faultKinds)[number];
 
 export interface Fault {
-  /** Since the beginning. */
+  /** Relative to the start of the simulation. */
   readonly atMs: number;
   readonly forMs: number;
   readonly kind: FaultKind;
-  /** Decides what exactly it strikes; taken modulo whatever there is. */
+  /** Selects the target, modulo the number of candidates. */
   readonly pick: number;
 }
 
@@ -101,7 +101,7 @@ export function tellFault({ atMs, forMs, kind, pick }: Fault): string {
 const once = (target: string): Strike => ({ target, end: () => undefined });
 const chosen = <T>(all: readonly T[], pick: number): T | undefined => all[pick % Math.max(1, all.length)];
 
-/** Does it; returns what it struck and how it ends, or nothing when there is nothing to strike. */
+/** Injects a fault. Returns its target and a function that ends it, or undefined if there is no target. */
 export function strike(cluster: Cluster, { kind, pick, forMs }: Fault): Strike {
   const server = chosen(cluster.servers, pick);
   const host = chosen(cluster.hosts, pick);

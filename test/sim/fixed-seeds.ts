@@ -1,12 +1,13 @@
 /**
- * Simulations of fixed seeds. They are in two files, because a file runs in one process: so both processors have work.
+ * Simulations with fixed seeds. Each test file runs in one process, so they are split across two files to use both
+ * cores.
  */
 
 import { describe, test } from 'vitest';
 import { isLongRun } from '../kit/long-run.ts';
 import { firstApplicationSeed, firstSidecarSeed, firstVolumeSeed, report, simulate } from './simulate.ts';
 
-/** A plain `vitest run` takes 8, and CI 32 (scripts/test.sh). */
+/** 8 under plain `vitest run`, and 32 in CI (scripts/test.sh). */
 const seedCount = isLongRun ? 200 : Number(process.env['SKEP_SIM_SEEDS'] ?? 8);
 
 export async function runSeed(seed: number): Promise<void> {
@@ -15,9 +16,9 @@ export async function runSeed(seed: number): Promise<void> {
   throw new Error(`${report(result, 200)}\nagain: npm run sim -- --seed ${seed} --verbose`);
 }
 
-/** @param part the seeds are dealt out to two parts, 0 and 1 */
+/** @param part which half of the seeds to run */
 export function testFixedSeeds(part: 0 | 1): void {
-  // Of every sixteen, two have volumes, two have sidecars and four have applications. Both parts get as many.
+  // Of every sixteen seeds, two have volumes, two sidecars and four applications, split evenly between the parts.
   const rangeAt = (n: number): number => {
     if ([6, 7].includes(n % 16)) return firstVolumeSeed;
     if ([14, 15].includes(n % 16)) return firstSidecarSeed;
@@ -26,6 +27,6 @@ export function testFixedSeeds(part: 0 | 1): void {
   const seedAt = (n: number): number => 1_001 + n + rangeAt(n);
   const seeds = Array.from({ length: seedCount }, (_, n) => seedAt(n)).filter((_, n) => n % 2 === part);
   describe('a cluster under faults', () => {
-    test.each(seeds)('keeps its promises and heals: seed %i', runSeed);
+    test.each(seeds)('holds its invariants and recovers: seed %i', runSeed);
   });
 }

@@ -1,6 +1,6 @@
 /**
- * The simulation of a real cluster: three-cells.jsonl is what `skep debug state` wrote of one with sticky,
- * repelled, tagged, crashed and unplaced LRPs, a task and a cordoned cell.
+ * Simulates a real cluster from its `skep debug state` dump. three-cells.jsonl has sticky, anti-affine, tagged, crashed
+ * and unscheduled LRPs, a task and a cordoned cell.
  */
 import { readFileSync } from 'node:fs';
 import { describe, expect, test } from 'vitest';
@@ -15,13 +15,13 @@ const text = readFileSync(new URL('dumps/three-cells.jsonl', import.meta.url), '
 const dump = readDump(text);
 
 describe('a dumped cluster', () => {
-  test.each([1, 2, 3, 4, 5, 6])('keeps its promises and heals under faults: seed %i', async (seed) => {
+  test.each([1, 2, 3, 4, 5, 6])('holds its invariants and recovers from faults: seed %i', async (seed) => {
     const result = await simulate({ seed, minutes: 3, dump });
     if (result.failure !== undefined) throw new Error(report(result, 200));
     expect(result.stats.acknowledged).toBeGreaterThan(0);
   });
 
-  test('begins as it was: cells, rules and time are those of the dump, and what runs is adopted', async () => {
+  test("starts with the dump's cells, rules and time, and adopts its running containers", async () => {
     const rng = seededRng(1);
     const stage = new Stage({ rng, servers: 1, cells: 0, duplicates: 0, lostAnswers: 0, dump });
     const { cluster } = stage;
@@ -40,7 +40,7 @@ describe('a dumped cluster', () => {
     expect(before).toHaveLength(11);
     expect(running()).toEqual(expect.arrayContaining(before));
     const created = stage.log.lines.filter((line) => /engine: (create|stop)/.test(line));
-    // The preload's own creations are told in the first moment; the one that had crashed is tried again.
+    // Preloaded containers are logged at time zero. After that, only the crashed instance is retried.
     expect(created.filter((line) => !/^ +0\.0/.test(line)).every((line) => line.includes('crashes/0'))).toBe(
       true,
     );
@@ -53,7 +53,7 @@ describe('a dumped cluster', () => {
     ]);
   });
 
-  test.each([1, 2, 3])('goes on with a rebalance that was under way: seed %i', async (seed) => {
+  test.each([1, 2, 3])('resumes a rebalance that was in progress: seed %i', async (seed) => {
     const web = dump.containers.find(({ spec }) => spec.identity.guid === 'web')?.spec.identity;
     const to = dump.cells.find(({ cellId }) => cellId !== web?.cellId)?.cellId;
     const move = { guid: 'web', index: web?.index, instanceGuid: web?.instanceGuid, from: web?.cellId, to };
@@ -69,7 +69,7 @@ describe('a dumped cluster', () => {
     ['{"v":2,"rows":[]}', /no page of a dump/],
     ['{"v":1,"at":1,"rows":[]}', /holds no cell/],
     [text.replaceAll('/skep/v1/task/', '/skep/v9/task/'), /no key of this version/],
-  ])('%# what is no dump is refused', (broken, message) => {
+  ])('%# rejects an invalid dump', (broken, message) => {
     expect(() => readDump(broken)).toThrow(message);
   });
 });

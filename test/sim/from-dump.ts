@@ -1,6 +1,6 @@
 /**
- * A real cluster as the simulation begins with it: what `skep debug state` wrote, made into hosts, records and
- * containers. Who served and led is left behind, as are the leases: agents of the simulation register anew.
+ * Converts a `skep debug state` dump into a simulation's initial hosts, records and containers. Server, leader and
+ * lease records are dropped, because the simulated agents register again.
  */
 import type { ContainerSpec } from '../../src/agent/core/container.ts';
 import { lrpSpec, taskSpec } from '../../src/agent/core/container-spec.ts';
@@ -20,29 +20,29 @@ export interface DumpedContainer {
 }
 
 export interface DumpedCluster {
-  /** When it was taken: the simulation's time begins there. */
+  /** The time of the dump, at which the simulation starts. */
   readonly at: number;
   /** How many servers it had; at least 1. */
   readonly servers: number;
   readonly cells: readonly CellPresence[];
   readonly records: readonly { readonly key: string; readonly value: string }[];
-  /** What ran, in the order in which the engines are to number it. */
+  /** The running containers, in the order in which the engines must number them. */
   readonly containers: readonly DumpedContainer[];
-  /** Every image of an LRP; what runs works. */
+  /** Every LRP's image, scripted to be healthy. */
   readonly images: Images;
   readonly guids: readonly ProcessGuid[];
 }
 
 type Row = { readonly key: string; readonly value: unknown };
 
-/** What ends by itself, whatever the task's own image would do. */
+/** Stands in for a task's real image, and always exits on its own. */
 const jobImage = 'dumped-job';
 const worksAtOnce = { pullMs: 500, answers: () => 200, execs: () => ({ code: 0 }) } as const;
 
-/** Where a simulated host is reached. */
+/** Returns a simulated host's address. */
 export const addressOf = (place: number): string => `10.${place >> 16}.${(place >> 8) & 255}.${place & 255}`;
 
-/** Throws on what is not a dump, or has no cell. */
+/** Throws if the text is not a dump or has no cells. */
 export function readDump(text: string): DumpedCluster {
   const pages = dumpPages(text);
   const rows = pages.flatMap((page) => page.rows);
@@ -68,14 +68,14 @@ export function readDump(text: string): DumpedCluster {
   };
 }
 
-/** A dump has no values of secrets and files, so nothing could start with them. */
+/** A dump omits the values of secrets and files, so workloads that use them could not start. */
 const withoutSecrets = (field: string, value: unknown): unknown =>
   field === 'secrets' || field === 'files' ? undefined : value;
 
 const valuesOf = (rows: readonly Row[], kind: string): unknown[] =>
   rows.flatMap(({ key, value }) => (parseKey(key)?.kind === kind ? [value] : []));
 
-/** Gives every record that runs its container, by the id that the host's engine will give it. */
+/** Builds a container for each running record, with the ID that the host's engine will assign. */
 class Engines {
   readonly containers: DumpedContainer[] = [];
   readonly #desired: ReadonlyMap<string, DesiredLrp>;
@@ -87,7 +87,7 @@ class Engines {
     this.#addresses = new Map(cells.map(({ cellId }, place) => [cellId, addressOf(place)]));
   }
 
-  /** The record as the simulation has it; undefined: it has none of that kind. */
+  /** Converts a record for the simulation, or returns undefined to drop it. */
   take({ key, value }: Row): unknown {
     const kind = parseKey(key)?.kind;
     if (kind === undefined) throw new Error(`the dump holds ${key}, which is no key of this version`);

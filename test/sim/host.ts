@@ -1,7 +1,4 @@
-/**
- * A simulated host: a container engine that lives on its own, and an agent, the real cell, that can be killed,
- * paused and started again.
- */
+/** A simulated host: an independent container engine, and a real agent that can be killed, paused and restarted. */
 
 import { type Cell, type CellOptions, startCell } from '../../src/agent/cell.ts';
 import type { Rebooter } from '../../src/agent/reboots.ts';
@@ -23,7 +20,7 @@ import { SimSecretDirectory } from './secret-directory.ts';
 import { SimSteps } from './steps.ts';
 import type { World } from './world.ts';
 
-/** How long an agent that is told to stop may take. */
+/** The agent's shutdown timeout. */
 const stopMs = 3_000;
 
 interface Agent {
@@ -37,14 +34,14 @@ export interface HostOptions {
   readonly name: string;
   readonly zone: string;
   readonly capacity: Resources;
-  /** Of each container. */
+  /** The memory overhead per container. */
   readonly overheadMemoryMb: number;
   readonly servers: readonly string[];
-  /** Of a real host: what it said of itself, and where it is reached here. */
+  /** For a host from a dump: its recorded presence and its simulated address. */
   readonly real?: { readonly presence: CellPresence; readonly address: string } | undefined;
-  /** Absent: it keeps no volumes. */
+  /** Omit for a host without volumes. */
   readonly disk?: SimDisk | undefined;
-  /** What an agent asks of the engine passes here first; `stopping` when it was told to end. */
+  /** Observes the agent's engine calls before they run. `isStopping` is true during shutdown. */
   watch(host: SimHost, process: SimProcess, isStopping: () => boolean): EngineWatch;
 }
 
@@ -61,7 +58,7 @@ export class SimHost {
   readonly #options: HostOptions;
   #agent: Agent | undefined;
   #secrets = new SimSecretDirectory();
-  /** Set it before the agent starts. Absent: the engine makes no volumes for the `VOLUME`s of images. */
+  /** Set it before the agent starts. If unset, the engine creates no anonymous volumes. */
   imageVolumes: SimImageVolumes | undefined;
   /** How long a reboot takes. Set it before the agent starts, or the host cannot be rebooted. */
   bootMs: number | undefined;
@@ -90,7 +87,7 @@ export class SimHost {
     return this.#agent;
   }
 
-  /** What ran before the simulation began. */
+  /** Starts the containers that were running before the simulation began. */
   async preload(specs: readonly ContainerSpec[]): Promise<void> {
     const { signal } = new AbortController();
     for (const spec of specs) await this.engine.start(await this.engine.create(spec, { signal }), { signal });
@@ -167,12 +164,12 @@ export class SimHost {
     };
   }
 
-  /** SIGKILL: the containers run on, whatever the agent was about. */
+  /** Simulates SIGKILL. The containers keep running. */
   killAgent(): void {
     this.#endAgent('is killed', false);
   }
 
-  /** The agent is killed once the engine has done so many more changes for it, before it hears of the last. */
+  /** Kills the agent after `count` more engine changes, before it receives the last response. */
   dieAfterEngineCalls(count: number): void {
     this.#callsLeft = count;
   }
@@ -183,7 +180,7 @@ export class SimHost {
     this.killAgent();
   }
 
-  /** SIGTERM. */
+  /** Simulates SIGTERM. */
   stopAgent(): void {
     const agent = this.#agent;
     if (agent === undefined) return;
@@ -196,7 +193,7 @@ export class SimHost {
     this.#options.world.clock.after(stopMs, end);
   }
 
-  /** The power goes: the agent and every process of every container end. */
+  /** Simulates a power failure, which kills the agent and all containers. */
   lose(): void {
     this.#options.world.network.dark.add(this.name);
     this.#endAgent('loses its power', true);

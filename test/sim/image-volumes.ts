@@ -1,4 +1,4 @@
-/** The volumes that the engine of a simulated host makes for the `VOLUME`s of images, and the cell's notes on them. */
+/** The anonymous volumes that a simulated engine creates for image `VOLUME`s, and the cell's records of them. */
 import type { CellOptions } from '../../src/agent/cell.ts';
 import type { Runtime } from '../../src/agent/runtime.ts';
 import type { NotedVolume } from '../../src/agent/volumes/core/image-volumes.ts';
@@ -10,7 +10,7 @@ const lacking = (): never => {
 };
 
 export class SimImageVolumes {
-  /** The files of each, by its name. */
+  /** The files in each volume, by volume name. */
   readonly files = new Map<string, Map<string, string>>();
   readonly #engine: FakeRuntime;
   #notes: readonly NotedVolume[] = [];

@@ -1,4 +1,4 @@
-/** The images of a simulation and how their containers behave, while there are faults and after. */
+/** The simulation's images, and how their containers behave during and after the fault period. */
 import { SkepError } from '../../src/base/core/errors.ts';
 import type { Check } from '../../src/model/check.ts';
 import type { ImageScript } from '../kit/cells/fake-container.ts';
@@ -7,13 +7,13 @@ export type Images = Record<string, ImageScript>;
 
 /** What LRPs run. `sick` stops answering its health check, `flaky` crashes, `missing` cannot be pulled. */
 export const lrpImages = ['web', 'web', 'slow', 'stubborn', 'checked', 'sick', 'flaky', 'missing'] as const;
-/** What tasks run: they end by themselves, or not before they are told to. */
+/** Task images. They either exit on their own or run until cancelled. */
 export const taskImages = ['job', 'job', 'failing-job', 'long-job', 'endless-job', 'missing-job'] as const;
 
 export const checkedPort = 8080;
 export const tcpCheck: Check = { kind: 'tcp', port: checkedPort, timeoutMs: 1_000, intervalMs: 10_000 };
 
-/** How long a flaky one runs. */
+/** How long a `flaky` container runs before it crashes. */
 export const flakyMs = 25_000;
 
 const answersSoon: ImageScript = { answers: (_port, sinceMs) => (sinceMs > 2_000 ? 200 : undefined) };
@@ -46,7 +46,7 @@ export function faultyImages(): Images {
   };
 }
 
-/** From now on everything works: what starts anew runs, and what is unwell gets well. */
+/** Fixes all images, so that new containers work and unhealthy ones recover. */
 export function healImages(images: Images): void {
   Object.assign(images, {
     sick: answersSoon,
@@ -57,7 +57,7 @@ export function healImages(images: Images): void {
   });
 }
 
-/** Whether an agent may stop such a container because it is unwell. */
+/** Whether an agent may stop a container of this image as unhealthy. */
 export function mayBeUnhealthy(image: string): boolean {
   return image === 'sick';
 }

@@ -1,6 +1,6 @@
 /**
- * Signs for the internal CA of a simulation. The real maker works on other threads, and the virtual clock does not wait
- * for those. This one answers at once. Its certificates are valid X.509, because the keeper reads them.
+ * A synchronous certificate issuer for the simulation's internal CA. The real one uses other threads, which the virtual
+ * clock does not wait for. The certificates are valid X.509, because the keeper parses them.
  */
 import { createPublicKey, generateKeyPairSync, sign, X509Certificate } from 'node:crypto';
 import type { CertificateMaker, Subject, Validity } from '../../src/base/certificates.ts';

@@ -1,6 +1,6 @@
 /**
- * Containers write numbered rows into the sets that they mount, and each row is acknowledged at once. The ledger knows
- * what every set must hold. It compares that with the disks and the records, whenever either may have changed.
+ * Containers write numbered rows to the data sets they mount, and each row is acknowledged immediately. The ledger
+ * tracks what every set must contain, and checks the disks and records whenever they may have changed.
  */
 import type { ContainerIdentity, MountedSet } from '../../src/agent/core/container.ts';
 import type { Volume } from '../../src/model/volume.ts';
@@ -10,47 +10,50 @@ import type { Cluster } from './cluster.ts';
 import type { SimHost } from './host.ts';
 
 const writeEveryMs = 500;
-/** While its agent works. An engine that is away may stretch a pause far beyond its limit. */
+/** The longest pause allowed while the agent is working. An engine outage can stretch a pause far beyond its limit. */
 const pausedMaxMs = 90_000;
 const file = 'ledger';
 
-/** A set that counts, or that once did. */
+/** A data set that is or was a volume's active copy. */
 interface Counted {
   readonly name: string;
   readonly volumeId: string;
   readonly cellId: string;
   readonly epochs: Set<number>;
   rows: string;
-  /** An operator has left it while its cell was out of reach, so containers may go on there until the cell hears of it. */
+  /**
+   * An operator switched away from it while its cell was unreachable, so containers may keep writing until the cell
+   * finds out.
+   */
   isForsaken: boolean;
 }
 
-/** What an operator read before making a set count. */
+/** What the operator was told before activating a data set. */
 export interface Stated {
-  /** The set has all writes before this time. Absent: it has those that were made on it. */
+  /** The set has all writes before this time. If unset, it has the writes that were made to it. */
   readonly at?: number | undefined;
-  /** It is from before the last change of the data. */
+  /** The set predates the volume's last switch of data. */
   readonly isOlder?: boolean;
 }
 
 export class Ledger {
   /** By name. */
   readonly volumes = new Map<string, Volume>();
-  /** By the id of the set. */
+  /** Keyed by data set ID. */
   readonly stated = new Map<string, Stated>();
-  /** The ids of volumes and sets that an operator has asked to delete. `true`: with `--lost`. */
+  /** The IDs of volumes and sets that an operator asked to delete. The value is true for `--lost`. */
   readonly unwanted = new Map<string, boolean>();
-  /** The ids of sets that went with their disk. */
+  /** The IDs of sets that were lost with their disk. */
   readonly burnt = new Set<string>();
-  /** Hears of each change of a record. */
+  /** Called when a volume record changes. */
   onChange: (before: Volume, after: Volume) => void = () => undefined;
   readonly #cluster: Cluster;
-  /** Those of `unwanted` that the store has given up. */
+  /** The IDs in `unwanted` that have been removed from the store. */
   readonly #doomed = new Set<string>();
   readonly #counted = new Map<string, Counted>();
-  /** By the id of the volume: which set counted since when. */
+  /** Which set became active when, by volume ID. */
   readonly #history = new Map<string, { readonly setId: string; readonly since: number }[]>();
-  /** By the number of the row. */
+  /** Indexed by row number. */
   readonly #writtenAt: number[] = [];
   readonly #pausedSince = new Map<FakeContainer, number>();
 
@@ -98,7 +101,7 @@ export class Ledger {
     this.write(host, container);
   }
 
-  /** One row, into all that it may write to. */
+  /** Writes one row to every volume that the container can write to. */
   write(host: SimHost, container: FakeContainer): void {
     const { state, isPaused, spec } = container;
     if (state !== 'running' || isPaused === true) return;
@@ -140,7 +143,7 @@ export class Ledger {
     if (this.pausedMs(container) > pausedMaxMs) this.#cluster.fail(`${whoIs(host, container)} stays paused`);
   }
 
-  /** An epoch has one set, and an instance has one container on it. */
+  /** Checks that each epoch has one writable set, and that each instance has one container on it. */
   #checkAlone(host: SimHost, container: FakeContainer, writers: Map<string, string>): void {
     const { volumes = [], guid, index } = container.spec.identity;
     for (const { volumeId, setId, epoch } of volumes.filter(({ isReadOnly }) => !isReadOnly)) {
@@ -161,7 +164,7 @@ export class Ledger {
     return this.#cluster.hosts.find((host) => host.cellId === cellId)?.disk?.folders.sets.get(setId);
   }
 
-  /** What has counted stays as its containers left it, and its volume names it. */
+  /** Checks that a set that was ever active is intact and still referenced by its volume. */
   #checkKept(setId: string, { name, volumeId, cellId, rows }: Counted): void {
     if (this.#doomed.has(setId) || this.#doomed.has(volumeId)) return;
     const set = this.#setOn(cellId, setId);
@@ -212,7 +215,7 @@ export class Ledger {
       fail(`${before.name} is removed under ${whoIs(home, user)}`);
   }
 
-  /** The set counts from now on. It may lack only the rows of which an operator was told. */
+  /** Checks a newly active set. It may lack only the rows that the operator was warned about. */
   #begins(volume: Volume, cellId: string, oldId: string | undefined, old: Counted | undefined): void {
     const { name, id: volumeId, data } = volume;
     const set = this.#setOn(cellId, data);
@@ -230,7 +233,7 @@ export class Ledger {
       .split(' ')
       .filter((row) => !has.has(row) && (this.#writtenAt[Number(row)] ?? 0) < at);
     if (this.#doomed.has(data)) this.#cluster.fail(`${data} counts as ${name}, but was removed`);
-    // The folder of a new volume may be made again, until it has counted.
+    // A new volume's directory may be recreated until it first becomes active.
     if (set !== undefined && !this.#counted.has(data)) this.burnt.delete(data);
     if (!this.burnt.has(data)) {
       if (set?.label.isComplete !== true)

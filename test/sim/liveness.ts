@@ -1,6 +1,6 @@
 /**
- * What must be true some time after the last fault: what is wanted is what runs, on record and in the engines,
- * and what is not as wanted has a reason that an operator can read.
+ * Liveness checks for after the last fault: the records and engines match the desired state, and any exception has a
+ * reason that an operator can see.
  */
 import type { ActualLrp } from '../../src/model/actual-lrp.ts';
 import type { CellPresence } from '../../src/model/cell.ts';
@@ -20,9 +20,9 @@ import { flakyMs } from './images.ts';
 import { volumeProblems } from './volume-liveness.ts';
 
 export interface Situation {
-  /** What is not as it should be, one sentence each. */
+  /** The deviations from the desired state, one sentence each. */
   readonly problems: readonly string[];
-  /** Until then crashed instances wait by policy, or some will yet crash; undefined: none does. */
+  /** When the last restart backoff or expected crash is due, or undefined if there is none. */
   readonly waitsUntil: number | undefined;
 }
 
@@ -43,7 +43,7 @@ export function situation(cluster: Cluster): Situation {
   return { problems, waitsUntil: waits.length === 0 ? undefined : Math.max(...waits) };
 }
 
-/** When those crash that were started while images still misbehaved. */
+/** Returns the crash times of containers that were started while their image was still faulty. */
 function crashesToCome({ hosts, calmSince }: Cluster): number[] {
   const starts = hosts
     .flatMap(({ engine }) => engine.running())
@@ -75,7 +75,7 @@ function serverProblems({ servers, hosts, store, checker }: Cluster): string[] {
   return problems;
 }
 
-/** Whether a server's copy says what the store says, key by key. */
+/** Whether a server's replica matches the store, key by key. */
 function sameCopy(state: ClusterState, store: MemoryStore): boolean {
   const { actual, desired, tasks, cells, cellSpecs } = state;
   const slots = [...actual.values()].flatMap((indexes) => [...indexes.values()]);
@@ -165,7 +165,7 @@ function runsOnce(cluster: Cluster, record: ActualLrp): boolean {
   return mine?.length === 1 + sidecars.length && main?.length === 1 && main[0]?.id === record.containerId;
 }
 
-/** Whether something that is there must not share its cell with it. */
+/** Whether an instance on the cell has an anti-affinity rule against this LRP. */
 function isRepelled({ actual, desired }: Cluster['checker'], cellId: string, { guid }: DesiredLrp): boolean {
   return [...actual.values()].some((other) => {
     if (other.cellId !== cellId) return false;
@@ -174,8 +174,8 @@ function isRepelled({ actual, desired }: Cluster['checker'], cellId: string, { g
 }
 
 /**
- * A cell where such a container would find a place.
- * @param own the only one that it may run on
+ * Returns a cell that could run an instance of this LRP.
+ * @param own restricts the search to this cell
  */
 function roomFor({ hosts, checker, store }: Cluster, lrp: DesiredLrp, own?: CellId): string | undefined {
   return hosts.find(({ cellId, capacity }) => {
@@ -192,19 +192,19 @@ function roomFor({ hosts, checker, store }: Cluster, lrp: DesiredLrp, own?: Cell
   })?.name;
 }
 
-/** Records of indexes that nobody wants, and of lost instances whose cells are back. */
+/** Finds records of indexes that are no longer desired, and of lost instances whose cells have returned. */
 function strayRecords({ checker, store }: Cluster): string[] {
   return [...checker.actual.values()].flatMap(({ guid, index, presence, state, domain }) => {
     const desired = checker.desired.get(`/skep/v1/desired/${guid}`);
     if (presence !== 'ORDINARY') return [`${guid}/${index} still has a ${presence} record (${state})`];
-    // Nobody deletes what belongs to a domain whose owner has not been heard of.
+    // Records in a stale domain are never deleted.
     const isStale = store.get(domainKey(domain)) === undefined;
     const isExpected = isStale || (desired !== undefined && isWanted(desired, index));
     return isExpected ? [] : [`${guid}/${index} has a record (${state}) and is not wanted`];
   });
 }
 
-/** Containers that run and belong to nothing. */
+/** Finds orphaned containers. */
 function containerProblems({ hosts, checker }: Cluster): string[] {
   return hosts.flatMap(({ name, cellId, engine }) => {
     const isOwned = ({ spec: { identity } }: FakeContainer): boolean => {
@@ -232,7 +232,7 @@ function taskProblems({ checker, hosts, calmSince }: Cluster): string[] {
     if (state === 'COMPLETED' || state === 'RESOLVING') return [];
     const host = hosts.find((one) => one.cellId === cellId);
     const container = host?.engine.running().find(({ spec }) => spec.identity.instanceGuid === attempt);
-    // It only ends when somebody cancels it.
+    // This task runs until it is cancelled.
     const isEndless = image === 'endless-job' && (container?.startedAt ?? Infinity) <= calmSince;
     if (state === 'RUNNING' && isEndless) return [];
     return [`task ${guid} is ${state}${cellId === undefined ? '' : ` on ${cellId}`}`];

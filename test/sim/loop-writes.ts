@@ -1,4 +1,4 @@
-/** Holds the leader's loops to the rule that only the leader's writes count, and deposes leaders while they write. */
+/** Checks that only the current leader's loops can write, and deposes leaders mid-write. */
 import { intBetween } from '../../src/base/core/rng.ts';
 import type { Mutation } from '../../src/store/bbs.ts';
 import { leaderKey } from '../../src/store/core/keys.ts';
@@ -7,7 +7,7 @@ import type { Cluster } from './cluster.ts';
 export interface LoopWrite {
   readonly server: string;
   readonly loop: string;
-  /** Empty: it is no commit, so it compares nothing. */
+  /** Empty for a write that is not a commit and so has no comparisons. */
   readonly mutations: readonly Mutation[];
 }
 
@@ -33,8 +33,8 @@ export function checkLoopWrite(
 }
 
 /**
- * Another server takes over while a write is on its way. Faults by the clock seldom hit that moment. The chance falls
- * with each write of a loop, so that loops which write little meet it too. Returns how much later the write arrives.
+ * Randomly lets another server take over while a write is in flight, a moment that timed faults rarely hit. The chance
+ * starts high and falls with each write, so quiet loops are covered too. Returns the write's extra delay.
  */
 export function ambush({ servers, world, calmSince }: Cluster, server: string, sentBefore: number): number {
   const { rng, clock } = world;

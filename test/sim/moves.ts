@@ -1,6 +1,6 @@
 /**
- * The legal moves of records, written down once more, independently of src/model: each function says what is
- * wrong with a change of one record, or nothing. Source: reference/diego.md 1.2, 1.3 and 1.9.
+ * The legal record transitions, restated independently of src/model. Each function returns the violation in one
+ * record's change, if any. Source: reference/diego.md 1.2, 1.3 and 1.9.
  */
 import type { ActualLrp } from '../../src/model/actual-lrp.ts';
 import { wentDownWithHost } from '../../src/model/crash-cause.ts';
@@ -13,9 +13,9 @@ export interface ActualChange {
   readonly after: ActualLrp | undefined;
   /** The records that the same transaction replaces or deletes. */
   readonly taken: readonly ActualLrp[];
-  /** The cell of the record before has no presence, or is drained. */
+  /** Whether the previous record's cell is absent or drained. */
   readonly isLost: boolean;
-  /** Its LRP is meant to end. */
+  /** Whether the LRP runs to completion. */
   readonly isOneShot?: boolean;
   readonly now: number;
 }
@@ -37,9 +37,9 @@ export function actualFault(change: ActualChange): string | undefined {
   return movedFault(change, before, after);
 }
 
-/** A new record is UNCLAIMED, or was under the other key until now. */
+/** A new record must be UNCLAIMED, or have moved from another key. */
 function createdFault({ taken, isOneShot }: ActualChange, after: ActualLrp): string | undefined {
-  // The suspect of a one-shot service has ended on a cell that is back. A record of an end names no instance.
+  // A suspect one-shot instance finished on a cell that has returned. A finished record has no instance guid.
   const hasEnded = after.state === 'COMPLETED' || (after.state === 'CRASHED' && after.isFinal === true);
   if (isOneShot && hasEnded && taken.some((lrp) => lrp.presence === 'SUSPECT' && holds(lrp)))
     return undefined;
@@ -55,7 +55,10 @@ function deletedFault({ isLost, taken }: ActualChange, before: ActualLrp): strin
   return taken.length > 1 ? undefined : `deleted while ${before.state} on a present cell, not retired`;
 }
 
-/** Another history takes the place: a suspect that returned, or a fresh record, maybe claimed, beside a new suspect. */
+/**
+ * Checks a record from a different epoch. It must be a returning suspect, or a fresh (possibly claimed) record
+ * alongside a new suspect.
+ */
 function replacedFault(
   { isLost, taken }: ActualChange,
   before: ActualLrp,
@@ -69,7 +72,7 @@ function replacedFault(
   return isLost ? undefined : 'replaced although its cell is present';
 }
 
-/** A new secret, an update or a restart, and the return to a definition that has completed. */
+/** The transitions caused by a new secret, an update, a restart, or a rollback to a completed definition. */
 const oneShotMoves = new Set([
   'COMPLETED → COMPLETED',
   'CRASHED → CRASHED',
@@ -103,7 +106,7 @@ function movedFault(
       // A reboot resets the count, so only the history shows a second one.
       if (wentDownWithHost(after.crashCause) && after.crashes?.at(-1)?.at !== before.crashes?.at(-1)?.at)
         return undefined;
-      // An instance with data on its cell keeps a record when it has stopped, which names that cell.
+      // A stopped instance with local data keeps a record that names its cell.
       if (before.retire !== undefined && (after.home ?? after.imageData?.cellId) === before.cellId)
         return undefined;
       if (before.crashReason !== after.crashReason || isLost) return undefined;
@@ -121,9 +124,9 @@ export interface TaskChange {
   readonly before: Task | undefined;
   readonly after: Task | undefined;
   readonly isLost: boolean;
-  /** Somebody asked to delete it. */
+  /** Whether the task's deletion was requested. */
   readonly mayGo: boolean;
-  /** The same transaction gives this attempt another name, or takes it from another name. */
+  /** Whether the same transaction moves this attempt to or from another task name. */
   readonly isRenamed: boolean;
   readonly now: number;
 }
@@ -136,7 +139,7 @@ export function taskFault(change: TaskChange): string | undefined {
     if (before.state !== 'COMPLETED' && before.state !== 'RESOLVING') return `deleted while ${before.state}`;
     const kept = now - (before.firstCompletedAt ?? 0);
     const mustStay = before.failed ? defaults.failedTaskKeptMs : defaults.taskKeptMs;
-    // A schedule decides itself how long the logs of its runs stay.
+    // A schedule has its own retention for its runs' logs.
     return mayGo || before.schedule !== undefined || kept >= mustStay
       ? undefined
       : `deleted ${kept} ms after its completion`;
@@ -182,7 +185,7 @@ export function desiredFault(
   if (before.removedAt !== undefined) return 'changed after it was removed';
   if (before.epoch !== after.epoch) return 'overwritten by another of the same name';
   const steps = after.modificationIndex - before.modificationIndex;
-  // One update may change the number of instances and the definition. Each counts.
+  // One update may change both the instance count and the definition. Each increments the index.
   const isBoth = before.instances !== after.instances && before.generation !== after.generation;
   return steps === 1 || (isBoth && steps === 2) ? undefined : `modification index rose by ${steps}`;
 }

@@ -1,7 +1,7 @@
 /**
- * The network between cells and servers: a path for each direction between two hosts, which can be cut or
- * slow, and sockets over them that behave as WebSockets over TCP do. What is sent over a cut path is not lost
- * but late; the ends notice by their own pings, each for itself.
+ * The simulated network between cells and servers. Each direction between two hosts can be cut or slowed, and sockets
+ * behave like WebSockets over TCP. Data on a cut path is delayed, not lost, and each end detects the cut with its own
+ * pings.
  */
 import { cellStreamPath } from '../../src/api/cells/cell-protocol.ts';
 import type { Clock } from '../../src/base/clock.ts';
@@ -15,13 +15,13 @@ import { type Frame, Wire } from './wire.ts';
 
 /** One direction between two hosts. */
 export interface Path {
-  /** How many faults cut it now. */
+  /** The number of faults currently cutting this path. */
   cuts: number;
-  /** Added to every message; a random share of it is. */
+  /** The maximum random delay added to each message. */
   delayMs: number;
 }
 
-/** What answers at a server's address. */
+/** Accepts connections at a server's address. */
 export interface Listener {
   readonly process: SimProcess;
   accept(cellId: CellId, socket: Socket): void;
@@ -33,7 +33,7 @@ const retryConnectMs = 500;
 export interface NetworkOptions {
   readonly clock: Clock;
   readonly rng: Rng;
-  /** How likely a cell's request is sent a second time, some seconds later. */
+  /** The probability that a cell's request is sent again a few seconds later. */
   readonly duplicates: number;
 }
 
@@ -42,9 +42,9 @@ export class Network {
   readonly #paths = new Map<string, Path>();
   readonly #wires = new Map<Path, Set<Wire>>();
   readonly #sockets = new Set<SimSocket>();
-  /** By host; none while nothing listens there. */
+  /** The listener on each host, if any. */
   readonly #listeners = new Map<string, Listener>();
-  /** Hosts without power: they do not even refuse. */
+  /** Powered-off hosts, which do not even refuse connections. */
   readonly dark = new Set<string>();
   readonly datagramReceivers = new Map<string, (text: string) => void>();
   /** When each host last received a probe, by sender. */
@@ -81,7 +81,7 @@ export class Network {
     this.#listeners.set(host, listener);
   }
 
-  /** The process is dead. Its host tells its peers, unless the host is dead too. */
+  /** Drops a dead process's sockets. Its peers get a reset unless the host is dead too. */
   dropSockets(process: SimProcess, hostIsDead: boolean): void {
     for (const socket of this.#sockets) {
       if (socket.process !== process) continue;
@@ -90,7 +90,9 @@ export class Network {
     }
   }
 
-  /** A cell's `Dial`. Nobody listening is refused at once; a cut path or a dark host is never answered. */
+  /**
+   * A cell's `Dial`. It is refused immediately if nothing is listening, and hangs on a cut path or a powered-off host.
+   */
   dial(process: SimProcess, from: string, url: string, signal: AbortSignal): Promise<Socket> {
     const { hostname: to, pathname, searchParams } = new URL(url);
     const streamId = pathname.startsWith(cellStreamPath) ? pathname.slice(cellStreamPath.length) : undefined;
@@ -121,7 +123,7 @@ export class Network {
     });
   }
 
-  /** Calls back after the path's delay, once it is open; never when it is over before. */
+  /** Calls `run` after the path's delay, once the path is open. Gives up if `isOver` becomes true first. */
   #whenOpen(path: Path, isOver: () => boolean, run: () => void): void {
     const attempt = (): void => {
       if (isOver()) return;
@@ -135,7 +137,7 @@ export class Network {
     return intBetween(this.#options.rng, 1, 3) + Math.floor(this.#options.rng.next() * path.delayMs);
   }
 
-  /** @param isLink it carries requests, which may arrive twice. A stream does not */
+  /** @param isLink true for a cell link, whose requests may be duplicated, and false for a stream */
   #connect(
     left: SimProcess,
     from: string,

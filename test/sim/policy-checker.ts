@@ -1,6 +1,6 @@
 /**
- * Holds updates to their policy: an instance that serves is taken away only while few enough others are missing. What
- * fails in the same moment is not held against the brain, because it decides from a copy of the store.
+ * Checks that updates follow their policy: a serving instance may be stopped only while few enough others are
+ * unavailable. Very recent failures are ignored, because the brain decides from a replica.
  */
 import type { ActualLrp } from '../../src/model/actual-lrp.ts';
 import type { DesiredLrp } from '../../src/model/desired-lrp.ts';
@@ -13,7 +13,7 @@ interface Known {
   readonly rollouts: ReadonlyMap<string, Rollout>;
 }
 
-/** How old the copy of a server may be. */
+/** The maximum age of a server's replica. */
 const copyMaxMs = 10_000;
 
 const serves = (lrp: ActualLrp | undefined): boolean =>
@@ -22,7 +22,7 @@ const serves = (lrp: ActualLrp | undefined): boolean =>
 export class PolicyChecker {
   readonly #known: Known;
   readonly #now: () => number;
-  /** Since when an index has had no instance that serves, by its ordinary key. */
+  /** When each index lost its last serving instance, by its ordinary key. */
   readonly #missingSince = new Map<string, number>();
 
   constructor(known: Known, now: () => number) {
@@ -30,7 +30,7 @@ export class PolicyChecker {
     this.#now = now;
   }
 
-  /** Takes note of a change that `Known` already has. Returns what is wrong with it. */
+  /** Records a change that is already in `Known`. Returns the violation, if any. */
   changed(
     key: string,
     { before, after }: { readonly before: ActualLrp | undefined; readonly after: ActualLrp | undefined },
@@ -50,7 +50,7 @@ export class PolicyChecker {
     return ['', '/suspect', '/evacuating'].some((slot) => serves(actual.get(index + slot)));
   }
 
-  /** Whether a rollout has turned it away or told it to stop. */
+  /** Whether a rollout has taken the instance out of routing or retired it. */
   #isRenewal(after: ActualLrp | undefined): boolean {
     if (after?.retire === undefined) return after?.turnedAwayAt === this.#now();
     return ['updated', 'returned', 'gives-way'].includes(after.retire.cause?.code ?? '');
@@ -59,13 +59,13 @@ export class PolicyChecker {
   #greed({ guid, index }: ActualLrp, key: string): string | undefined {
     const rollout = this.#known.rollouts.get(guid);
     const turn = rollout?.turns.find((one) => one.index === index);
-    // On the way back, what failed before the update does not count.
+    // Skip rollbacks, which ignore instances that failed before the update.
     if (turn === undefined || rollout?.change === undefined || rollout.change.back !== undefined)
       return undefined;
     const wanted = this.#known.desired.get(`/skep/v1/desired/${guid}`)?.instances ?? 0;
     const missing = Array.from({ length: wanted }, (_, other) => other).filter((other) => {
       const name = `/skep/v1/actual/${guid}/${other}`;
-      // Whatever has no place had none before, or lost it with its cell.
+      // An unscheduled instance was either never placed or lost with its cell.
       if (other === index || this.#known.actual.get(name)?.state === 'UNCLAIMED') return false;
       return (this.#missingSince.get(name) ?? Infinity) < turn.since - copyMaxMs;
     });

@@ -1,7 +1,6 @@
 /**
- * An operating system process in the simulation: everything that reaches it comes through `deliver` or its
- * clock, so it can be stopped as SIGSTOP does (all that reaches it waits, and time jumps when it goes on) or
- * killed as SIGKILL does (nothing reaches it any more, so it does nothing any more).
+ * A simulated OS process. All input arrives through `deliver` or its clock. That lets it be paused like SIGSTOP (input
+ * queues up, and time jumps on resume) or killed like SIGKILL (no more input arrives).
  */
 import type { Clock } from '../../src/base/clock.ts';
 import { sleepOn } from '../kit/virtual-clock.ts';
@@ -10,9 +9,9 @@ export class SimProcess {
   readonly name: string;
   /** The only clock that the process may see. */
   readonly clock: Clock;
-  /** Aborts when the process is killed; for what the world keeps on its behalf. */
+  /** Aborts when the process is killed, to release resources held on its behalf. */
   readonly death: AbortSignal;
-  /** Of the store, by the assignments that have reached it: what a cell should know by now. */
+  /** The latest store revision that the process has received in assignments. */
   seenRevision = -1;
   readonly #world: Clock;
   readonly #dying = new AbortController();
@@ -50,19 +49,19 @@ export class SimProcess {
     return this.#pauses > 0;
   }
 
-  /** How often it was paused or killed so far. */
+  /** The number of times it has been paused or killed. */
   get disturbances(): number {
     return this.#disturbances;
   }
 
-  /** Brings something in from outside, in order: later when it is paused, never when it is dead. */
+  /** Delivers external events in order. They are queued while the process is paused, and dropped once it is dead. */
   deliver(run: () => void): void {
     if (!this.isAlive) return;
     if (this.isPaused || this.#waiting.length > 0) this.#waiting.push(run);
     else run();
   }
 
-  /** Pauses may overlap: it goes on after as many resumes. */
+  /** Pauses nest, so each needs its own `resume`. */
   pause(): void {
     this.#pauses += 1;
     this.#disturbances += 1;
@@ -79,7 +78,7 @@ export class SimProcess {
     this.#waiting.length = 0;
   }
 
-  /** One thing at a time, with what follows from it, as an event loop does. */
+  /** Runs one queued event per turn, like an event loop. */
   #catchUp(): void {
     this.#world.after(0, () => {
       if (this.isPaused) return;
@@ -93,8 +92,8 @@ export class SimProcess {
 }
 
 /**
- * What a process waits for out in the world: it hears of the end as of all else, by `deliver`, and no more once the
- * signal has aborted. @param begin is given what ends it, with or without an error
+ * Waits for an external operation, whose result arrives through `deliver`. Rejects when the signal aborts.
+ * @param begin starts the operation, given its success and failure callbacks
  */
 export function awaited<T>(
   process: SimProcess,

@@ -43,7 +43,7 @@ export async function bringUpLab(context: ApiContext, call: Call): Promise<void>
   await operations.applyApplication(context, { params, body: { ...request, basis, message: '' } }, call);
 }
 
-/** @param migration its image */
+/** @param migration the migration's image */
 export const rehearseLab = (migration: string, keepMs?: number) => (context: ApiContext, call: Call) => {
   const body = routes.startRehearsal.body.parse({ spec: labOf('new', migration), keepMs });
   return operations.startRehearsal(context, { params, body }, call);
@@ -59,7 +59,7 @@ export function labVolume({ store, hosts }: Cluster, name: string) {
   return { volume, set };
 }
 
-/** What is left of a copy, and what the real application has lost or got from one. */
+/** Finds leftovers of a rehearsal copy, and any damage to the real application. */
 export function rehearsalProblems(cluster: Cluster): string[] {
   const { store, hosts, checker } = cluster;
   const isOfCopy = (text: string): boolean => text.includes('-rehearsal-');

@@ -1,4 +1,4 @@
-/** A rehearsal ends and leaves nothing, wherever its leader dies. The real application keeps all that it has. */
+/** A rehearsal finishes and cleans up whenever its leader dies, without affecting the real application. */
 
 import { expect, test } from 'vitest';
 import { messageOf } from '../../src/base/core/errors.ts';
@@ -43,7 +43,7 @@ async function labScenario(canSnapshot: boolean) {
   const rows = labVolume(cluster, 'data').set?.files;
   rows?.set('rows', 'real');
   const real = host.engine.running().map(({ id }) => id);
-  /** Returns the report. */
+  /** Waits for the cleanup and returns the rehearsal's report. */
   const ended = async () => {
     const isClean = () => rehearsalProblems(cluster).length === 0;
     for (let seconds = 0; seconds < 300 && !isClean(); seconds++) {
@@ -59,7 +59,7 @@ async function labScenario(canSnapshot: boolean) {
 }
 
 test.each([true, false])(
-  'the leader dies after each of its writes in turn (snapshots: %s)',
+  'a rehearsal passes whichever write the leader dies after (snapshots: %s)',
   async (canSnapshot) => {
     const calm = await labScenario(canSnapshot);
     const before = calm.leader.writes;
@@ -67,7 +67,7 @@ test.each([true, false])(
     expect((await calm.ended())?.result?.outcome).toBe('passed');
     const writes = calm.leader.writes - before;
     expect(writes).toBeGreaterThan(12);
-    // The two kinds of disk share the writes, and the long run gives each all of them.
+    // The two kinds of disk split the crash points. The long run tests all of them with both.
     for (let count = canSnapshot || isLongRun ? 1 : 2; count <= writes; count += isLongRun ? 1 : 2) {
       const { leader, ask, ended } = await labScenario(canSnapshot);
       const { running } = leader;
@@ -80,7 +80,7 @@ test.each([true, false])(
   },
 );
 
-test('the server that stores the new secret dies after each of its writes in turn', async () => {
+test('a rehearsal fails and cleans up if the server dies while storing the new secret', async () => {
   for (const count of [1, 2]) {
     const { stage, follower, ended } = await labScenario(true);
     const { running } = follower;
@@ -95,7 +95,7 @@ test('the server that stores the new secret dies after each of its writes in tur
   }
 });
 
-test('a copy that is kept has the data, sends no alert although it has failed, and goes in time', async () => {
+test('a kept copy has the data, raises no alert when it fails, and expires', async () => {
   const { stage, cluster, folders, leader, ask, ended } = await labScenario(false);
   await ask(rehearseLab('failing-job', 240_000));
   await stage.advance(200_000);
@@ -114,12 +114,12 @@ test('a copy that is kept has the data, sends no alert although it has failed, a
     { servers: [], statuses: undefined, reason: '' },
     stage.now,
   );
-  // The store of a calm scene sends no news.
+  // The replica looks stale because an idle store sends no updates.
   expect(problems.filter(({ code }) => code !== 'state.stale')).toEqual([]);
   await ended();
 });
 
-test('a rehearsal that does not fit on the disk is refused, and one that fills it is ended', async () => {
+test('rejects a rehearsal that does not fit on the disk, and stops one that fills it', async () => {
   const { stage, cluster, folders, ask, ended } = await labScenario(false);
   const { freeBytes } = folders.state;
   folders.state.freeBytes = 2 ** 28;
@@ -134,7 +134,7 @@ test('a rehearsal that does not fit on the disk is refused, and one that fills i
   expect((await ended())?.result?.text).toMatch(/^the disk on c1 is almost full/);
 });
 
-test('an agent that dies in the pause leaves the real service running', async () => {
+test('the real service keeps running if the agent dies during the pause', async () => {
   const { stage, host, ask, ended } = await labScenario(false);
   await ask(rehearseLab('job'));
   await stage.until(() => host.engine.running().some(({ isPaused }) => isPaused), 10_000);
@@ -144,7 +144,7 @@ test('an agent that dies in the pause leaves the real service running', async ()
   expect((await ended())?.result?.outcome).toBe('failed');
 });
 
-test('what somebody has put in the place of a part of the copy stays', async () => {
+test("cleanup keeps resources that a user created in place of the copy's", async () => {
   const { stage, cluster, ask } = await labScenario(true);
   await ask(rehearseLab('job', 600_000));
   await stage.until(() => rehearsalsIn(cluster)[0]?.phase === 'kept', 60_000);

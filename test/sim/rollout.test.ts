@@ -1,6 +1,6 @@
 /**
- * Restarts and updates outlive the server that leads them: after each write of the leader another one takes over, and
- * in the end every instance is as it should be. Until then each index always has an instance that serves.
+ * Restarts and updates survive a leader failover after any write. Every index keeps a serving instance throughout, and
+ * the cluster converges.
  */
 import { expect, test } from 'vitest';
 import type { ProcessGuid } from '../../src/model/ids.ts';
@@ -35,7 +35,7 @@ async function begin(ask: Ask): Promise<{ scene: Scenario; old: ReadonlySet<stri
 const serving = (scenario: Scenario): number =>
   new Set(scenario.records.filter(({ routable }) => routable).map(({ index }) => index)).size;
 
-/** Waits for its end. Returns how many of the old instances still run. */
+/** Waits for the rollout to end. Returns the number of old instances still running. */
 async function end(scenario: Scenario, old: ReadonlySet<string | undefined>): Promise<number> {
   let least = count;
   await scenario.until(() => {
@@ -51,7 +51,7 @@ test.each<[string, number, Ask]>([
   ['a restart', 0, (api) => operations.restart(api, { body: { lrps: [{ guid }], ...limits } }, call)],
   ['an update', 0, updateTo('stubborn')],
   ['an update whose image cannot be pulled', count, updateTo('missing')],
-])('the leader of %s dies after each of its writes in turn', async (_, kept, ask) => {
+])('%s ends without downtime whichever write the leader dies after', async (_, kept, ask) => {
   const calm = await begin(ask);
   const { leader } = calm.scene;
   const before = leader.writes;

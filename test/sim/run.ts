@@ -1,8 +1,8 @@
 /**
- * `npm run sim -- --seed N [--minutes M] [--verbose]` replays one simulation; `--seeds COUNT [--first N]` runs
- * many and stops at the first that fails (`--keep-going`: tells all of them). With `--from FILE` the
- * cluster is the real one that `skep debug state FILE` wrote down. Exit status 1: safety was broken; 2: liveness.
- * Seeds from 1000000 on have volumes. Those from 2000000 on have an application, routes, a secret, autoscaling and schedules instead.
+ * `npm run sim -- --seed N [--minutes M] [--verbose]` replays one simulation. `--seeds COUNT [--first N]` runs many,
+ * and stops at the first failure unless `--keep-going` is set. `--from FILE` starts from the dump written by `skep
+ * debug state FILE`. Exits with 1 for a safety violation and 2 for a liveness violation. Seeds from 1000000 have
+ * volumes. Seeds from 2000000 instead have an application, routes, a secret, autoscaling and schedules.
  */
 import { readFileSync } from 'node:fs';
 import { parseArgs } from 'node:util';

@@ -1,6 +1,6 @@
 /**
- * A simulated cluster without faults, and the few things that scenes do with it and ask of it: what strikes is
- * up to the test. Every scene is watched by the same checkers as the simulation.
+ * A simulated cluster without random faults, with helpers for tests that inject their own. The simulation's checkers
+ * monitor every scenario.
  */
 
 import { seededRng } from '../../src/base/core/rng.ts';
@@ -58,28 +58,28 @@ export class Scenario extends Stage {
     return host;
   }
 
-  /** Whether some server leads. */
+  /** Whether there is a leader. */
   get leads(): boolean {
     return this.cluster.servers.some(({ isLeading }) => isLeading);
   }
 
-  /** Records that name the cell. */
+  /** Counts the instance records on a cell. */
   holding(cellId: string): number {
     return this.records.filter((lrp) => lrp.cellId === cellId).length;
   }
 
-  /** Instances that run and count. */
+  /** The running instances, excluding suspect and evacuating ones. */
   get running(): ActualLrp[] {
     return this.records.filter(({ state, presence }) => state === 'RUNNING' && presence === 'ORDINARY');
   }
 
-  /** Every start of a container so far, over all hosts. */
+  /** The total number of container starts on all hosts. */
   get starts(): number {
     return this.cluster.hosts.flatMap(({ engine }) => engine.calls.filter((one) => one.startsWith('start')))
       .length;
   }
 
-  /** Wants instances and waits until they run. */
+  /** Creates an LRP and waits until its instances are running. */
   async run(instances: number, image = 'web'): Promise<void> {
     await this.want(instances, image);
     await this.until(() => this.running.length === instances, 30_000);
@@ -122,7 +122,7 @@ export class Scenario extends Stage {
   }
 }
 
-/** Asks for it (the leader, unless told) and waits for the answer only. */
+/** Requests a drain, by default from the leader, without waiting for it to finish. */
 export async function drain(
   scenario: Scenario,
   cellId: string,

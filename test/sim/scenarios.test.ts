@@ -1,7 +1,6 @@
 /**
- * The faults that an operator fears most, each by itself in the simulated cluster, with the figure that is
- * promised for it. Source: the fault list in reference/scheduling-and-reliability.md D.2. Every scene is
- * watched by the same checkers as the simulation.
+ * Tests the major faults one at a time in the simulated cluster, against their promised recovery times. Source: the
+ * fault list in reference/scheduling-and-reliability.md D.2. The simulation's checkers monitor every scenario.
  */
 import { expect, test } from 'vitest';
 import { taskSpecSchema } from '../../src/model/task.ts';
@@ -17,7 +16,7 @@ test('six instances are spread evenly over three cells', async () => {
   expect(counts).toEqual([2, 2, 2]);
 });
 
-test('a leader that is killed: another places within 5 s, and nothing is restarted', async () => {
+test('after the leader is killed, new instances start within 5 s and nothing restarts', async () => {
   const scenario = await Scenario.open();
   await scenario.run(6);
   const { leader, starts } = scenario;
@@ -29,7 +28,7 @@ test('a leader that is killed: another places within 5 s, and nothing is restart
   expect(scenario.starts).toBe(starts + 3);
 });
 
-test('a leader that is told to stop gives the brain up at once: another leads within half a second', async () => {
+test('a leader that stops gracefully hands over within half a second', async () => {
   const scenario = await Scenario.open();
   await scenario.run(6);
   const { leader, starts } = scenario;
@@ -42,7 +41,7 @@ test('a leader that is told to stop gives the brain up at once: another leads wi
   expect(scenario.starts).toBe(starts + 3);
 });
 
-test('a leader that is paused beyond its term writes nothing when it goes on', async () => {
+test('a leader that is paused beyond its term writes nothing when it resumes', async () => {
   const scenario = await Scenario.open();
   await scenario.run(6);
   const { leader, starts } = scenario;
@@ -54,7 +53,7 @@ test('a leader that is paused beyond its term writes nothing when it goes on', a
   expect(scenario.starts).toBe(starts);
 });
 
-test('an agent that is killed and started again: the same containers, no restart', async () => {
+test('killing and restarting an agent restarts no containers', async () => {
   const scenario = await Scenario.open();
   await scenario.run(6);
   const { starts } = scenario;
@@ -69,7 +68,7 @@ test('an agent that is killed and started again: the same containers, no restart
   expect(scenario.running.map(({ crashCount }) => crashCount)).toEqual([0, 0, 0, 0, 0, 0]);
 });
 
-test('everything killed at once and started again: the same containers', async () => {
+test('killing and restarting all servers and agents keeps the same containers', async () => {
   const scenario = await Scenario.open();
   await scenario.run(6);
   const { starts } = scenario;
@@ -84,7 +83,7 @@ test('everything killed at once and started again: the same containers', async (
   expect(new Set(scenario.running.map(({ containerId }) => containerId))).toEqual(before);
 });
 
-test('sixty seconds of cuts of two seconds restart nothing', async () => {
+test('a minute of two-second partitions restarts nothing', async () => {
   const scenario = await Scenario.open();
   await scenario.run(6);
   const { starts } = scenario;
@@ -100,7 +99,7 @@ test('sixty seconds of cuts of two seconds restart nothing', async () => {
   expect(scenario.running).toHaveLength(6);
 });
 
-test('a host that is lost: its instances run elsewhere within 10 s', async () => {
+test("a lost host's instances run elsewhere within 10 s", async () => {
   const scenario = await Scenario.open();
   await scenario.run(6);
   const host = scenario.host('c2');
@@ -110,7 +109,7 @@ test('a host that is lost: its instances run elsewhere within 10 s', async () =>
   expect(await scenario.until(isReplaced, 30_000)).toBeLessThan(10_000);
 });
 
-test('what is wanted just after a host was lost runs within 3 s: its lease is not waited for', async () => {
+test('instances requested just after a host is lost start within 3 s, without waiting for its lease', async () => {
   const scenario = await Scenario.open();
   await scenario.run(6);
   const host = scenario.host('c2');
@@ -121,7 +120,7 @@ test('what is wanted just after a host was lost runs within 3 s: its lease is no
   expect(await scenario.until(isRunning, 30_000)).toBeLessThan(3_000);
 });
 
-test('most cells of the cluster lost at once: nothing is replaced until they return, and all runs again then', async () => {
+test('losing most cells at once pauses replacement, and everything runs again when they return', async () => {
   const scenario = await Scenario.open({ cells: 5 });
   await scenario.run(10);
   const lost = scenario.cluster.hosts.slice(0, 3);
@@ -140,7 +139,7 @@ test.each([
   ['the opposite order', [2, 1, 0]],
   ['another order', [1, 2, 0]],
 ])(
-  'most cells cut off, their leases ending over 2 s, back one by one in %s: nothing starts then',
+  'starts no containers when most cells are partitioned over 2 s and return one by one in %s',
   async (_order, back) => {
     const scenario = await Scenario.open({ cells: 5 });
     await scenario.run(15);
@@ -164,7 +163,7 @@ test.each([
   },
 );
 
-test('a server that is cut off from all: the others go on, and what it says afterwards changes nothing', async () => {
+test('the cluster continues without an isolated leader, whose return changes nothing', async () => {
   const scenario = await Scenario.open();
   await scenario.run(6);
   const { leader, starts } = scenario;
@@ -179,7 +178,7 @@ test('a server that is cut off from all: the others go on, and what it says afte
   expect(scenario.starts).toBe(starts + 3);
 });
 
-test('a cell that comes back after its replacements run: exactly one instance an index within 10 s', async () => {
+test('a cell that returns after its instances were replaced stops the duplicates within 10 s', async () => {
   const scenario = await Scenario.open();
   await scenario.run(6);
   const host = scenario.host('c2');
@@ -225,7 +224,7 @@ test('a container that dies is replaced within a second', async () => {
   expect(await scenario.until(() => scenario.running.length === 6, 10_000)).toBeLessThan(1_000);
 });
 
-test('a hundred tasks, a host lost in the midst: each started at most once and ended with its reason', async () => {
+test('when a host is lost during a hundred tasks, each starts at most once and the lost ones fail with a reason', async () => {
   const scenario = await Scenario.open();
   const api = scenario.leader.running?.api;
   if (api === undefined) throw new Error('no server to ask');
@@ -245,7 +244,7 @@ test('a hundred tasks, a host lost in the midst: each started at most once and e
   expect(tasks().filter(({ failed }) => failed)).toHaveLength(lost.length);
 });
 
-/** Every index has somebody who runs: the one that counts, or the one on its way out. */
+/** Counts the indexes that have a running instance, including one that is being replaced. */
 const served = (scenario: Scenario): number =>
   new Set(
     scenario.records.filter(({ state }) => state === 'RUNNING').map(({ guid, index }) => `${guid}/${index}`),
@@ -254,7 +253,7 @@ const served = (scenario: Scenario): number =>
 const holding = (scenario: Scenario, cellId: string): number =>
   scenario.records.filter((lrp) => lrp.cellId === cellId).length;
 
-test('a drained cell is left by all, and nothing is missing meanwhile, though the leader is killed in the midst', async () => {
+test('a drain completes without downtime even if the leader is killed midway', async () => {
   const scenario = await Scenario.open();
   await scenario.run(6);
   await drain(scenario, 'c2');
@@ -268,7 +267,7 @@ test('a drained cell is left by all, and nothing is missing meanwhile, though th
   expect(scenario.host('c2').engine.running()).toEqual([]);
 });
 
-test('a cell that is cut off while it is drained: each index runs exactly once in the end', async () => {
+test('each index ends up running once if a cell is partitioned during its drain', async () => {
   const scenario = await Scenario.open();
   await scenario.run(6);
   const host = scenario.host('c2');
@@ -281,7 +280,7 @@ test('a cell that is cut off while it is drained: each index runs exactly once i
   expect(scenario.running).toHaveLength(6);
 });
 
-test('a server whose copy is old is not believed when it knows nothing of a container', async () => {
+test('a cell keeps containers that a stale server does not know about', async () => {
   const scenario = await Scenario.open({ servers: 2, cells: 1 });
   const { leader } = scenario;
   const behind = scenario.cluster.servers.find((one) => one !== leader);

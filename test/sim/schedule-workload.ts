@@ -1,6 +1,6 @@
 /**
- * Schedules of each kind, in a simulation that begins a minute before the clocks of Berlin change. It watches the store:
- * no slot gets two tasks, and each one is recorded as run or missed. It lists the slots itself, without `croner`.
+ * Runs schedules of each kind across a daylight saving change in Berlin. Checks in the store that no slot gets two
+ * tasks, and that each is recorded as run or missed. Slots are computed independently of `croner`.
  */
 import { routes } from '../../src/api/endpoints.ts';
 import { pause } from '../../src/base/clock.ts';
@@ -18,7 +18,7 @@ const minuteMs = 60_000;
 /** In spring 02:00 becomes 03:00, and in autumn 03:00 becomes 02:00. */
 const [spring, autumn] = [Date.parse('2027-03-28T01:00Z'), Date.parse('2027-10-31T01:00Z')];
 
-/** A long simulation also meets the hour before the change. */
+/** Starts at least a minute before the change. A longer simulation starts earlier, to cover the preceding hour. */
 export const startOfSchedules = (seed: number, minutes: number): number =>
   (seed % 2 === 0 ? spring : autumn) - Math.max(1, Math.floor(minutes / 2)) * minuteMs;
 
@@ -28,7 +28,7 @@ const ofImage = (image: string) => ({ kind: 'image', task: { image, ...size } })
 const everyMinute = { cron: '* * * * *', isSlot: () => true };
 
 const plans = {
-  // The program of the service never ends, so the time limit ends it.
+  // The service's command never exits, so the time limit stops it.
   like: { ...everyMinute, timeLimitMs: 20_000, job: { kind: 'like', service: runner, change: {} } },
   inside: { ...everyMinute, timeLimitMs: 20_000, job: { kind: 'in', service: runner, args: ['job'] } },
   hasty: { ...everyMinute, startWithinMs: 10_000, job: ofImage('long-job') },
@@ -83,7 +83,7 @@ export class ScheduleWorkload {
     client.cluster.store.subscribe(() => this.#check());
   }
 
-  /** Adds what is missing, and now and then starts a run by hand. */
+  /** Creates missing schedules, and occasionally triggers a manual run. */
   async run(signal: AbortSignal): Promise<void> {
     const client = this.#client;
     const { cluster, rng } = client;
@@ -110,7 +110,7 @@ export class ScheduleWorkload {
     }
   }
 
-  /** Pauses each schedule that has dealt with all slots of the faulty time, so that the cluster comes to rest. */
+  /** Pauses each schedule once it has handled all slots from the fault period, so that the cluster can settle. */
   mend(): void {
     const { cluster } = this.#client;
     for (const name of names) {

@@ -66,7 +66,7 @@ test('a job inside an instance outlives the leader, and its output outlives the 
   expect([run()?.exitCode, await log(), execs()]).toEqual([0, ['dumping', 'done'], 1]);
 });
 
-test('the cell ends a command at its time limit, and keeps what it wrote', async () => {
+test('the cell stops a command at its time limit and keeps its output', async () => {
   const { scene, run, task, process } = await scenarioWith(inside, { timeLimitMs: 30_000 });
   process?.say('slow\n');
   await scene.until(() => run()?.state === 'failed', 60_000);
@@ -74,7 +74,7 @@ test('the cell ends a command at its time limit, and keeps what it wrote', async
   expect(process?.signals).toEqual(['SIGTERM', 'SIGKILL']);
 });
 
-test('a cancelled command is ended, and is no failure', async () => {
+test('a cancelled command is stopped and not reported as failed', async () => {
   const { scene, run, process } = await scenarioWith(inside);
   const api = scene.leader.running?.api ?? expect.unreachable();
   await scene.asked(operations.cancelTask(api, { params: { guid: run()?.task as TaskGuid } }, call));
@@ -83,7 +83,7 @@ test('a cancelled command is ended, and is no failure', async () => {
 });
 
 test.each([0, 30_000])(
-  'an agent that was away for %i ms ends the command, and does not repeat it',
+  'an agent that was down for %i ms stops the command and does not rerun it',
   async (ms) => {
     const { scene, host, run, execs } = await scenarioWith(inside);
     const ends = () => host.engine.calls.filter((one) => one.startsWith('endExecs')).length;
@@ -92,12 +92,12 @@ test.each([0, 30_000])(
     host.startAgent();
     await scene.advance(10_000);
     expect(run()?.reason).toContain(ms === 0 ? 'the agent restarted while' : 'cell disappeared');
-    // One call looks for consoles that were left.
+    // One of the two calls cleans up leftover consoles.
     expect([execs(), ends()]).toEqual([1, 2]);
   },
 );
 
-test('a command whose instance ends says so', async () => {
+test('a run fails with a reason if its instance stops', async () => {
   const { scene, host, run, process } = await scenarioWith(inside);
   host.engine.exit(host.engine.running()[0]?.id ?? '', 1);
   await process?.kill('SIGKILL');
@@ -117,7 +117,7 @@ test('the time limit stops the container of a job', async () => {
 test.each([
   [30_000, 'running', 1],
   [120_000, 'failed', 0],
-])('after an agent was away for %i ms, a run in a container of its own is %s', async (ms, state, count) => {
+])('after the agent was down for %i ms, a run in its own container is %s', async (ms, state, count) => {
   const { scene, host, run } = await scenarioWith({ kind: 'like', service: 'lrp1', change: {} });
   host.killAgent();
   await scene.advance(ms);
@@ -127,7 +127,7 @@ test.each([
   expect([run()?.state, jobs.length]).toEqual([state, count]);
 });
 
-test('a task that somebody started outlives a restart of its agent too', async () => {
+test('a manually started task also survives an agent restart', async () => {
   const scenario = await Scenario.open({ cells: 2 });
   const api = scenario.leader.running?.api ?? expect.unreachable();
   await scenario.run(1);
@@ -144,7 +144,7 @@ test('a task that somebody started outlives a restart of its agent too', async (
   expect(task()).toMatchObject({ state: 'RUNNING', failed: false });
 });
 
-test('the container of a good run stays for its log, until the schedule is removed', async () => {
+test("keeps a successful run's container for its log until the schedule is removed", async () => {
   const { scene, host, run } = await scenarioWith({ kind: 'image', task: { image: 'job' } });
   const jobs = () => [...host.engine.containers.values()].filter(({ spec }) => spec.identity.kind === 'task');
   await scene.advance(5 * 60_000);
@@ -161,7 +161,7 @@ for (const [day, seed, slot] of [
   ['autumn', firstApplicationSeed + 11, '2027-10-31T00:30'],
 ] as const) {
   longTest(
-    `under faults, over the change of the clocks in ${day}, 02:30 comes once and no slot vanishes`,
+    `under faults, the ${day} clock change yields one 02:30 slot and loses none`,
     async () => {
       const result = await simulate({ seed, minutes: 66 });
       expect(result.failure && report(result, 100)).toBeUndefined();

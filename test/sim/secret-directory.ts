@@ -1,4 +1,4 @@
-/** Where a simulated host keeps secrets. They outlive its agent, but not its power. */
+/** A simulated host's secret storage. It survives an agent restart but not a power failure. */
 import type { SecretDirectory } from '../../src/agent/secrets/directory.ts';
 
 export class SimSecretDirectory implements SecretDirectory {

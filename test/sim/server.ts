@@ -1,6 +1,6 @@
 /**
- * A simulated server: the real replica, dispatcher, brain, leader loops and API handlers over a connection to the
- * store that can fail. It can be killed, paused, told to stop, and started again.
+ * A simulated server: the real replica, dispatcher, brain, leader loops and API handlers, with an unreliable store
+ * connection. It can be killed, paused, stopped and restarted.
  */
 
 import { intBetween, seededRng } from '../../src/base/core/rng.ts';
@@ -44,17 +44,17 @@ export interface ServerOptions {
   readonly name: string;
   /** A restore replaces it. */
   store(): MemoryStore;
-  /** Absent: the repository of `site`. */
+  /** Defaults to the repository of `site`. */
   readonly git: Git | undefined;
   /** Called around each write: `s1` for the API and the cells, `s1.brain` for the brain. */
   writing(writer: string, fence: Fence | undefined, write: () => unknown): unknown;
-  /** The same for a leader loop. */
+  /** Called around each write of a leader loop. */
   loopWriting(what: LoopWrite, write: () => unknown): unknown;
-  /** Called when a leader loop sends a write. Returns how much later it arrives. */
+  /** Called when a leader loop sends a write. Returns the write's extra delay. */
   holdUp(loop: string): number;
-  /** It asks cells for metrics and images, as autoscaling and plans need it. */
+  /** Whether the server queries cells for metrics and images, which autoscaling and plans need. */
   readonly hasApplications: boolean;
-  /** Undefined: nobody receives alerts. */
+  /** Returns undefined if alerts are disabled. */
   senderOf(process: SimProcess): AlertSender | undefined;
 }
 
@@ -68,7 +68,7 @@ export class SimServer {
     watchDelayMs: 0,
     lostAnswers: 0,
   };
-  /** Its copy of the channels, which is on its disk. */
+  /** The server's on-disk copy of the alert channels. */
   alertCopy: string | undefined;
   readonly #options: ServerOptions;
   #running: Running | undefined;
@@ -90,7 +90,7 @@ export class SimServer {
     return this.#running?.brain.stats().leading ?? false;
   }
 
-  /** After the faults have been changed. */
+  /** Call this after changing `faults`. */
   kick(): void {
     this.#running?.view.kick();
   }
@@ -177,7 +177,7 @@ export class SimServer {
     return this.#writes;
   }
 
-  /** It is killed once so many more of its writes have reached the store, before it hears of the last. */
+  /** Kills the server after `count` more writes have reached the store, before it receives the last response. */
   dieAfterWrites(count: number): void {
     this.#writesLeft = count;
   }
@@ -192,12 +192,12 @@ export class SimServer {
     return outcome;
   }
 
-  /** SIGKILL. */
+  /** Simulates SIGKILL. */
   kill(): void {
     this.#end('is killed');
   }
 
-  /** SIGTERM: leadership is given up, links are closed. */
+  /** Simulates SIGTERM: the server gives up leadership and closes its links. */
   stop(): void {
     const running = this.#running;
     if (running === undefined) return;

@@ -1,6 +1,6 @@
 /**
- * Seeds of the simulated cluster that once found a bug, and the proof that a seed decides everything. The other fixed
- * seeds are in fixed-seeds.ts. `npm run sim -- --seeds 1000` runs many more.
+ * Regression seeds, and checks that the simulation is deterministic. The other fixed seeds are in fixed-seeds.ts. `npm
+ * run sim -- --seeds 1000` runs many more.
  */
 
 import { readFileSync } from 'node:fs';
@@ -18,7 +18,7 @@ const foundBugs = readFileSync(new URL('regressions.txt', import.meta.url), 'utf
 
 describe('a cluster under faults', () => {
   longTest(
-    'keeps its promises and heals after half an hour of them, with work to do until the end',
+    'holds its invariants and recovers after half an hour of faults and continuous load',
     async () => {
       const result = await simulate({ seed: 60, minutes: 30 });
       expect(result.failure).toBeUndefined();
@@ -28,11 +28,11 @@ describe('a cluster under faults', () => {
     },
     600_000,
   );
-  test.each(foundBugs)('does so where it once did not: seed %i', runSeed);
+  test.each(foundBugs)('passes regression seed %i', runSeed);
 });
 
 describe('the simulation', () => {
-  test('does the same for the same seed, line by line', async () => {
+  test('produces an identical log for the same seed', async () => {
     const options = { seed: 7, minutes: 2, servers: 3, cells: 4 };
     const [first, second] = [await simulate(options), await simulate(options)];
     expect(second.digest).toBe(first.digest);
@@ -53,7 +53,7 @@ describe('the simulation', () => {
     expect(told).toContain('is deposed, and its write is refused');
   });
 
-  test('has problems that last long enough to be owed to a channel', async () => {
+  test('produces problems that last long enough to require an alert', async () => {
     const { failure, lines } = await simulate({ seed: firstApplicationSeed + 1_015, minutes: 3 });
     expect(failure).toBeUndefined();
     for (const sign of ['is owed', 'to steady: firing', 'to moody: resolved'])
@@ -63,7 +63,7 @@ describe('the simulation', () => {
       ).not.toEqual([]);
   });
 
-  test('does what it is for: instances are placed, fail and return, calls are answered', async () => {
+  test('exercises placement, crashes, tasks and API calls', async () => {
     const { lines, stats, script } = await simulate({ seed: 9, minutes: 4, servers: 3, cells: 4 });
     expect(script.length).toBeGreaterThan(5);
     expect(stats.acknowledged).toBeGreaterThan(20);

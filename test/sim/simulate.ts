@@ -1,7 +1,7 @@
 /**
- * One simulation: a cluster, a workload and a script of faults, all drawn from one seed, on a virtual clock.
- * First faults strike while safety is checked after every step; then they stop, and within a bounded time
- * everything must be as wanted and stay so. The same seed gives the same run, line by line.
+ * Runs one simulation on a virtual clock. The cluster, workload and fault script all derive from one seed, so a run is
+ * reproducible line by line. Safety is checked after every step. Once the faults stop, the cluster must converge within
+ * a time limit and stay stable.
  */
 import { intBetween, seededRng } from '../../src/base/core/rng.ts';
 import { longOutage } from './alerts.ts';
@@ -16,35 +16,35 @@ import { strikeVolumes } from './volume-faults.ts';
 import { VolumeWorkload } from './volume-workload.ts';
 import { Workload } from './workload.ts';
 
-/** From here to the next range, most LRPs have sidecars. */
+/** From this seed up to the next range, most LRPs have sidecars. */
 export const firstSidecarSeed = 500_000;
-/** Clusters of this seed and the next million work with volumes. */
+/** The first of a million seeds that use volumes. */
 export const firstVolumeSeed = 1_000_000;
-/** From this one on they work with an application, its routes, a secret, autoscaling and schedules. */
+/** Seeds from here on use an application, routes, a secret, autoscaling and schedules. */
 export const firstApplicationSeed = 2_000_000;
 
 export interface SimulationOptions {
   readonly seed: number;
-  /** Virtual minutes with faults; the quiet time after comes on top. */
+  /** Virtual minutes of faults, excluding the recovery period. */
   readonly minutes: number;
-  /** Drawn from the seed unless given. */
+  /** Derived from the seed by default. */
   readonly cells?: number | undefined;
   readonly servers?: number | undefined;
-  /** The kinds of faults to draw from; all of them unless given. */
+  /** The fault kinds to choose from. Defaults to all. */
   readonly faults?: readonly FaultKind[] | undefined;
-  /** Begin with this cluster; its cells and servers, unless `servers` says otherwise. */
+  /** The initial cluster. Its cells are used, and its server count unless `servers` is set. */
   readonly dump?: DumpedCluster | undefined;
-  /** Gets every line of the log at once. */
+  /** Receives each log line immediately. */
   readonly print?: ((line: string) => void) | undefined;
 }
 
 export interface SimulationResult {
   readonly seed: number;
-  /** What went wrong; undefined when nothing did. */
+  /** Undefined if the run passed. */
   readonly failure: { readonly phase: 'safety' | 'liveness'; readonly message: string } | undefined;
   readonly script: readonly Fault[];
   readonly lines: readonly string[];
-  /** Over all lines. */
+  /** The hash of all log lines. */
   readonly digest: string;
   readonly stats: CallStats & {
     readonly steps: number;
@@ -53,13 +53,12 @@ export interface SimulationResult {
   };
 }
 
-/** How long after the last fault everything is as wanted, but for crashed instances that wait by policy. */
+/** The time allowed for convergence after the last fault, excluding restart backoffs. */
 const healMaxMs = 240_000;
-/** What is as wanted stays so for this long. */
-/** How long the brain and a cell take at most to give a place to what waited for what a task has just freed. */
+/** The longest the brain and a cell may take to schedule a waiting instance after a task frees capacity. */
 const reactMs = 3_000;
 const calmMs = 65_000;
-/** An instance counts as unwell for some minutes after a crash, and what has flapped needs up to 15 more. */
+/** An instance counts as unhealthy for a few minutes after a crash, and a flapping alert needs up to 15 more. */
 const alertsMaxMs = 30 * 60_000;
 const lookEveryMs = 1_000;
 const onItsWayMs = 50;
@@ -172,7 +171,7 @@ class Run {
     });
   }
 
-  /** What is still wrong when it should not be; undefined when all is well. */
+  /** Waits for the cluster to converge and stay stable. Returns the remaining problems, if any. */
   async #withoutFaults(): Promise<string | undefined> {
     let until = this.#stage.now + healMaxMs;
     for (;;) {
@@ -189,13 +188,13 @@ class Run {
     this.#stage.log.add('fault', 'everything is as wanted');
     const asWantedAt = this.#stage.now;
     await this.#stage.advance(calmMs);
-    // What was written in the very last moment is still on its way to the servers' copies.
+    // A write from the last moment may not have reached the replicas yet.
     if (situation(this.#stage.cluster).problems.length > 0) await this.#stage.advance(onItsWayMs);
     const { problems } = situation(this.#stage.cluster);
     return problems.length === 0 ? this.#unrest(asWantedAt) : `not any more: ${problems.join('; ')}`;
   }
 
-  /** What receivers of alerts still lack when they should not. */
+  /** Waits for all outstanding alert messages. Returns those that are still missing at the timeout. */
   async #untilAlertsEnd(): Promise<string | undefined> {
     const until = this.#stage.now + alertsMaxMs;
     for (;;) {
@@ -206,7 +205,9 @@ class Run {
     }
   }
 
-  /** Ended tasks are deleted; nothing else has a reason to change, once a place that was just freed is taken. */
+  /**
+   * After convergence, once any freed capacity is filled, the only expected change is the deletion of finished tasks.
+   */
   #unrest(sinceMs: number): string | undefined {
     const { lastInstanceChangeAt } = this.#stage.cluster.checker;
     if (lastInstanceChangeAt <= sinceMs + reactMs) return undefined;
@@ -214,7 +215,7 @@ class Run {
   }
 }
 
-/** For people: what was run, what went wrong, and how to see it again. */
+/** Formats a readable report: the seed, the failure, the faults and the end of the log. */
 export function report(result: SimulationResult, lastLines: number): string {
   const { seed, failure, script, lines, stats } = result;
   const told = lines.slice(-lastLines);

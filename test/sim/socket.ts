@@ -1,6 +1,6 @@
 /**
- * One end of a simulated WebSocket, with the behaviour of base/node/ws-socket.ts: pings every 5 s, an end that
- * hears nothing for 10 s gives up by itself, closing waits for the peer's answer.
+ * One end of a simulated WebSocket. Like base/node/ws-socket.ts, it pings every 5 s, gives up after 10 s of silence,
+ * and waits for the peer's response when closing.
  */
 import { SkepError } from '../../src/base/core/errors.ts';
 import type { Socket, SocketEnd } from '../../src/base/socket.ts';
@@ -9,16 +9,16 @@ import type { Frame, Wire } from './wire.ts';
 
 const pingEveryMs = 5_000;
 const deadAfterMs = 10_000;
-/** As the package ws: a close that the peer does not answer. */
+/** The timeout for an unanswered close, as in the `ws` package. */
 const closeTimeoutMs = 30_000;
 
 export interface SimSocketOptions {
   readonly process: SimProcess;
   readonly out: Wire;
   onEnd(socket: SimSocket): void;
-  /** Hears of each message that is sent. */
+  /** Called for each text message sent. */
   onSend?(data: string): void;
-  /** Hears of each message that its process has read, once it asks for the next. */
+  /** Called for each message that the process has read, when it requests the next. */
   onRead?(data: string | Uint8Array): void;
 }
 
@@ -28,7 +28,7 @@ export class SimSocket implements Socket {
   readonly messages: AsyncIterable<string | Uint8Array>;
   readonly closed: Promise<SocketEnd>;
   readonly #options: SimSocketOptions;
-  /** Pings that wait for a sign of life. */
+  /** Pings that are waiting for a response. */
   #asking: ((isHeard: boolean) => void)[] = [];
   readonly #inbox: (string | Uint8Array)[] = [];
   #wake: () => void = () => undefined;
@@ -57,11 +57,11 @@ export class SimSocket implements Socket {
     if (typeof data === 'string') this.#options.onSend?.(data);
   }
 
-  /** The same message once more, if the connection still stands. */
+  /** Sends a duplicate of a message if the connection is still open. */
   sendAgain(data: string): void {
     if (this.#isClosing || this.#isEnded || !this.process.isAlive) return;
     const { id, ...message } = JSON.parse(data) as { readonly id: number };
-    // The answer to a copy must not be taken for that to another request.
+    // Use a distinct ID, so that the duplicate's response is not mistaken for another request's.
     this.out.send({ kind: 'message', data: JSON.stringify({ ...message, id: id + 1_000_000 }) });
   }
 
@@ -83,7 +83,7 @@ export class SimSocket implements Socket {
     this.process.clock.after(closeTimeoutMs, () => this.#end({ code: 1006, reason: '' }));
   }
 
-  /** The process has died: its host ends the connection for it. */
+  /** Resets the connection, as the kernel does when a process dies. */
   reset(): void {
     if (!this.#isEnded) this.out.send({ kind: 'reset' });
   }
@@ -131,7 +131,7 @@ export class SimSocket implements Socket {
     this.#options.onEnd(this);
   }
 
-  /** What waits when the socket closes is still read. */
+  /** Messages that are queued when the socket closes are still delivered. */
   async *#read(): AsyncGenerator<string | Uint8Array> {
     for (;;) {
       const data = this.#inbox.shift();

@@ -1,19 +1,19 @@
 /**
- * A simulated cluster and its time. Whatever a checker finds ends the run before anything else happens: it is
- * thrown by whichever of these waits.
+ * A simulated cluster and its clock. A checker violation stops the run immediately, and is thrown from the pending
+ * `advance` or `until`.
  */
 import type { Clock } from '../../src/base/clock.ts';
 import { type VirtualClock, virtualClock } from '../kit/virtual-clock.ts';
 import { Cluster, type ClusterOptions } from './cluster.ts';
 import { EventLog } from './event-log.ts';
 
-/** A promise that must hold at every moment was broken. */
+/** A safety invariant was violated. */
 export class SafetyError extends Error {}
 
 export type StageOptions = Omit<ClusterOptions, 'clock' | 'log' | 'fail'> & {
-  /** The time of day at which it begins. */
+  /** The initial wall-clock time. */
   readonly startMs?: number | undefined;
-  /** Gets every line of the log at once. */
+  /** Receives each log line immediately. */
   readonly print?: ((line: string) => void) | undefined;
 };
 
@@ -31,7 +31,7 @@ export class Stage {
     this.cluster = new Cluster({ ...options, clock: this.#steppedClock(), log: this.log, fail });
   }
 
-  /** Things that happened so far. */
+  /** The number of simulation steps so far. */
   get steps(): number {
     return this.#steps;
   }
@@ -40,7 +40,7 @@ export class Stage {
     return this.#time.now();
   }
 
-  /** Calls back after so many milliseconds. */
+  /** Calls `run` after `ms` of virtual time. */
   after(ms: number, run: () => void): void {
     this.#time.after(ms, run);
   }
@@ -50,7 +50,7 @@ export class Stage {
     this.#check();
   }
 
-  /** Advances until it holds; returns how long that took. Throws after `maxMs`. */
+  /** Advances until the condition holds, and returns the elapsed time. Throws after `maxMs`. */
   async until(condition: () => boolean, maxMs: number): Promise<number> {
     const since = this.now;
     await this.#time.advanceUntil(condition, maxMs);

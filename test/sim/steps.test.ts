@@ -1,6 +1,6 @@
 /**
- * One tree runs again and again. Each time its agent or its whole cell dies after another change: a write of its progress,
- * the start of a step, a signal, a transfer, a line of the log.
+ * Runs one step tree repeatedly, killing the agent or the whole cell at a different point each time: after a progress
+ * write, a step start, a signal, a transfer or a log line.
  */
 import { expect, test } from 'vitest';
 import { desiredLrpSpecSchema } from '../../src/model/desired-lrp.ts';
@@ -22,7 +22,7 @@ const main = serial(
   { kind: 'emitProgress', startMessage: 'begins', action: parallel(run('a'), run('b', 300)) },
   tried(timeout(500, run('slow', 1e6))),
   tried(codependent(run('c'), run('d', 1e6))),
-  // It ends in time, also when no agent sees that.
+  // Finishes within its timeout, even if no agent is running to observe it.
   timeout(2_000, run('quick')),
   { kind: 'upload', from: '/out', to: 'http://files/out' },
   run('last'),
@@ -41,7 +41,10 @@ const small = { image: 'web', memoryMb: 10, diskMb: 10 };
 
 type Death = 'agent' | 'cell';
 
-/** Returns whether somebody died. What dies comes back after 3 s, or a cell after it counted as lost. */
+/**
+ * Returns whether anything was killed. It restarts after 3 s or, for a cell, sometimes only after it is considered
+ * lost.
+ */
 async function strike(
   scenario: Scenario,
   death: Death,
@@ -86,7 +89,7 @@ async function killAtEachPointOfATask(death: Death): Promise<void> {
     const { failed, failureReason } = task() ?? {};
     await scenario.advance(death === 'cell' ? 22_000 : 4_000);
     const all = doneIn(scenario).map(({ what }) => what);
-    // A download that was cut off is done again before anything follows it.
+    // An interrupted download is repeated before the next step.
     const done = all.filter((what, at) => !(what.startsWith('download') && all[at + 1] === what));
     expect(done, `${death} dies at ${count}`).toEqual([...new Set(done)]);
     if (failed === false) {
@@ -100,34 +103,31 @@ async function killAtEachPointOfATask(death: Death): Promise<void> {
   if (death === 'agent') expect(successes).toBeGreaterThanOrEqual(count - 3);
 }
 
-test('the agent dies between any two steps: the task continues, and no step runs twice', () =>
+test('a task continues without repeating a step if the agent dies between any two steps', () =>
   killAtEachPointOfATask('agent'));
 
-longTest('the cell dies between any two steps: no step of the task runs twice', () =>
+longTest('a task repeats no step if the cell dies between any two steps', () =>
   killAtEachPointOfATask('cell'),
 );
 
-longTest(
-  'the agent or the cell dies during a set-up: the instance runs in the end, after one whole set-up',
-  async () => {
-    for (const death of ['agent', 'cell'] as const) {
-      for (let [count, hasDied] = [1, true]; hasDied; count++) {
-        const scenario = await Scenario.open({ servers: 1, cells: 2 });
-        hasDied = await strike(scenario, death, count, async () => {
-          const body = desiredLrpSpecSchema.parse({ ...small, guid: 'web', setup });
-          await scenario.asked(operations.desireLrp(apiOf(scenario), { body }, call));
-          await scenario.advance(40_000);
-        });
-        expect(scenario.running).toHaveLength(1);
-        const [{ cellId, containerId, crashCount } = {}] = scenario.running;
-        const own = scenario.host(cellId).steps.done.filter((one) => one.containerId === containerId);
-        expect(own.map(({ what }) => what).join()).toMatch(/^(download \/app,){1,2}run prepare,end command$/);
-        if (death === 'agent') expect(crashCount).toBe(0);
-        if (count === 1) expect(hasDied).toBe(true);
-      }
+longTest('an instance runs after one complete setup if the agent or cell dies during setup', async () => {
+  for (const death of ['agent', 'cell'] as const) {
+    for (let [count, hasDied] = [1, true]; hasDied; count++) {
+      const scenario = await Scenario.open({ servers: 1, cells: 2 });
+      hasDied = await strike(scenario, death, count, async () => {
+        const body = desiredLrpSpecSchema.parse({ ...small, guid: 'web', setup });
+        await scenario.asked(operations.desireLrp(apiOf(scenario), { body }, call));
+        await scenario.advance(40_000);
+      });
+      expect(scenario.running).toHaveLength(1);
+      const [{ cellId, containerId, crashCount } = {}] = scenario.running;
+      const own = scenario.host(cellId).steps.done.filter((one) => one.containerId === containerId);
+      expect(own.map(({ what }) => what).join()).toMatch(/^(download \/app,){1,2}run prepare,end command$/);
+      if (death === 'agent') expect(crashCount).toBe(0);
+      if (count === 1) expect(hasDied).toBe(true);
     }
-  },
-);
+  }
+});
 
 async function runningTask(more: object) {
   const scene = await Scenario.open({ servers: 1, cells: 1 });
@@ -141,7 +141,7 @@ async function runningTask(more: object) {
 test.each([
   ['its command', { setup: run('first', 5_000) }],
   ['a step', { main: serial(run('first', 5_000), run('second')) }],
-])('a task that was cancelled while its agent stalled does not begin %s', async (_what, steps) => {
+])('a task that was cancelled while its agent stalled does not start %s', async (_what, steps) => {
   const { scene, host } = await runningTask(steps);
   host.agent?.process.pause();
   await scene.advance(30_000);
@@ -151,7 +151,7 @@ test.each([
   expect([doneIn(scene).map(({ what }) => what), host.engine.running()]).toEqual([['run first'], []]);
 });
 
-test('a task that ended in time has succeeded, although its limit passed while the agent was away', async () => {
+test('a task that finished in time succeeds, even if its time limit passed while the agent was stalled', async () => {
   const { scene, host, task } = await runningTask({ setup: run('first'), timeLimitMs: 30_000 });
   await scene.advance(2_000);
   host.agent?.process.pause();

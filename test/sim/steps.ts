@@ -1,6 +1,6 @@
 /**
- * The steps of a simulated host. Processes and the marks of steps live as long as their container, and the event log as
- * long as the disk. A step `run NAME MS STATUS` exits with that status after so many milliseconds.
+ * Step execution on a simulated host. Processes and step markers last as long as their container, and the progress
+ * journal as long as the disk. The step `run NAME MS STATUS` exits with STATUS after MS milliseconds.
  */
 import { treeCode } from '../../src/agent/steps/cell-steps.ts';
 import { StepError } from '../../src/agent/steps/core/step-error.ts';
@@ -23,7 +23,7 @@ export class SimSteps {
   readonly #engine: FakeRuntime;
   readonly #clock: Clock;
   readonly #journal = new Map<string, string>();
-  /** The exit status by container and step. Undefined: it runs. */
+  /** The exit status by container and step, or undefined while the step is running. */
   readonly #marks = new Map<string, number | undefined>();
   readonly #ended = new Set<string>();
 
@@ -32,7 +32,7 @@ export class SimSteps {
     this.#clock = clock;
   }
 
-  /** The agent may die after each change, before it hears of it. */
+  /** The agent may die after any change, before it receives the result. */
   hostFor(gate: EngineGateOptions): StepHost {
     const ask = asker(gate);
     const never = gate.process.death;

@@ -1,7 +1,6 @@
 /**
- * Watches the store, transaction by transaction, and holds the cluster to its promises by a reading of its
- * own: legal moves only, one claim an index, no cell over-committed, no write of a deposed leader, nothing
- * acknowledged that is lost. It also is the memory of the simulation: what was ever claimed and granted.
+ * Independently checks every store transaction: only legal transitions, one claim per index, no overcommitted cell, no
+ * write from a deposed leader, and no lost acknowledged write. Also records every claim and task grant.
  */
 
 import type { ActualLrp } from '../../src/model/actual-lrp.ts';
@@ -28,10 +27,10 @@ export interface StoreCheckerOptions {
   readonly store: MemoryStore;
   readonly log: EventLog;
   readonly capacities: ReadonlyMap<string, Resources>;
-  /** Of each container on a cell. */
+  /** The memory overhead per container, by cell. */
   readonly overheadsMb: ReadonlyMap<string, number>;
   now(): number;
-  /** Reports a broken promise. */
+  /** Reports a violated invariant. */
   fail(message: string): void;
 }
 
@@ -46,13 +45,13 @@ export class StoreChecker {
   readonly actual = new Map<string, ActualLrp>();
   readonly tasks = new Map<string, Task>();
   readonly presences = new Map<string, string>();
-  /** Every instance guid that was ever claimed: `web/2` and where. */
+  /** Every instance guid ever claimed, with its name (such as `web/2`) and cell. */
   readonly everClaimed = new Map<string, Owner>();
-  /** Every attempt that was ever granted: which task and where. */
+  /** Every attempt ever granted, with its task and cell. */
   readonly everGranted = new Map<string, Owner & { readonly createdAt: number }>();
-  /** Instance guids and attempts that are to run no more, and since which revision. */
+  /** The revision at which each instance guid or attempt was withdrawn. */
   readonly withdrawnAt = new Map<string, number>();
-  /** Tasks that somebody asked to delete. */
+  /** Tasks whose deletion was requested. */
   readonly deletable = new Set<string>();
   #options: StoreCheckerOptions;
   #policy: PolicyChecker;
@@ -60,13 +59,13 @@ export class StoreChecker {
   readonly #written = new Map<string, string>();
   /** Cells that an operator has drained. */
   readonly drained = new Set<string>();
-  /** Cells of what was adopted: those that are lost have no capacity that could be checked. */
+  /** The cells of adopted records. Lost ones have no known capacity to check. */
   readonly #adopted = new Set<string>();
   /** By key. */
   readonly #services = new Map<string, Service>();
-  /** Restarts and updates that go on, by LRP. */
+  /** Restarts and updates in progress, by LRP. */
   readonly rollouts = new Map<string, Rollout>();
-  /** Instances that a rebalance or a restart was to replace, once. */
+  /** Instances that a rebalance or restart has ever selected for replacement. */
   readonly #moving = new Set<string>();
   #revision: number;
   #writer = 'store';
@@ -80,7 +79,7 @@ export class StoreChecker {
     this.#unsubscribe = options.store.subscribe(() => this.#look());
   }
 
-  /** Watches a restored store from now on. What was ever claimed and granted stays known. */
+  /** Switches to a restored store, keeping the history of claims and grants. */
   follow(store: MemoryStore): void {
     this.#unsubscribe();
     this.#options = { ...this.#options, store };
@@ -92,7 +91,7 @@ export class StoreChecker {
     this.adopt();
   }
 
-  /** Takes what the store begins with as it is: how it came about was not seen. */
+  /** Accepts the store's initial records without checking them, because their history is unknown. */
   adopt(): void {
     for (const { key, value } of this.#options.store.list(root)) {
       const kind = parseKey(key)?.kind;
@@ -160,14 +159,14 @@ export class StoreChecker {
     for (const cellId of claims) this.#checkRoom(cellId);
   }
 
-  /** An instance that has no record any more, or is told to stop, is withdrawn. */
+  /** Marks an instance as withdrawn if its record is gone or retiring. */
   #noteEnd(instanceGuid: string): void {
     const records = [...this.actual.values()].filter((lrp) => lrp.instanceGuid === instanceGuid);
     const isWanted = records.some(({ retire }) => retire === undefined);
     if (!isWanted && !this.withdrawnAt.has(instanceGuid)) this.withdrawnAt.set(instanceGuid, this.#revision);
   }
 
-  /** No instance stands under two keys. */
+  /** Checks that no instance is stored under two keys. */
   #checkUnique(key: string): void {
     const instanceGuid = this.actual.get(key)?.instanceGuid;
     if (instanceGuid === undefined) return;
@@ -177,7 +176,7 @@ export class StoreChecker {
     }
   }
 
-  /** Tasks that this transaction puts under another key, by the time when they were made. */
+  /** Returns the creation times of the tasks that this transaction moves to another key. */
   #renamedTasks(changes: readonly Change[]): ReadonlySet<number> {
     const before = new Map(
       changes.flatMap(({ key }) => [[this.tasks.get(key)?.createdAt ?? -1, key] as const]),
@@ -191,7 +190,7 @@ export class StoreChecker {
     return renamed;
   }
 
-  /** The actual records that this transaction takes away: one of them may come back under another key. */
+  /** Returns the instance records that this transaction replaces or deletes. One may reappear under another key. */
   #before(changes: readonly Change[]): ActualLrp[] {
     return changes.flatMap(({ key }) => this.actual.get(key) ?? []);
   }
@@ -218,7 +217,7 @@ export class StoreChecker {
         const greed = this.#policy.changed(key, { before, after });
         if (greed !== undefined) fail(`${name}: ${greed}`);
         if (after !== undefined) this.#noteClaim(after, claims);
-        // Why it has no place may be told anew, with other numbers.
+        // An updated placement error does not count as a change.
         const isSame = before?.state === 'UNCLAIMED' && after?.state === 'UNCLAIMED';
         if (!isSame) this.#lastInstanceChangeAt = this.#options.now();
         return;
@@ -297,7 +296,7 @@ export class StoreChecker {
     for (const { instanceGuid } of (JSON.parse(text) as Rebalance).moves) this.#moving.add(instanceGuid);
   }
 
-  /** What runs under an index when it gets its turn may be replaced, although its cell is there. */
+  /** Once a rollout reaches an index, its instance may be replaced even though its cell is present. */
   #noteTurns(text: string): void {
     const rollout = JSON.parse(text) as Rollout;
     const { guid, turns, ended } = rollout;
@@ -353,7 +352,7 @@ export class StoreChecker {
     }
   }
 
-  /** What claims and tasks ask of a cell, its overhead left out. */
+  /** Returns the resources that claims and tasks reserve on a cell, excluding overhead. */
   usedBy(cellId: string): Resources {
     const used = { memoryMb: 0, diskMb: 0, containers: 0 };
     const add = (

@@ -1,7 +1,6 @@
 /**
- * One server's connection to the store in memory: what a Bbs over a network would be. Calls and watches take
- * time and can be cut off, in either direction: a call that does not arrive, an answer that is lost after the
- * commit, a watch that is late or silent.
+ * A server's simulated network connection to the in-memory store. Calls and watches take time and can fail in either
+ * direction: a lost request, a response lost after the commit, or a slow or silent watch.
  */
 
 import type { Clock } from '../../src/base/clock.ts';
@@ -13,19 +12,19 @@ import { root } from '../../src/store/core/keys.ts';
 import type { MemoryStore } from '../kit/store/memory/memory-store.ts';
 import type { SimProcess } from './process.ts';
 
-/** What is wrong with a connection now. The numbers count the faults at work. */
+/** The current faults of a connection. The counters hold the number of active faults of each kind. */
 export interface StoreFaults {
-  /** Calls do not arrive. */
+  /** Requests are dropped. */
   requests: number;
-  /** Calls arrive, their answers do not. */
+  /** Requests arrive, but responses are dropped. */
   answers: number;
   /** Changes do not arrive. */
   watch: number;
-  /** At most so much is added to each call and each batch of changes. */
+  /** The maximum extra delay for each call and each batch of changes. */
   delayMs: number;
-  /** The same for batches of changes alone. */
+  /** The maximum extra delay for batches of changes only. */
   watchDelayMs: number;
-  /** Part of the answers that are lost although nothing is cut. */
+  /** The fraction of responses that are lost at random. */
   lostAnswers: number;
 }
 
@@ -35,9 +34,9 @@ export interface StoreViewOptions {
   readonly store: MemoryStore;
   readonly rng: Rng;
   readonly faults: StoreFaults;
-  /** Called around what changes the store, so that whoever watches it knows who writes. */
+  /** Wraps each write, so that the checkers know the writer. */
   writing(fence: Fence | undefined, write: () => unknown, mutations: readonly Mutation[]): unknown;
-  /** Called when a write is sent. Returns how much later it arrives. */
+  /** Called when a write is sent. Returns its extra delay. */
   readonly holdUp?: () => number;
 }
 
@@ -49,7 +48,7 @@ export class StoreView implements Bbs {
     this.#options = options;
   }
 
-  /** Has followers look at the faults anew. */
+  /** Makes the followers recheck the faults. */
   kick(): void {
     for (const follower of this.#followers) follower.kick();
   }
@@ -117,7 +116,7 @@ export class StoreView implements Bbs {
     );
   }
 
-  /** A call that is given up may still arrive, as a real one may. */
+  /** As in production, an abandoned call may still arrive. */
   #call<T>({ signal }: CallOptions, answer: () => T, holdUp = () => 0): Promise<T> {
     const { process, world, faults, rng } = this.#options;
     const sentAt = world.now();
@@ -133,7 +132,7 @@ export class StoreView implements Bbs {
           }),
         );
       };
-      /** Told at once when the connection is refused, at the deadline when nothing answers. */
+      /** Fails either immediately, like a refused connection, or at the deadline, like a timeout. */
       const fail = (): void => {
         const left = sentAt + defaults.storeDeadlineMs - world.now();
         const ms = rng.next() < 0.5 ? this.#latency() : Math.max(0, left);
@@ -171,12 +170,12 @@ function noQuorum(): StoreFailure {
   });
 }
 
-/** One observer and how far it has been told. */
+/** An observer and the last revision it has received. */
 class Follower {
   readonly #options: StoreViewOptions;
   readonly #observer: BbsObserver;
   readonly #signal: AbortSignal;
-  /** -1: nothing yet. */
+  /** -1 until the first snapshot. */
   #revision = -1;
   #isLost = false;
   #isDue = false;

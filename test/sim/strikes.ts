@@ -1,13 +1,10 @@
-/**
- * How faults are done to servers, hosts and the network between them, and undone. Used by faults.ts, which says
- * when and to whom.
- */
+/** Injects and reverts faults in servers, hosts and the network. faults.ts chooses the time and target. */
 import type { Cluster } from './cluster.ts';
 import type { SimHost } from './host.ts';
 import type { Path } from './network.ts';
 import type { SimServer } from './server.ts';
 
-/** What was struck and how it ends; nothing when there was nothing to strike. */
+/** A fault's target and the function that ends it, or undefined if there was no target. */
 export type Strike = { readonly target: string; readonly end: () => void } | undefined;
 
 export function pauseServer(server: SimServer): Strike {
@@ -43,7 +40,7 @@ export function storeFault(servers: readonly SimServer[], change: Partial<SimSer
   return { target: servers.map(({ name }) => name).join(' '), end: () => turn(-1) };
 }
 
-/** To one server or all of them; there, back, or both ways. */
+/** Cuts hosts off from some or all servers, in one direction or both. */
 export function cutNetwork({ network, servers }: Cluster, hosts: readonly SimHost[], pick: number): Strike {
   const far = pick % 3 === 0 ? servers.slice(0, 1 + (pick % servers.length)) : servers;
   const way = ['both ways', 'to the servers', 'to the cells'][(pick >> 4) % 3] ?? '';
@@ -77,7 +74,7 @@ export function slowNetwork({ network, servers }: Cluster, host: SimHost, delayM
   };
 }
 
-/** It dies after one of its next writes, so that a write is done and nobody knows. */
+/** Kills the server after one of its next writes, before it learns that the write succeeded. */
 export function dieWriting(server: SimServer, pick: number): Strike {
   if (server.running === undefined) return undefined;
   server.dieAfterWrites(1 + (pick % 5));
@@ -90,7 +87,7 @@ export function dieWriting(server: SimServer, pick: number): Strike {
   };
 }
 
-/** The same for what its agent asks of the engine. */
+/** Kills the agent after `calls` engine changes, before it receives the last response. */
 export function dieActing(host: SimHost, calls: number): Strike {
   if (host.agent === undefined) return undefined;
   host.dieAfterEngineCalls(calls);
@@ -103,7 +100,7 @@ export function dieActing(host: SimHost, calls: number): Strike {
   };
 }
 
-/** From half of the hosts to all but one lose their power at once. */
+/** Cuts the power of about half the hosts at once, leaving at least one running. */
 export function loseMany({ hosts }: Cluster, pick: number): Strike {
   const count = Math.min(hosts.length - 1, Math.ceil(hosts.length / 2) + (pick % 2));
   const lost = hosts.map((_, n) => hosts[(n + pick) % hosts.length] as SimHost).slice(0, count);
@@ -116,7 +113,7 @@ export function loseMany({ hosts }: Cluster, pick: number): Strike {
   };
 }
 
-/** Neither the store nor any cell hears of it, nor it of them. */
+/** Cuts a server off from the store and all cells, in both directions. */
 export function isolate(cluster: Cluster, server: SimServer): Strike {
   const { network, hosts } = cluster;
   const store = storeFault([server], { requests: 1, answers: 1, watch: 1 });
@@ -134,7 +131,7 @@ export function isolate(cluster: Cluster, server: SimServer): Strike {
   };
 }
 
-/** Cut and healed again and again, each for up to four seconds; whole in the end. */
+/** Repeatedly cuts and restores a host's network at intervals of up to four seconds. Ends with it restored. */
 export function flap(
   { network, servers, world }: Cluster,
   host: SimHost,

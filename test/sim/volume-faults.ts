@@ -1,6 +1,6 @@
 /**
- * Faults that aim at volumes, on top of the script. Homes go away with or without their disks. Others strike right after
- * a step of a move, a takeover or an undo, because chance alone would seldom hit those moments.
+ * Volume faults in addition to the script. Some take down a volume's host, with or without its disk. Others fire right
+ * after a step of a move, takeover or undo, moments that random timing would rarely hit.
  */
 import { intBetween, type Rng, seededRng } from '../../src/base/core/rng.ts';
 import type { Volume } from '../../src/model/volume.ts';
@@ -91,7 +91,7 @@ function strikeDisk(
   const sound = { ...state };
   if (kind === 'disk-full') state.freeBytes = 0;
   else {
-    // The host boots, and its volume disk comes later.
+    // The host reboots, and its volume disk is mounted late.
     host.lose();
     state.isMounted = false;
     world.clock.after(lastsMs / 4, () => host.startAgent());

@@ -1,9 +1,9 @@
-/** What must be true of volumes some time after the last fault. Only the refreshes of standby copies go on. */
+/** Liveness checks for volumes after the last fault. Only standby refreshes may still be running. */
 import type { Volume } from '../../src/model/volume.ts';
 import { parseKey, root } from '../../src/store/core/keys.ts';
 import type { Cluster } from './cluster.ts';
 
-/** Without faults no refresh takes longer, and no pause. */
+/** The longest refresh and pause without faults. */
 const refreshMaxMs = 30_000;
 const pauseMaxMs = 6_000;
 
@@ -36,13 +36,13 @@ function problemOf({ hosts, world }: Cluster, volume: Volume): string | undefine
   if (!isOnDisk(home, data)) return 'has no data';
   const copy = sets.find(({ kind }) => kind === 'standby');
   const isCopied = copy?.epoch === epoch && copy.cellId !== home && isOnDisk(copy.cellId, copy.id);
-  // A pause that does not fit is not repeated soon, and `skep status` says so.
+  // A sync that exceeds the pause limit is not retried soon, and `skep status` reports that.
   if (!standby || isCopied || standby.pause?.ranOut === true || standby.failed?.expectedMs !== undefined)
     return undefined;
   return 'has no standby copy of its data';
 }
 
-/** A refresh gives up a spare for a moment, so only older orders count. */
+/** A refresh briefly creates a request to delete a spare copy, so only older requests are reported. */
 function undeleted({ store, world }: Cluster): string[] {
   return store
     .list(root)

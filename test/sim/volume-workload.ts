@@ -1,6 +1,6 @@
 /**
- * Operators of a cluster with volumes. They take their time between a question and its answer, and tell the ledger what
- * they have read and what they have asked to delete.
+ * Simulated operators of a cluster with volumes. They pause before confirming prompts, and record in the ledger what
+ * they were told and what they asked to delete.
  */
 
 import { pause } from '../../src/base/clock.ts';
@@ -21,7 +21,7 @@ const mount = (volume: string, more: object = {}) => ({
   ...more,
 });
 
-/** One volume; two together; one that instances and LRPs share; one for each instance. */
+/** Covers a single volume, a pair of volumes, a shared volume and per-instance volumes. */
 const lrps: Readonly<Record<string, object>> = {
   db: { instances: 1, mounts: [mount('data')] },
   pg: { instances: 1, mounts: [mount('base'), mount('wal')] },
@@ -57,7 +57,7 @@ export class VolumeWorkload {
     }
   }
 
-  /** Does what only an operator can do for a cluster that is to heal. */
+  /** Performs the manual steps that the cluster needs to recover. */
   mend(): void {
     const { checker, world } = this.#client.cluster;
     if (world.clock.now() < this.#mendedAt + mendEveryMs) return;
@@ -123,7 +123,7 @@ export class VolumeWorkload {
     return this.#client.oneOf(this.#client.cluster.hosts)?.cellId as CellId;
   }
 
-  /** The answer to a question comes a little later, and perhaps through another server. */
+  /** Confirms a prompt after a short delay, possibly through another server. */
   #afterThought(answer: () => void): void {
     const { cluster, rng } = this.#client;
     cluster.world.clock.after(Math.floor(3_000 ** rng.next()), answer);

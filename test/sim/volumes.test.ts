@@ -1,4 +1,4 @@
-/** Scenes with volumes that chance would seldom draw, and the proof that the ledger notices a loss. */
+/** Volume scenarios that random runs rarely reach, and checks that the ledger detects data loss. */
 import { describe, expect, onTestFinished, test, vi } from 'vitest';
 import { VolumeLeases } from '../../src/agent/volumes/lease.ts';
 import { routes } from '../../src/api/endpoints.ts';
@@ -111,7 +111,7 @@ async function volumeScenario() {
       await until(() => !cluster.checker.isPresent(home.cellId));
       await stage.advance(2_000);
     },
-    /** From now on the follower hears of no change in the store. */
+    /** Stops delivering store changes to the follower. */
     lag: () => storeFault([follower], { watch: 1 }),
     setOn: (host: SimHost, id: string) => host.disk?.folders.sets.get(id) as FakeSet,
     put: (record: Volume) =>
@@ -123,7 +123,7 @@ async function volumeScenario() {
 }
 type Scenario = Awaited<ReturnType<typeof volumeScenario>>;
 
-test('a move stops its database only after the watch of a service that may need it', async () => {
+test('a move does not stop the database while a service that may need it is being monitored after an update', async () => {
   const { run, must, until, stage, volume, second, follower } = await volumeScenario();
   await run();
   const worker = desiredLrpSpecSchema.parse({ guid: 'worker', image: 'web', instances: 1 });
@@ -143,7 +143,7 @@ test('a move stops its database only after the watch of a service that may need 
   });
 });
 
-describe('a server with an old copy of the state', () => {
+describe('a server with a stale replica', () => {
   const homeReturns = async (scenario: Scenario): Promise<void> => {
     await scenario.runWithCopy();
     await scenario.loseHome();
@@ -188,11 +188,11 @@ describe('a server with an old copy of the state', () => {
   });
 });
 
-describe('the service runs on', () => {
+describe('the service keeps running', () => {
   const instanceOf = ({ home }: Scenario) =>
     home.engine.running().find(({ spec }) => spec.identity.guid === 'db')?.id;
   const backup = { id: 'aaaaaaaa', at: 0, volume: 'data', bytes: 1, writers: [] };
-  /** Each has its data ready, and needs only the stop. */
+  /** Jobs whose data is ready, and that only need to stop the service. */
   const jobs: Record<string, (to: CellId) => object> = {
     restore: (to) => ({ to, backup, isForeign: false, set: 'next' }),
     import: (to) => ({ to, set: 'next', ifNew: false }),
@@ -273,7 +273,7 @@ describe('the service runs on', () => {
   });
 });
 
-test('a set that another operator has just removed does not begin to count', async () => {
+test('rejects switching to a copy that another operator has just removed', async () => {
   const scenario = await volumeScenario();
   await scenario.run();
   const old = scenario.volume().data;
@@ -316,7 +316,7 @@ describe('the ledger notices', () => {
   });
 });
 
-test('a seed with volumes does the same twice, and brings data to other cells', async () => {
+test('a seed with volumes is deterministic and syncs data to other cells', async () => {
   const options = { seed: firstVolumeSeed + 20, minutes: 2 };
   const [first, second] = [await simulate(options), await simulate(options)];
   expect(second.digest).toBe(first.digest);
@@ -329,7 +329,7 @@ describe('the snapshot of an update', () => {
     const { folders } = world.home.disk as SimDisk;
     folders.state.canSnapshot = true;
     await world.run();
-    /** For each pass of the snapshot: how many containers ran. */
+    /** The number of running containers during each snapshot pass. */
     const passes: number[] = [];
     const copy: typeof folders.copy = (...asked) => {
       passes.push(world.home.engine.running().length);
@@ -346,14 +346,14 @@ describe('the snapshot of an update', () => {
     return { ...world, folders, passes, begun, update, snapshots };
   }
 
-  test('begins while the old instance runs, and ends after its stop', async () => {
+  test('starts while the old instance is running, and finishes after it stops', async () => {
     const { update, until, snapshots, passes, folders } = await updating();
     await update();
     await until(() => snapshots().length);
     expect([passes, folders.sets.size]).toEqual([[1, 0], 2]);
   });
 
-  test('is made after the stop when its beginning has failed', async () => {
+  test('is taken after the stop if the first pass fails', async () => {
     const { update, until, snapshots, passes, folders, begun } = await updating();
     begun.mockRejectedValueOnce(new Error('no room'));
     await update();

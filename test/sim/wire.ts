@@ -38,7 +38,7 @@ export class Wire {
     this.kick();
   }
 
-  /** Looks whether something may arrive: after the path was healed, for instance. */
+  /** Schedules the next delivery if possible, for example after the path is restored. */
   kick(): void {
     const { clock, path } = this.#options;
     const head = this.#queue[0];

@@ -1,6 +1,6 @@
 /**
- * Operators of a simulated cluster: now and then one of them wants something of the API, through the real
- * handlers of some server. What was acknowledged is checked against the store.
+ * Simulated operators who make random API calls through the real handlers. Acknowledged writes are checked against the
+ * store.
  */
 
 import { pause } from '../../src/base/clock.ts';
@@ -16,9 +16,9 @@ import type { Cluster } from './cluster.ts';
 import { checkedPort, lrpImages, taskImages, tcpCheck } from './images.ts';
 
 const lrpsMax = 7;
-/** A restart that gets nowhere ends soon enough for the quiet time after the faults. */
+/** Short enough that a stuck restart ends within the recovery period. */
 const restartMaxMs = 20_000;
-/** Longer than an image needs that is slow to pull and to start. */
+/** Longer than the slow image takes to pull and start. */
 const updateMaxMs = 40_000;
 
 export class Workload {
@@ -26,7 +26,7 @@ export class Workload {
   readonly #cluster: Cluster;
   readonly #rng: Rng;
   readonly #lrps: string[] = [];
-  /** Names that were in use: few, so that one of them is soon wanted again. */
+  /** Recently removed names. The list is short, so that they are soon reused. */
   #removed: string[] = [];
   readonly #tasks: string[] = [];
   #names = 0;
@@ -34,7 +34,7 @@ export class Workload {
   readonly #isGiven: boolean;
   readonly #hasSidecars: boolean;
 
-  /** @param given LRPs that there are: then nothing is run, scaled or removed, only stopped and drained */
+  /** @param given existing LRPs. If set, the workload only stops instances and drains cells */
   constructor(client: Client, given?: readonly ProcessGuid[], hasSidecars = false) {
     this.#hasSidecars = hasSidecars;
     this.#client = client;
@@ -78,7 +78,7 @@ export class Workload {
   }
 
   #desireLrp(): void {
-    // A name in use is wanted again now and then: it must be refused, or be new after its removal.
+    // Occasionally reuse a name. It must be rejected, or create a new LRP if the old one was removed.
     const known = this.#rng.next() < 0.2 ? this.#client.oneOf([...this.#lrps, ...this.#removed]) : undefined;
     const guid = known ?? `lrp${++this.#names}`;
     if (!this.#lrps.includes(guid)) this.#lrps.push(guid);
@@ -122,7 +122,7 @@ export class Workload {
     return this.#client.oneOf([undefined, [vpn], [proxy], [vpn, proxy]]);
   }
 
-  /** Mostly none. */
+  /** Returns random placement rules, usually none. */
   #rules(guid: string): object {
     if (this.#rng.next() < 0.7) return {};
     const other = this.#client.oneOf(this.#lrps.filter((one) => one !== guid));
@@ -152,7 +152,7 @@ export class Workload {
     });
   }
 
-  /** Now and then somebody ends it. */
+  /** Starts a restart, or occasionally cancels one. */
   #restart(guid: ProcessGuid): void {
     if (this.#rng.next() < 0.2) {
       this.#client.call(`restart --stop ${guid}`, async (context, call) => {
@@ -167,7 +167,7 @@ export class Workload {
     });
   }
 
-  /** Good and bad images, also while another update goes on. Now and then an operator goes back. */
+  /** Updates to a good or bad image, even during another update. Occasionally rolls back instead. */
   #update(guid: ProcessGuid): void {
     const image = this.#client.oneOf(lrpImages) ?? 'web';
     const isChecked = image === 'checked' || image === 'sick';
@@ -202,7 +202,7 @@ export class Workload {
     });
   }
 
-  /** Does what only an operator can do for a cluster that is to heal. */
+  /** Performs the manual steps that the cluster needs to recover. */
   mend(): void {
     this.#undrainAll();
     for (const { guid, change } of this.#cluster.checker.rollouts.values()) {
@@ -212,7 +212,10 @@ export class Workload {
     }
   }
 
-  /** Nothing can replace an instance whose neighbour has left its cell. Skep keeps it until an operator stops it. */
+  /**
+   * An instance cannot be replaced once its `sameCellAs` neighbour has left the cell. Skep keeps it until an operator
+   * stops it.
+   */
   #stopForsaken(guid: ProcessGuid): void {
     const { desired, actual } = this.#cluster.checker;
     const neighbour = desired.get(desiredKey(guid))?.placement.sameCellAs;
@@ -226,14 +229,14 @@ export class Workload {
   #remove(guid: ProcessGuid): void {
     this.#client.call(`rm ${guid}`, async (context, call) => {
       await operations.removeLrp(context, { params: { guid }, query: {} }, call);
-      // Others take their places: a run of hours must not end with an empty cluster.
+      // Free the slot for a new LRP, so that a long run does not end with an empty cluster.
       if (this.#lrps.includes(guid)) this.#lrps.splice(this.#lrps.indexOf(guid), 1);
       this.#removed = [...this.#removed.filter((name) => name !== guid), guid].slice(-3);
     });
   }
 
   #desireTask(): void {
-    // A name is wanted again now and then: it must be refused, or be taken from a task that failed a while ago.
+    // Occasionally reuse a name. It must be rejected, or be taken over from a task that failed a while ago.
     const known = this.#rng.next() < 0.3 ? this.#client.oneOf(this.#tasks) : undefined;
     const guid = known ?? `task${++this.#names}`;
     if (known === undefined) this.#tasks.push(guid);
@@ -252,7 +255,7 @@ export class Workload {
     });
   }
 
-  /** A drained cell is undrained now and then, so that several never leave the cluster without room for long. */
+  /** Drains a cell, or undrains instead if any is drained, so the cluster is never short of capacity for long. */
   #drain(): void {
     const { hosts, checker } = this.#cluster;
     if (checker.drained.size > 0) return this.#undrainAll();
@@ -274,7 +277,7 @@ export class Workload {
     });
   }
 
-  /** Refused unless the cell is lost and nothing on it has to go elsewhere. */
+  /** Rejected unless the cell is lost and has nothing left to reschedule. */
   #forget(): void {
     const id = this.#client.oneOf(this.#cluster.hosts)?.cellId;
     if (id === undefined) return;
@@ -310,7 +313,6 @@ export class Workload {
     });
   }
 
-  /** Asks for the end of every drain. */
   #undrainAll(): void {
     for (const id of this.#cluster.checker.drained) {
       this.#client.call(`undrain ${id}`, async (context, call) => {

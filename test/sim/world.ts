@@ -8,7 +8,7 @@ import type { Network } from './network.ts';
 
 export interface World {
   readonly clock: Clock;
-  /** Everything that is drawn comes from it, in the order in which it is asked. */
+  /** The source of all randomness, so the order of calls matters. */
   readonly rng: Rng;
   readonly log: EventLog;
   readonly network: Network;

@@ -1,7 +1,6 @@
 /**
- * Every page, dialog and pane opened and closed again, many times, through the real shell: run.ts with a terminal
- * and a server in memory, real emulators in the panes. Memory does not grow, and at the end no feed is open and no timer
- * is set.
+ * Repeatedly opens and closes every page, dialog and pane through the real shell (run.ts), with a fake terminal and
+ * server and real pane emulators. Checks for leaked memory, feeds and timers.
  */
 import { getHeapSpaceStatistics, setFlagsFromString } from 'node:v8';
 import { runInNewContext } from 'node:vm';
@@ -9,15 +8,15 @@ import { expect, test } from 'vitest';
 import { openShell } from '../kit/tui/tui-shell.ts';
 import type { VirtualClock } from '../kit/virtual-clock.ts';
 
-/** `SKEP_UI_CYCLES=300` for the whole proof, which takes a minute or two. */
+/** Set `SKEP_UI_CYCLES=300` for the full run, which takes a minute or two. */
 const cycles = Number(process.env['SKEP_UI_CYCLES'] || 60);
-/** By then everything that is kept on purpose is full: the last messages, the history of commands, caches. */
+/** By this cycle, the message log, command history and caches are full. */
 const measuredFrom = Math.round(cycles / 3);
-/** A cycle has 35 openings: half a kilobyte left behind by each of them would be more. */
+/** A cycle opens 35 views, so this catches a leak of a little over half a kilobyte each. */
 const growthMaxBytes = (cycles - measuredFrom) * 20_000;
 
 const [escape, prefix] = ['\x1b', '\x1d'];
-/** All but the first page itself, the LRPs. */
+/** All lists except the LRPs, which are the first page. */
 const lists = ['cells', 'instances web', 'tasks', 'route-data', 'events', 'consoles'];
 const pages = [
   'pulses',
@@ -31,7 +30,7 @@ const pages = [
 ];
 const about = ['describe web', 'describe host-05', 'yaml web', 'why web/0', 'why payments-worker/36'];
 const dialogs = ['scale web', 'restart web', 'stop web', 'delete web', 'drain host-05', 'cordon host-05'];
-/** What is typed, step by step, to open something and to be back at the first page. */
+/** The keystrokes that open each view, and those that return to the first page. */
 const openings: readonly (readonly [open: readonly string[], close: readonly string[]])[] = [
   ...[...lists, ...pages, ...about, ...dialogs].map((line) => [[`:${line}\r`], [escape]] as const),
   [
@@ -64,7 +63,7 @@ const openings: readonly (readonly [open: readonly string[], close: readonly str
 setFlagsFromString('--expose-gc');
 const collect = runInNewContext('gc') as () => void;
 
-/** After everything that can go has gone. Compiled code does not count, because V8 adds it at its own pace. */
+/** Returns the heap size after garbage collection. Excludes compiled code, which V8 adds at its own pace. */
 async function heapBytes(clock: VirtualClock): Promise<number> {
   for (let times = 0; times < 3; times += 1) {
     await clock.settle();
@@ -75,7 +74,7 @@ async function heapBytes(clock: VirtualClock): Promise<number> {
     .reduce((sum, { space_used_size: bytes }) => sum + bytes, 0);
 }
 
-test(`${cycles} times all pages, dialogs and panes: memory does not grow, nothing is left`, async () => {
+test(`opening all pages, dialogs and panes ${cycles} times leaks nothing`, async () => {
   const { clock, terminal, client, ended } = openShell();
   await clock.advance(100);
   const home = terminal.screenText();
@@ -99,7 +98,7 @@ test(`${cycles} times all pages, dialogs and panes: memory does not grow, nothin
       expect(terminal.screenText(), `${JSON.stringify(open)} stayed open`).toContain('[1:LRPs');
     }
     expect(client.open).toBe(openAtHome);
-    // What the server in memory has heard is no memory of the UI.
+    // Keep the fake server's call log out of the measurement.
     client.calls.splice(0);
   }
   const growth = (await heapBytes(clock)) - before;

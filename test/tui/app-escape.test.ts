@@ -1,6 +1,6 @@
 /**
- * Escape and what was typed right behind it: a terminal sends the same as for Alt, and tmux holds Escape back for half a
- * second by default. Where Alt with that key means nothing, both keys count.
+ * Escape followed quickly by a key sends the same bytes as Alt with that key, and tmux delays Escape by half a second
+ * by default. If the Alt combination is unbound, the two are treated as separate keys.
  */
 import { describe, expect, test } from 'vitest';
 import type { PaneScreen } from '../../src/tui/core/consoles/workspace.ts';
@@ -37,7 +37,7 @@ describe('on pages', () => {
     expect(app.model.workspace.panes).toEqual([]);
   });
 
-  test('Escape leaves the prompt, and the key behind it counts on the page', () => {
+  test('Escape closes the prompt, and the next key goes to the page', () => {
     const app = open();
     app.bytes(':lrps');
     app.bytes('\x1b:cells\r');
@@ -53,7 +53,7 @@ describe('on pages', () => {
     expect(app.model.prompt?.editor.text).toBe('restart');
   });
 
-  test('Alt is Alt where it means something', () => {
+  test('treats Escape plus a key as Alt where that combination is bound', () => {
     const app = open();
     app.bytes(':one two');
     app.bytes('\x1bbx');
@@ -64,14 +64,14 @@ describe('on pages', () => {
 });
 
 describe('in consoles', () => {
-  test('the program gets what came, whole', () => {
+  test('forwards the bytes to the program unchanged', () => {
     const app = open();
     app.bytes(':shell web/0\r');
     app.bytes('\x1b:wq\r');
     expect(sent(app)).toEqual(['\x1b:', 'w', 'q', '\r']);
   });
 
-  test('the prefix is the prefix behind Escape too', () => {
+  test('recognises the prefix key right after Escape', () => {
     const app = open();
     app.bytes(':shell web/0\r');
     app.bytes('\x1b\x1dq');
@@ -79,7 +79,7 @@ describe('in consoles', () => {
     expect(app.model.inPanes).toBe(false);
   });
 
-  test('Escape leaves what the panes ask, and the key behind it is typed', () => {
+  test('Escape dismisses a pane prompt, and the next key goes to the program', () => {
     const app = open();
     app.bytes(':shell web/0\r');
     app.bytes('\x1dx');

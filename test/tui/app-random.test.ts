@@ -1,7 +1,7 @@
 /**
- * The whole terminal UI, its pages, dialogs and panes, under random keys, commands, pastes, resizes, late and broken
- * data. Whatever comes: no exception, and every frame is exactly as large as the terminal, holds nothing that a terminal
- * would obey, no half of a wide character, and its cursor is inside. What fails says its seed and the last steps.
+ * Fuzzes the terminal UI with random keys, commands, pastes, resizes, and late or failed data. It must never throw.
+ * Every frame must match the terminal size, contain no control characters or split wide characters, and keep the cursor
+ * in bounds. Failures report the seed and last steps.
  */
 
 import { describe, expect, test } from 'vitest';
@@ -66,7 +66,7 @@ const words = [
   'version',
   'backup ls',
   'server',
-  // No key leads to this page, so chance needs more tries.
+  // No key opens this page, so give it extra weight.
   ...Array<string>(4).fill('route-data'),
 ];
 const flags = ['', '', '', ' -p', ' --force', ' "x', ' web/1 web/2'];
@@ -177,7 +177,7 @@ class World {
     run(what);
   }
 
-  /** A press, now and then with a move or a second press after it; the wheel. */
+  /** Sends random clicks, drags, releases and wheel events. */
   #mouse(): void {
     const { rng } = this;
     const { columns, rows } = this.app.model.size;
@@ -193,14 +193,14 @@ class World {
     this.#do(reports.join(''), (bytes) => this.app.bytes(bytes));
   }
 
-  /** Out of whatever has the keys: most of them lead further in. */
+  /** Backs out of the current view, because most random keys navigate deeper. */
   #leave(): void {
     this.#steps.push('leave');
     for (const name of ['escape', 'escape', 'escape', ...(this.app.model.inPanes ? ['ctrl-]', 'q'] : [])])
       this.#key(name);
   }
 
-  /** Pages that chance alone seldom opens. */
+  /** Opens a page that random keys rarely reach. */
   #rarePage(): void {
     this.#leave();
     const [line, ...then] = pick(this.rng, [
@@ -254,7 +254,7 @@ class World {
         this.app.send({ kind: 'data', page, want: want.id, data });
   }
 
-  /** What the shell would say to what it was asked for; some of it late, some of it refused. */
+  /** Responds to pending effects as the shell would, sometimes late or with an error. */
   #answer(): void {
     if (this.rng.next() < 0.3) return;
     const { effects } = this.app;
@@ -279,7 +279,7 @@ class World {
   }
 }
 
-/** What is wrong with a frame; '' when nothing is. */
+/** Returns a frame's defect, or '' if it is valid. */
 function wrong(frame: Frame, { columns, rows }: { columns: number; rows: number }): string {
   if (frame.columns !== columns || frame.rows !== rows) return `it is ${frame.columns} by ${frame.rows}`;
   const { characters, attrs, cursor } = frame;
@@ -302,7 +302,7 @@ function wrong(frame: Frame, { columns, rows }: { columns: number; rows: number 
   return isInside ? '' : `its cursor is at ${cursor?.x},${cursor?.y}`;
 }
 
-/** What keyboards send, with every modifier, and what terminals report unasked. */
+/** Key sequences with every modifier, and unsolicited terminal reports. */
 const sequences: readonly string[] = [
   ...Array.from({ length: 128 }, (_, code) => String.fromCharCode(code)),
   ...Array.from('ABCDEFHPQRS', (letter) => [
@@ -329,7 +329,7 @@ const sequences: readonly string[] = [
   '🐝',
 ];
 
-describe('bytes of a terminal', () => {
+describe('raw terminal input', () => {
   const begin = (): TuiApp =>
     driveTui({
       size: { columns: 80, rows: 24 },
@@ -344,7 +344,7 @@ describe('bytes of a terminal', () => {
     model.workspace,
   ];
 
-  test.each([1, 2, 3])('seed %i: the same however a slow line splits them', async (seed) => {
+  test.each([1, 2, 3])('seed %i: has the same effect however a slow connection splits it', async (seed) => {
     const rng = seededRng(seed);
     for (let round = 0; round < 40; round += 1) {
       const bytes = Buffer.from(Array.from({ length: 12 }, () => pick(rng, sequences)).join(''));
@@ -366,7 +366,7 @@ describe('bytes of a terminal', () => {
     }
   });
 
-  test.each(sequences)('%j does on a list what its help says, or nothing', (bytes) => {
+  test.each(sequences)('%j has no effect on a list unless it is bound', (bytes) => {
     const app = begin();
     const { keymap } = keymapOf();
     const parser = createInputParser();
@@ -404,7 +404,7 @@ describe('random keys, pastes, resizes and data', () => {
     240_000,
   );
 
-  test('have been on every kind of page', () => {
+  test('visit every kind of page', () => {
     expect([...kinds].sort()).toEqual([...pageKinds, 'panes'].sort());
   });
 });

@@ -1,4 +1,4 @@
-/** The shell of the UI: what it does when its server dies, its line is slow or closed, and what it keeps. */
+/** Tests the UI's shell: server failures, slow or closed terminals, and saved settings. */
 import { describe, expect, test } from 'vitest';
 import { SkepError } from '../../src/base/core/errors.ts';
 import { clusterStatus } from '../kit/tui/tui-data.ts';
@@ -6,14 +6,14 @@ import { clusterServer, openShell } from '../kit/tui/tui-shell.ts';
 
 const gone = new SkepError('Unavailable', 'connection refused');
 
-test('it is there within the first moment, and names its window', async () => {
+test('draws the first page immediately and sets the window title', async () => {
   const { clock, terminal } = openShell();
   await clock.advance(100);
   expect(terminal.screenText()).toMatch(/\[1:LRPs[\s\S]*api /);
   expect(terminal.said).toContain('title skep test');
 });
 
-test('while nothing happens a frame a second is made, for the ages, and none is asked of a line that is full', async () => {
+test('draws about one frame per second when idle, and queues none while the terminal is stalled', async () => {
   const { clock, terminal } = openShell();
   await clock.advance(1_000);
   const before = terminal.frames;
@@ -27,8 +27,8 @@ test('while nothing happens a frame a second is made, for the ages, and none is 
   expect(terminal.frames).toBe(stalled + 1);
 });
 
-describe('a server that dies', () => {
-  test('is left for another one, which is said; views go on there', async () => {
+describe('when the server dies', () => {
+  test('switches to another server, reports it and reopens the views', async () => {
     const others: ReturnType<typeof clusterServer>[] = [];
     const { clock, terminal, client } = openShell({
       connect(virtual, address) {
@@ -48,12 +48,12 @@ describe('a server that dies', () => {
     expect(client.open).toBe(0);
   });
 
-  test('and is the only one: the data stays with its age, and it is back by itself', async () => {
+  test('keeps showing stale data if there is no other server, and reconnects automatically', async () => {
     const { clock, terminal, client } = openShell();
     await clock.advance(3_000);
     client.status = gone;
     client.cut();
-    // The views of a server that does not answer break as soon as they are opened.
+    // Views on an unresponsive server fail as soon as they are opened.
     const breaking = async (seconds: number): Promise<void> => {
       for (let second = 0; second < seconds; second += 1) {
         await clock.advance(1_000);
@@ -69,7 +69,7 @@ describe('a server that dies', () => {
   });
 });
 
-test('another context: all of the one before is closed, the header says where it is, and it leads back', async () => {
+test('switching context closes the old connections, updates the header and can be reversed', async () => {
   const clients: ReturnType<typeof clusterServer>[] = [];
   const { clock, terminal, client, ended } = openShell({
     contexts: {
@@ -110,7 +110,7 @@ test('another context: all of the one before is closed, the header says where it
   expect(clock.pendingTimers).toBe(0);
 });
 
-test.each([129, 143])('an end of the line with status %i is the end of the UI', async (exit) => {
+test.each([129, 143])('exits and cleans up when the terminal ends with status %i', async (exit) => {
   const { clock, terminal, client, ended } = openShell();
   await clock.advance(100);
   terminal.end(exit);
@@ -121,7 +121,7 @@ test.each([129, 143])('an end of the line with status %i is the end of the UI', 
   expect(clock.pendingTimers).toBe(0);
 });
 
-test('settings that change are kept; what goes wrong with that is said', async () => {
+test('saves changed settings and reports save errors', async () => {
   const kept: string[] = [];
   const { clock, terminal } = openShell({
     remember({ settings }, onProblem) {
@@ -136,13 +136,13 @@ test('settings that change are kept; what goes wrong with that is said', async (
   expect(terminal.screenText()).toContain('no space left');
 });
 
-test("what was wrong with the operator's files is said when it opens", async () => {
+test("reports errors in the user's config files at startup", async () => {
   const { clock, terminal } = openShell({ problems: ['keys.yaml: describe: no such key'] });
   await clock.advance(100);
   expect(terminal.screenText()).toContain('keys.yaml: describe: no such key');
 });
 
-test('the editor has the terminal, and the record that it saved is shown before it counts', async () => {
+test('lends the terminal to the editor, and shows the edited record before applying it', async () => {
   const { clock, terminal } = openShell({ editText: (text) => Promise.resolve(`${text}annotation: new\n`) });
   await clock.advance(100);
   terminal.type(':edit web\r');
@@ -151,7 +151,7 @@ test('the editor has the terminal, and the record that it saved is shown before 
   expect(terminal.screenText()).toContain('web');
 });
 
-test('a shell over the whole screen has the terminal byte for byte until it is left', async () => {
+test('a full-screen shell gets raw terminal access until it is detached', async () => {
   const { clock, terminal } = openShell();
   await clock.advance(100);
   terminal.type(':instances\r');

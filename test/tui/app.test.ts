@@ -1,4 +1,4 @@
-/** The machine of the whole UI: where keys go, what pages ask for, what is kept and what is bounded. */
+/** Tests the UI's state machine: key routing, page requests, retained state and its limits. */
 import { describe, expect, test } from 'vitest';
 import type { Millis } from '../../src/model/ids.ts';
 import type { PaneScreen } from '../../src/tui/core/consoles/workspace.ts';
@@ -54,7 +54,7 @@ describe('pages', () => {
     expect(screen(app)).toContain('[2:cells');
   });
 
-  test('a digit opens the list of a tab, and finds it again as it was left', () => {
+  test("a digit opens a tab's list and restores its state", () => {
     const app = open();
     app.press('down', 'enter', '2', 'down');
     expect(crumbs(app).at(-1)).toBe('cells');
@@ -72,26 +72,26 @@ describe('pages', () => {
     expect(crumbs(app).at(-1)).toBe('lrps');
   });
 
-  test('a page below a list belongs to its tab, and says what it is about', () => {
+  test("a detail page stays in its list's tab and shows its subject", () => {
     const app = open();
     app.press('2', 'enter');
     expect(screen(app).split('\n')[1]).toMatch(/\[2:cells .\].* host host-04/);
   });
 
-  test('on a page of logs digits open the tabs too', () => {
+  test('digits also switch tabs on a logs page', () => {
     const app = open();
     app.press('l', '1', '2');
     expect(crumbs(app).at(-1)).toBe('cells');
   });
 
-  test('the first page is not left by going back', () => {
+  test('going back does not leave the first page', () => {
     const app = open();
     app.press('q');
     expect(crumbs(app)).toEqual(['lrps']);
     expect(app.model.flash?.text).toBe('already on the first page');
   });
 
-  test('a page with nothing to filter says so instead of asking for a filter', () => {
+  test('a page that cannot be filtered says so instead of opening the prompt', () => {
     const app = open({ home: (pages) => pages.pulses() });
     app.press('/');
     expect(app.model.prompt).toBeUndefined();
@@ -101,7 +101,7 @@ describe('pages', () => {
     expect(app.model.prompt?.kind).toBe('filter');
   });
 
-  test('a session that a pane here holds is gone to: its tab is seen, its pane has the focus', () => {
+  test('selecting a session that is already open focuses its tab and pane', () => {
     const screens = (id: string) => ({ session: `cell-1.s${id}` }) as unknown as PaneScreen;
     const app = open({ home: (pages) => pages.consoles(), screens: (id) => screens(id) });
     const { key } = app.model.stack[0] ?? { key: '' };
@@ -125,7 +125,7 @@ describe('pages', () => {
     expect(workspace.tabs[1]?.focus).toBe('2');
   });
 
-  test('no more than fifty are kept', () => {
+  test('keeps at most fifty pages in the history', () => {
     const app = open();
     for (let times = 0; times < 30; times += 1) {
       command(app, 'cells');
@@ -134,7 +134,7 @@ describe('pages', () => {
     expect(app.model.stack).toHaveLength(50);
   });
 
-  test('a page that is opened again while it is seen is there once', () => {
+  test('reopening the current page does not duplicate it', () => {
     const app = open();
     command(app, 'cells');
     command(app, 'cells');
@@ -144,7 +144,7 @@ describe('pages', () => {
     expect(crumbs(app)).toEqual(['lrps', 'cells', 'instances(web)', 'instances(api)']);
   });
 
-  test('what comes for a page that has gone does nothing', () => {
+  test('ignores responses for a closed page', () => {
     const app = open();
     command(app, 'cells');
     const [, { key }] = app.model.stack as [unknown, { key: string }];
@@ -156,7 +156,7 @@ describe('pages', () => {
 });
 
 describe('dialogs', () => {
-  test('have the keys, and give them back', () => {
+  test('capture the keyboard until they are closed', () => {
     const app = open();
     app.press('s');
     expect(app.model.dialogs).toHaveLength(1);
@@ -188,7 +188,7 @@ describe('read-only mode', () => {
     expect(screen(app)).toContain('READ-ONLY');
   });
 
-  test('is switched with :ro, and then nothing is changed from here', () => {
+  test('is toggled with :ro', () => {
     const app = open();
     command(app, 'ro');
     command(app, 'cordon host-05');
@@ -201,7 +201,7 @@ describe('read-only mode', () => {
 });
 
 describe('the prompt', () => {
-  test('a filter holds while it is typed, Escape takes it back, Enter keeps it', () => {
+  test('applies a filter while typing, reverts it on Escape and keeps it on Enter', () => {
     const app = open();
     app.press('/');
     app.type('web');
@@ -215,7 +215,7 @@ describe('the prompt', () => {
     expect(app.model.stack[0]?.page.filter).toBe('api');
   });
 
-  test('what is pasted into it is typed, in one line', () => {
+  test('inserts pasted text as one line', () => {
     const app = open();
     app.press('/');
     app.send({ kind: 'paste', text: 'a\nb\u001b[31m' });
@@ -223,7 +223,7 @@ describe('the prompt', () => {
     expect(app.model.prompt?.editor.text).toMatch(/^a.?b/);
   });
 
-  test('Right takes what is suggested, Tab goes through what there is', () => {
+  test('Right accepts the suggestion, and Tab cycles through completions', () => {
     const app = open();
     app.press(':');
     app.type('cel');
@@ -240,7 +240,7 @@ describe('the prompt', () => {
     expect(app.model.prompt?.editor.text).toBe(first);
   });
 
-  test('commands typed before are found with Up, each once', () => {
+  test('Up recalls earlier commands without duplicates', () => {
     const app = open();
     for (const line of ['cells', 'tasks', 'cells']) command(app, line);
     expect(app.model.commandHistory).toEqual(['tasks', 'cells']);
@@ -258,7 +258,7 @@ describe('the prompt', () => {
 });
 
 describe('messages', () => {
-  test('go after six seconds; an error stays until a key is pressed', () => {
+  test('disappear after six seconds, but errors stay until a key is pressed', () => {
     const app = open();
     const tick = (ms: number): void => app.send({ kind: 'tick', now: (now + ms) as Millis });
     app.send({ kind: 'flash', level: 'info', text: 'done' });
@@ -273,7 +273,7 @@ describe('messages', () => {
     expect(app.model.flash).toBeUndefined();
   });
 
-  test('can be read later, the last five hundred', () => {
+  test('are kept for :messages, up to five hundred', () => {
     const app = open();
     for (let at = 0; at < 600; at += 1) app.send({ kind: 'flash', level: 'info', text: `message ${at}` });
     expect(app.model.messages).toHaveLength(500);
@@ -289,7 +289,7 @@ describe('messages', () => {
 });
 
 describe('panes', () => {
-  test('a console opens in them, Ctrl-] and q lead back, Ctrl-] leads there again', () => {
+  test('Ctrl-] q leaves a console, and Ctrl-] returns to it', () => {
     const app = open();
     command(app, 'shell web/0');
     expect(app.model.inPanes).toBe(true);
@@ -302,14 +302,14 @@ describe('panes', () => {
     expect(app.model.inPanes).toBe(true);
   });
 
-  test('without any it is said how to open one', () => {
+  test('Ctrl-] shows a message if no console is open', () => {
     const app = open();
     app.press('ctrl-]');
     expect(app.model.inPanes).toBe(false);
     expect(app.model.flash).toMatchObject({ text: 'no open consoles' });
   });
 
-  test('when the last one goes the pages are back', () => {
+  test('closing the last pane returns to the pages', () => {
     const app = open();
     command(app, 'shell web/0');
     const [pane] = app.model.workspace.panes;
@@ -319,7 +319,7 @@ describe('panes', () => {
   });
 });
 
-test('a change of size reaches the page', () => {
+test('a resize reaches the page', () => {
   const app = open();
   app.send({ kind: 'resize', size: { columns: 40, rows: 10 } });
   app.feed();

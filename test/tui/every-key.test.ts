@@ -1,4 +1,4 @@
-/** Every key on every kind of row. None is silent, and none changes anything where that is not allowed. */
+/** Presses every key on every kind of row. Each must give feedback, and none may make changes without permission. */
 
 import { describe, expect, test } from 'vitest';
 import { paths } from '../../src/api/paths.ts';
@@ -34,7 +34,7 @@ const modes: Readonly<Record<string, Partial<TuiAppOptions>>> = {
   'the past': { settings: { at: clusterNow - 60_000 } },
 };
 
-/** A cursor or a border at its end stays there, and so does an open tab. */
+/** Keys that may do nothing: scrolling and resizing at their limit. The current tab's key is skipped too. */
 const still = [...scrolling, 'paneUp', 'paneDown'] as const;
 const printable = Array.from({ length: 94 }, (_, at) => String.fromCharCode(33 + at));
 const keys = [...new Set([...printable, 'f5', ...actionIds.flatMap((id) => actions[id].keys)])].filter(
@@ -43,7 +43,7 @@ const keys = [...new Set([...printable, 'f5', ...actionIds.flatMap((id) => actio
 
 const isLogs = ({ target }: { readonly target: string }): boolean => target.startsWith('skep logs ');
 
-/** By the rights that the server asks for, and not by what the UI says about itself. */
+/** Classifies calls by the permission the server requires, not by the UI's own flag. */
 function changesOf({ model }: TuiApp, effects: readonly ShellEffect[]): string[] {
   const panes = model.workspace.panes.filter(({ request }) => request.kind !== 'attach' && !isLogs(request));
   const calls = effects.flatMap((one) => {
@@ -72,7 +72,7 @@ describe.each(Object.entries(modes))('for %s', (mode, options) => {
       const known = app.effects.length;
       await press(...pressed);
       if (screen() === before && app.effects.length === known) silent.push(pressed.join(' '));
-      // Agrees to whatever it is asked.
+      // Confirm any dialog or prompt.
       if (app.model.dialogs.length > 0) await press('tab', 'enter');
       else if (app.model.prompt) await press('enter');
       changes.push(...changesOf(app, app.effects.slice(known)));
@@ -83,7 +83,7 @@ describe.each(Object.entries(modes))('for %s', (mode, options) => {
   });
 });
 
-describe('a key of release 0.2.0 that means something else now', () => {
+describe('a key whose meaning has changed since 0.2.0', () => {
   test.each([
     ['2', 'host-a', 'r', '"drain" is now D, not r'],
     ['enter', 'db/0', 's', '"shell in a pane" is now $, not s'],
@@ -91,7 +91,7 @@ describe('a key of release 0.2.0 that means something else now', () => {
     ['1', 'volume db', 's', '"standby" is now K, not s'],
     ['1', 'volume db', 'm', '"move" is now Ctrl-G, not m'],
     ['l', '', '2', '"1m" is now F2, not 2'],
-  ])('on page %s, row "%s", %s says: %s', async (page, row, key, text) => {
+  ])('on page %s, row "%s", %s shows: %s', async (page, row, key, text) => {
     const { press, select, screen } = openShop();
     await press(page);
     if (row !== '') select(row);
@@ -99,7 +99,7 @@ describe('a key of release 0.2.0 that means something else now', () => {
     expect(screen()).toContain(text);
   });
 
-  test('says so only once if its new meaning works there', async () => {
+  test("shows the hint only once if the key's new action applies", async () => {
     const { app, press } = openShop();
     await press('l', '2', '5', 'l', '2');
     expect(app.model.messages.filter(({ text }) => text.includes('F2'))).toHaveLength(1);
@@ -107,7 +107,7 @@ describe('a key of release 0.2.0 that means something else now', () => {
   });
 });
 
-test('after a form has refused its field, the next keys correct that field', async () => {
+test('after a validation error, typing edits the invalid field', async () => {
   const { press, select, screen } = openShop();
   select('├ web');
   await press('s', 'q', 'enter', 'enter', 'backspace', '7');

@@ -9,7 +9,7 @@ import { volumeViews } from '../kit/tui/tui-applications.ts';
 
 const theme = roleTheme(unicodeGlyphs);
 
-/** Sends the form of a first backup, lets the command end, and closes its pane. */
+/** Submits the first-backup form, lets the command finish and closes its pane. */
 async function backUp(code: number, output: string) {
   const world = new PaneWorld(async () => ({
     output: (async function* () {
@@ -41,7 +41,7 @@ async function backUp(code: number, output: string) {
   return app;
 }
 
-test('a refused first backup returns to its form, with the text and the reason', async () => {
+test('a failed first backup returns to the form with the input and the error', async () => {
   const app = await backUp(2, 'password: s3cret\r\nskep: /srv/x is not allowed\r\n  hint: take another\r\n');
   const screen = screenText(app.draw(theme), theme);
   expect(screen).toMatch(/to +\/srv\/x[^]*\/srv\/x is not allowed; hint: take another/);

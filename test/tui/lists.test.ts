@@ -1,4 +1,4 @@
-/** Lists of the terminal UI over the views as a server really answers them: what both ends mean by a query. */
+/** Tests the UI's lists against the real view server, so that both ends agree on query semantics. */
 
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
 import { type ViewMessage, type ViewQuery, viewQuerySchema } from '../../src/api/views/view-shapes.ts';
@@ -52,7 +52,7 @@ beforeEach(() => {
 afterEach(() => hub.close());
 
 const screen = (): string => frameText(app.draw());
-/** What stands beside the tabs. */
+/** The position text next to the tabs. */
 const place = (): string | undefined => app.model.stack.at(-1)?.page.place?.(contextOf(app.model));
 /** The row that Enter would open. */
 function underCursor(): string | undefined {
@@ -61,7 +61,7 @@ function underCursor(): string | undefined {
   return last !== undefined && 'effect' in last && last.effect.do === 'copy' ? last.effect.text : undefined;
 }
 
-test('the first screen, the last, and every step between are there', () => {
+test('scrolls row by row and jumps to the first and last page', () => {
   expect(screen()).toContain(`1-20 of ${count}`);
   expect(underCursor()).toBe('web/0');
   for (let index = 1; index < 60; index += 1) app.press('down');
@@ -73,7 +73,7 @@ test('the first screen, the last, and every step between are there', () => {
   expect(underCursor()).toBe('web/0');
 });
 
-test('another order keeps the row; the other end of it shows the first', () => {
+test('reversing the sort order keeps the selected row', () => {
   app.press('down', 'down', 'O');
   expect(underCursor()).toBe('web/2');
   expect(screen()).toContain(`of ${count}`);
@@ -81,29 +81,29 @@ test('another order keeps the row; the other end of it shows the first', () => {
   expect(underCursor()).toBe('web/0');
 });
 
-describe('when records come and go', () => {
+describe('when records are removed', () => {
   const gone = (index: number): void => {
     replica.write({ [actualKey(buildActual({ index }).guid, index)]: undefined });
-    // No row moves soon after a key.
+    // Advance time, because rows are frozen briefly after a keypress.
     app.send({ kind: 'tick', now: (builtAt + 10_000) as Millis });
     app.feed();
   };
-  test('the cursor goes to the neighbour of a row that went', () => {
+  test('the cursor moves to the next row if its own is removed', () => {
     app.press('down', 'down', 'down');
     gone(3);
     expect(underCursor()).toBe('web/4');
   });
-  test('it stays on its row when others go and come before it', () => {
+  test('the cursor stays on its row if earlier rows are removed', () => {
     for (let index = 0; index < 40; index += 1) app.press('down');
     gone(5);
     gone(6);
     expect(underCursor()).toBe('web/40');
   });
-  test('all of them', async () => {
+  test('shows an empty list once all are gone', async () => {
     for (let index = 0; index < count; index += 1) {
       replica.write({ [actualKey(buildActual({ index }).guid, index)]: undefined });
     }
-    // A burst is worked off in slices.
+    // A burst of changes is processed in slices.
     await clock.advance(1_000);
     app.feed();
     expect(screen()).toContain('no instances');
@@ -115,7 +115,7 @@ describe('filters', () => {
     app.press('/');
     app.type(text);
   };
-  test('hold while they are typed, and what is none says why', () => {
+  test('apply while typing, and invalid ones are reported', () => {
     filter('web/69');
     expect(screen()).toContain('11 of 700');
     app.press('escape');
@@ -123,7 +123,7 @@ describe('filters', () => {
     expect(place()).toContain('filter ignored');
     expect(screen()).toContain('web/3');
   });
-  test('the cursor stays on a row that passes', () => {
+  test('keep the cursor on its row if it matches', () => {
     for (let index = 0; index < 70; index += 1) app.press('down');
     app.press('/');
     app.send({ kind: 'paste', text: 'instance:/7' });
@@ -136,7 +136,7 @@ describe('filters', () => {
   });
 });
 
-test('every column that can be shown can be sorted by', () => {
+test('every visible column is sortable', () => {
   for (let step = 0; step < 12; step += 1) {
     app.press('>');
     expect(place()).toMatch(/^1-\d+ of 700$/);

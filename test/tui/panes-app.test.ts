@@ -19,7 +19,7 @@ import { fakeTerminal } from '../kit/tui/fake-terminal.ts';
 import { testShell } from '../kit/tui/tui-app.ts';
 import { virtualClock } from '../kit/virtual-clock.ts';
 
-/** A page on which `s` opens a shell and `S` one over the whole screen. */
+/** A stub page that opens a shell, in a pane or full screen. */
 const home: Page = {
   kind: 'instance',
   crumb: 'web/0',
@@ -92,7 +92,7 @@ function start() {
     saveText,
     remember: () => undefined,
   });
-  /** Frames come 33 ms apart; emulators parse in timers of no length. */
+  /** Frames are 33 ms apart, and emulators parse in zero-delay timers. */
   const settle = async (): Promise<void> => {
     for (let i = 0; i < 10; i += 1) {
       await clock.advance(40);
@@ -107,7 +107,7 @@ function start() {
   return { clock, terminal, cells, cell, saved, ended, settle };
 }
 
-test('a shell, a second one beside it, typing in both, a lost line, and back to the page', async () => {
+test('opens two shells side by side, types in both, reconnects and returns to the page', async () => {
   const { terminal, cell, ended, settle, clock } = start();
   await settle();
   terminal.type('$');
@@ -181,7 +181,7 @@ test('a shell, a second one beside it, typing in both, a lost line, and back to 
   expect(await ended).toBe(0);
 });
 
-test('the whole screen is handed over and taken back', async () => {
+test('hands the terminal to a full-screen shell and takes it back', async () => {
   const { terminal, cell, ended, settle } = start();
   await settle();
   terminal.type('S');
@@ -198,7 +198,7 @@ test('the whole screen is handed over and taken back', async () => {
   await ended;
 });
 
-test('leaving the UI leaves the sessions and ends nothing', async () => {
+test('quitting the UI detaches from sessions without ending them', async () => {
   const { terminal, cell, ended, settle, clock } = start();
   await settle();
   terminal.type('$');

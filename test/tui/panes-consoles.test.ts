@@ -1,11 +1,11 @@
-/** Console panes against a cell that a script plays: what is opened, resumed, typed, ended. */
+/** Tests opening, resuming, typing in and closing console panes against a scripted cell. */
 import { describe, expect, test } from 'vitest';
 import { SkepError } from '../../src/base/core/errors.ts';
 import { closePane, openTab } from '../../src/tui/core/consoles/workspace.ts';
 import { PaneWorld } from '../kit/tui/pane-world.ts';
 
 describe('a pane', () => {
-  test('is opened with its size, told it again, shows output and passes keys on', async () => {
+  test('sends its size on open, shows output and forwards keys', async () => {
     const world = new PaneWorld();
     const cell = await world.open({ args: ['sh', '-l'] });
     expect(cell.query).toMatchObject({
@@ -31,7 +31,7 @@ describe('a pane', () => {
     expect(world.dirty).toBeGreaterThan(0);
   });
 
-  test('a storm of sizes becomes one, the last', async () => {
+  test('coalesces rapid resizes into the last size', async () => {
     const world = new PaneWorld();
     const cell = await world.open();
     await cell.opens();
@@ -45,7 +45,7 @@ describe('a pane', () => {
     expect(world.screen().size).toEqual({ columns: 99, rows: 28 });
   });
 
-  test('rings at most once a second, and marks a pane that is not seen', async () => {
+  test('rings at most once a second, and is marked if it rings while hidden', async () => {
     const world = new PaneWorld();
     const cell = await world.open();
     await cell.opens();
@@ -60,7 +60,7 @@ describe('a pane', () => {
     expect(world.screen().rang).toBe(false);
   });
 
-  test('answers what the program asks its terminal', async () => {
+  test("answers the program's terminal queries", async () => {
     const world = new PaneWorld();
     const cell = await world.open();
     await cell.opens();
@@ -69,7 +69,7 @@ describe('a pane', () => {
     expect(cell.input).toBe('\x1b[1;1R');
   });
 
-  test('a lost line: says so, resumes the session through whoever answers, and is painted', async () => {
+  test('reports a lost connection, resumes the session and repaints', async () => {
     const world = new PaneWorld();
     const first = await world.open();
     await first.opens('cell-1.xyz');
@@ -97,7 +97,7 @@ describe('a pane', () => {
     expect(world.last.input).toBe('x');
   });
 
-  test('reconnect does not wait for the next try', async () => {
+  test('reconnects on request without waiting for the next retry', async () => {
     const world = new PaneWorld();
     const first = await world.open();
     await first.opens();
@@ -109,7 +109,7 @@ describe('a pane', () => {
     expect(world.cells).toHaveLength(2);
   });
 
-  test('a shell that was left by exit closes its pane, when nothing more is typed', async () => {
+  test('closes after the shell exits, once typing has stopped', async () => {
     const world = new PaneWorld();
     const cell = await world.open();
     await cell.opens();
@@ -130,7 +130,7 @@ describe('a pane', () => {
     ['a container that stopped', {}, { code: 0, reason: 'the instance stopped' }],
     ['a command of its own', { args: ['ls'] }, { code: 0 }],
     ['what was only looked at', { watch: true, session: 'cell-1.a' }, { code: 0 }],
-  ])('stays after %s', async (_, request, end) => {
+  ])('stays open after %s', async (_, request, end) => {
     const world = new PaneWorld();
     const cell = await world.open(request);
     await cell.opens();
@@ -139,7 +139,7 @@ describe('a pane', () => {
     expect(world.screen().state).toBe('ended');
   });
 
-  test('no key closes it until a second after the last that was typed', async () => {
+  test('cannot be closed by a key until typing has paused for a second', async () => {
     const world = new PaneWorld();
     const cell = await world.open();
     await cell.opens();
@@ -155,7 +155,7 @@ describe('a pane', () => {
     expect(cell.input).toBe('');
   });
 
-  test('an end is kept and explained; reconnect begins a new session', async () => {
+  test('keeps the output and exit reason, and starts a new session on reconnect', async () => {
     const world = new PaneWorld();
     const cell = await world.open();
     await cell.opens('cell-1.one');
@@ -172,7 +172,7 @@ describe('a pane', () => {
     expect(world.screen().state).toBe('connecting');
   });
 
-  test('a container without a shell is an end with a hint, not something to try for ever', async () => {
+  test('ends with a hint instead of retrying if the container has no shell', async () => {
     const world = new PaneWorld();
     const cell = await world.open();
     await cell.says({
@@ -189,7 +189,7 @@ describe('a pane', () => {
   test.each([
     [undefined, 'this console was closed'],
     ['cell-2', 'web/0 moved to cell-2'],
-  ])('a session that has gone while the instance is on %s', async (runsOn, message) => {
+  ])('explains a vanished session when the instance is on %s', async (runsOn, message) => {
     const world = new PaneWorld();
     world.runsOn = runsOn;
     const cell = await world.open();
@@ -202,7 +202,7 @@ describe('a pane', () => {
     expect(world.screen().message).toContain(message);
   });
 
-  test('another client decides on the size until something is typed here', async () => {
+  test("follows another client's size until the user types", async () => {
     const world = new PaneWorld();
     const cell = await world.open();
     await cell.opens();
@@ -213,7 +213,7 @@ describe('a pane', () => {
     expect(world.screen().size).toEqual({ columns: 80, rows: 22 });
   });
 
-  test('ending asks the cell and closes the pane when it has ended', async () => {
+  test('asks the cell to end the session, and closes once it has ended', async () => {
     const world = new PaneWorld();
     const cell = await world.open();
     await cell.opens();
@@ -228,7 +228,7 @@ describe('a pane', () => {
     expect(world.consoles.screens('1')).toBeUndefined();
   });
 
-  test('a pane that goes only detaches', async () => {
+  test('only detaches when it is removed', async () => {
     const world = new PaneWorld();
     const cell = await world.open();
     await cell.opens();
@@ -241,7 +241,7 @@ describe('a pane', () => {
     expect(world.clock.pendingTimers).toBe(0);
   });
 
-  test('watched and attached panes send nothing, not even answers', async () => {
+  test('sends nothing when watching or attached, not even query responses', async () => {
     const world = new PaneWorld();
     const cell = await world.open({ session: 'cell-1.abc', watch: true });
     expect(cell.query).toMatchObject({ session: 'cell-1.abc', watch: true });
@@ -261,7 +261,7 @@ describe('a pane', () => {
     expect(world.text('2')).toBe('a\nb');
   });
 
-  test('what it showed is saved whole, wrapped lines in one', async () => {
+  test('saves its full scrollback, with wrapped lines joined', async () => {
     const world = new PaneWorld();
     const cell = await world.open();
     await cell.opens();

@@ -1,4 +1,4 @@
-/** The emulator of a pane against byte streams of real programs, and against ones that mean harm. */
+/** Tests the pane emulator with output from real programs and with hostile input. */
 import { expect, test } from 'vitest';
 import { attrOf, canvasOf, createFrame, type Frame, frameText } from '../../src/tui/core/screen/frame.ts';
 import { paletteOf } from '../../src/tui/core/screen/palettes.ts';
@@ -33,7 +33,7 @@ function open(columns = 20, rows = 5, depth: 0 | 8 | 16 | 256 = 256, convertsNew
   return Object.assign(world, { pane });
 }
 
-/** Everything that was written is on the screen: the terminal answers in order. */
+/** Waits until all output is processed, relying on the terminal answering queries in order. */
 async function settled({ pane, answers }: World): Promise<void> {
   await pane.write(bytesOf('\x1b[5n'));
   while (answers.at(-1) !== '\x1b[0n') await new Promise((resolve) => setImmediate(resolve));
@@ -56,7 +56,7 @@ async function shown(text: string, columns = 20, rows = 5): Promise<string> {
   return lines;
 }
 
-/** What vi of busybox writes for an empty file on 20×5, and then what it writes for i, text, Escape. */
+/** BusyBox vi's output for an empty file at 20×5, followed by its output for `i`, some text and Escape. */
 const vi =
   '\x1b[?1049h\x1b[6n\x1b[H\x1b[J\x1b[1;1H\x1b[2;1H~\x1b[3;1H~\x1b[4;1H~\x1b[5;1H\x1b[K- x 1/1 100%\x1b[1;1H' +
   'hello\x1b[5;1H\x1b[7mI\x1b[0m x [Modified] 1/1\x1b[1;5H';
@@ -89,11 +89,11 @@ test.each([
   }
 });
 
-test('the alternate screen gives back what was there before', async () => {
+test('leaving the alternate screen restores the previous content', async () => {
   expect(await shown(`before\r\n${vi}\x1b[?1049l`)).toBe('before\n\n\n\n');
 });
 
-test('colours: palette as it is, true colour as the nearest, fewer colours where there are fewer', async () => {
+test('keeps palette colours, approximates true colour and adapts to the colour depth', async () => {
   const text = '\x1b[31ma\x1b[38;5;208mb\x1b[38;2;255;135;0mc\x1b[48;2;0;0;0md\x1b[0;1;4;7me\x1b[0mf';
   const looks = async (depth: 0 | 8 | 16 | 256): Promise<number[]> => {
     const world = open(20, 2, depth);
@@ -119,7 +119,7 @@ test('colours: palette as it is, true colour as the nearest, fewer colours where
   ]);
 });
 
-test('what terminals draw at different widths is replaced, and without UTF-8 everything is ASCII', async () => {
+test('replaces ambiguous-width characters, and falls back to ASCII without UTF-8', async () => {
   const world = open();
   await world.pane.write(bytesOf('a🐝b\r\n┌─┐é'));
   await settled(world);
@@ -130,7 +130,7 @@ test('what terminals draw at different widths is replaced, and without UTF-8 eve
   world.pane.close();
 });
 
-test('cursor, modes, title and bell are known; device queries are answered', async () => {
+test('tracks the cursor, modes, title and bell, and answers device queries', async () => {
   const world = open();
   await world.pane.write(bytesOf('\x1b[?1h\x1b[?2004h\x1b]0;my title\x07\x07\x1b[2;3H\x1b[6n\x1b[c'));
   await settled(world);
@@ -145,7 +145,7 @@ test('cursor, modes, title and bell are known; device queries are answered', asy
   world.pane.close();
 });
 
-test('who reads in the scrollback is not moved by output, and finds text', async () => {
+test('keeps the scrollback position during output, and finds text', async () => {
   const world = open(20, 4);
   const numbered = (from: number, to: number): string =>
     Array.from({ length: to - from }, (_, i) => `line ${from + i}\r\n`).join('');
@@ -187,7 +187,7 @@ const hostile: readonly (readonly [string, () => string])[] = [
   ['questions without end', () => '\x1b[c\x1b[6n\x1b[21t'.repeat(20_000)],
 ];
 
-test.each(hostile)('%s: nothing but cells comes of it', async (_name, make) => {
+test.each(hostile)('safely handles %s', async (_name, make) => {
   const world = open();
   const bytes = bytesOf(make());
   for (let at = 0; at < bytes.length; at += 65_536) await world.pane.write(bytes.subarray(at, at + 65_536));
@@ -202,7 +202,7 @@ test.each(hostile)('%s: nothing but cells comes of it', async (_name, make) => {
   world.pane.close();
 });
 
-test('a reader that is faster than the emulator is made to wait', async () => {
+test('applies backpressure when input outpaces the emulator', async () => {
   const world = open();
   let taken = false;
   const written = world.pane.write(bytesOf('x'.repeat(1_000_000))).then(() => {
@@ -214,7 +214,7 @@ test('a reader that is faster than the emulator is made to wait', async () => {
   world.pane.close();
 });
 
-test('output of a process without a terminal returns at each newline', async () => {
+test('converts newlines for a process without a TTY', async () => {
   const world = open(20, 3, 256, true);
   await world.pane.write(bytesOf('a\nb\n'));
   await settled(world);
@@ -222,7 +222,7 @@ test('output of a process without a terminal returns at each newline', async () 
   world.pane.close();
 });
 
-test('a screen that is painted anew begins empty', async () => {
+test('reset clears the screen and scrollback', async () => {
   const world = open(20, 3);
   await world.pane.write(bytesOf('old\r\n'.repeat(50)));
   world.pane.reset();

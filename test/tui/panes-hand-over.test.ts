@@ -1,4 +1,4 @@
-/** A console that has the whole terminal: the operator's own, not an emulated one. */
+/** Tests full-screen consoles, which use the operator's real terminal instead of an emulator. */
 import { describe, expect, test } from 'vitest';
 import { SkepError } from '../../src/base/core/errors.ts';
 import type { Size } from '../../src/tui/core/screen/key.ts';
@@ -6,7 +6,7 @@ import { PaneWorld } from '../kit/tui/pane-world.ts';
 
 const encode = (text: string): Uint8Array => new TextEncoder().encode(text);
 
-describe('the whole screen', () => {
+describe('a full-screen console', () => {
   class Wire {
     size: Size = { columns: 100, rows: 30 };
     output = '';
@@ -23,7 +23,7 @@ describe('the whole screen', () => {
     }
   }
 
-  test('bytes both ways, sizes, a lost line, and leaving by the prefix', async () => {
+  test('passes bytes both ways, resizes, reconnects and detaches with the prefix key', async () => {
     const world = new PaneWorld();
     const wire = new Wire();
     const done = world.consoles.handOver(wire, { target: 'web/0', kind: 'shell', full: true }, 'ctrl-]');
@@ -50,7 +50,7 @@ describe('the whole screen', () => {
     expect(world.clock.pendingTimers).toBe(0);
   });
 
-  test('one that never opens is refused with the reason', async () => {
+  test('fails with the reason if it cannot be opened', async () => {
     const world = new PaneWorld();
     world.refusal = new SkepError('ResourceNotFound', 'there is no web/9');
     const wire = new Wire();

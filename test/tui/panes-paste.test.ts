@@ -1,4 +1,4 @@
-/** What is pasted into a console pane: whole and in order, bracketed where asked, refused or told when it is not sent. */
+/** Tests pasting into a console pane: completeness, order, bracketed paste and error reporting. */
 import { expect, test } from 'vitest';
 import { PaneWorld } from '../kit/tui/pane-world.ts';
 
@@ -24,7 +24,7 @@ test('a paste of 10,000 lines into a program that reads slowly arrives whole and
   expect(world.screen().message).toBe('');
 });
 
-test('a paste is bracketed only where the program asked for it, and cannot end itself', async () => {
+test('uses bracketed paste when the program enables it, and escapes an embedded end marker', async () => {
   const world = new PaneWorld();
   const cell = await world.open();
   await cell.opens();
@@ -35,7 +35,7 @@ test('a paste is bracketed only where the program asked for it, and cannot end i
   expect(cell.input).toBe('\x1b[200~a\u241b[201~rm\r\x1b[201~');
 });
 
-test('a paste that is too large is refused whole; one cut off by a lost line is told', async () => {
+test('rejects an oversized paste entirely, and warns if a disconnect interrupts one', async () => {
   const world = new PaneWorld();
   const cell = await world.open();
   await cell.opens();

@@ -117,7 +117,7 @@ describe.each([
       world.last.cut();
       terminal.type(' where');
       await world.settle();
-      // Too early to count: the screen is out of date.
+      // This confirmation is ignored, because the screen is still out of date.
       terminal.confirm();
       terminal.type(' id=1');
       await world.clock.advance(2_000);

@@ -1,6 +1,6 @@
 /**
- * What real programs wrote on a terminal of 60×12 (recordings/*.json, taken with busybox) as a pane shows it. The
- * screens expected are recordings/*.txt, looked at by eye; an emulator that gets the same unfiltered must agree.
+ * Renders recordings of real BusyBox programs (recordings/*.json, 60×12) in a pane. The result must match the snapshots
+ * in recordings/*.txt, and an emulator that gets the same bytes unfiltered.
  */
 import { readdirSync, readFileSync } from 'node:fs';
 import xterm from '@xterm/headless';
@@ -30,7 +30,7 @@ async function screenOf(pieces: readonly Uint8Array[]): Promise<string> {
     onChange: () => undefined,
   });
   for (const piece of pieces) await pane.write(piece);
-  // Everything before it is on the screen when the terminal answers.
+  // When the terminal answers this query, all earlier output is on the screen.
   await pane.write(new TextEncoder().encode('\x1b[5n'));
   await shown;
   const frame = createFrame(size.columns, size.rows);
@@ -51,17 +51,17 @@ async function plainScreenOf(bytes: Uint8Array): Promise<string> {
 describe.each(names)('%s', (name) => {
   const bytes = recording(name);
 
-  test('looks as it was seen', async () => {
+  test('matches its snapshot', async () => {
     await expect(await screenOf([bytes])).toMatchFileSnapshot(`./recordings/${name}.txt`);
   });
 
-  test('looks as in a terminal that filters nothing', async () => {
-    // A letter with an accent as two characters is one glyph here and a placeholder there.
+  test('matches an unfiltered terminal', async () => {
+    // Normalise combining accents and placeholders, which the two render differently.
     const alike = (text: string): string => text.normalize('NFC').replaceAll('·', '?');
     expect(alike(await screenOf([bytes]))).toBe(alike(await plainScreenOf(bytes)));
   });
 
-  test('byte by byte it looks the same', async () => {
+  test('renders the same when fed byte by byte', async () => {
     const pieces = Array.from(bytes, (byte) => Uint8Array.of(byte));
     expect(await screenOf(pieces)).toBe(await screenOf([bytes]));
   });

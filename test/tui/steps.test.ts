@@ -1,4 +1,4 @@
-/** The terminal UI names the step that runs or has failed, from the records that a server has. */
+/** The terminal UI shows the running or failed step, based on the server's records. */
 import { expect, onTestFinished, test } from 'vitest';
 import { viewQuerySchema } from '../../src/api/views/view-shapes.ts';
 import { silentLog } from '../../src/base/log.ts';
@@ -34,7 +34,7 @@ const replica = stateReplica({
 test.each([
   ['instances', setup],
   ['tasks', upload],
-] as const)('the list of %s has both steps', (kind, step) => {
+] as const)('the list of %s shows the running and the failed step', (kind, step) => {
   const hub = new ViewHub({ replica, clock: virtualClock(builtAt), log: silentLog });
   onTestFinished(() => hub.close());
   const app = driveTui({
@@ -63,7 +63,7 @@ test.each([
     setup,
   ],
   [{ kind: 'task', guid: running.guid }, 'task', taskWithPull(replica.state, running), upload],
-] as const)('the description of %o has the step that runs', (subject, want, value, step) => {
+] as const)('the description of %o shows the running step', (subject, want, value, step) => {
   const driver = drivePage(describePage(subject), { now: builtAt, size });
   driver.send({ kind: 'data', want, data: { kind: 'answer', value } });
   expect(driver.screen()).toContain(step);

@@ -1,4 +1,4 @@
-/** The story of a crash, in the real program: from an event in a pseudo-terminal of 80×24, and as a command. */
+/** Tests a crash timeline in the real program, opened from an event in an 80×24 pseudo-terminal and from the CLI. */
 import { execFile } from 'node:child_process';
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -50,7 +50,7 @@ afterAll(async () => {
   rmSync(env.HOME, { recursive: true, force: true });
 });
 
-test('W on an event shows its story, with the conclusion on the first screen', async () => {
+test('W on an event shows its timeline, with the conclusion on the first screen', async () => {
   const terminal = openTerminal(skepProgram, { columns: 80, rows: 24, env });
   onTestFinished(() => terminal.close());
   await terminal.untilScreen(/events/);
@@ -70,7 +70,7 @@ async function skep(...words: string[]): Promise<string> {
     .stdout;
 }
 
-test('the commands read a local time, and escape what they print', async () => {
+test('the commands accept local times and escape their output', async () => {
   const [page, list] = await Promise.all([
     skep('why', 'web', '--at', '2020-03-01T04:12'),
     skep('events', '--since', '2020-03-01T04:00', '--until', '04:10', '-o', 'json'),

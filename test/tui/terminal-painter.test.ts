@@ -18,7 +18,7 @@ const words = fc.oneof(
   fc.stringMatching(/^[a-z│─┌世界한글✓ é🐝]{0,20}$/u),
   fc.string({ unit: 'binary', maxLength: 12 }),
 );
-/** Where, what and how something is drawn. */
+/** Random draw operations: position, text and style. */
 const strokes = fc.array(
   fc.tuple(fc.integer({ min: -4, max: 30 }), fc.integer({ min: -1, max: 8 }), words, attrs),
   { maxLength: 12 },
@@ -30,7 +30,7 @@ function drawn(what: readonly (readonly [number, number, string, Parameters<type
   return frame;
 }
 
-/** As the emulator's styles are written, for each cell. */
+/** Formats each cell's style the way the emulator reader does. */
 function stylesOf(frame: Frame): string[] {
   return Array.from(frame.attrs, (attr) => {
     const fg = (attr >> 9) & 0x1ff;
@@ -49,7 +49,7 @@ function stylesOf(frame: Frame): string[] {
 }
 
 describe('a frame', () => {
-  test('is on the terminal what it is, whatever was there before, in characters and in styles', async () => {
+  test('renders with exact characters and styles, regardless of the previous frame', async () => {
     await fc.assert(
       fc.asyncProperty(fc.array(strokes, { minLength: 2, maxLength: 4 }), async (steps) => {
         const reader = openScreenReader({ columns: 24, rows: 6 });
@@ -78,7 +78,7 @@ describe('one frame', () => {
   canvas.text(6, 1, 'row', attrOf({ fg: 231, bg: 24 }));
   canvas.cursor(2, 1);
 
-  test('in colour', async () => {
+  test('renders in colour', async () => {
     expect(await renderThroughTerminal(frame)).toEqual({
       text: '┌─ 世界 ✓ ·\nplain row\n',
       styles: 'aaaaaaaaaaa\n      bbb\n',
@@ -87,29 +87,29 @@ describe('one frame', () => {
     });
   });
 
-  test('without colours keeps what is bold', async () => {
+  test('keeps bold without colours', async () => {
     const { styles, legend } = await renderThroughTerminal(frame, { env: monoEnv });
     expect({ styles, legend }).toEqual({ styles: 'aaaaaaaaaaa\n\n', legend: 'a: bold' });
   });
 
-  test('with eight colours has the nearest', async () => {
+  test('uses the nearest colours on an 8-colour terminal', async () => {
     const { legend } = await renderThroughTerminal(frame, { env: { TERM: 'linux', LANG: 'C.UTF-8' } });
     expect(legend).toBe('a: fg=1 bold\nb: fg=7 bg=6');
   });
 
-  test('without UTF-8 is ASCII', async () => {
+  test('falls back to ASCII without UTF-8', async () => {
     const { text } = await renderThroughTerminal(frame, { env: asciiEnv });
     expect(text).toBe('+- ? ?  ? *\nplain row\n');
   });
 
-  test('is drawn on a smaller and on a larger screen as far as there is room', async () => {
+  test('is clipped on a smaller screen and padded on a larger one', async () => {
     expect((await renderThroughTerminal(frame, { columns: 3, rows: 2 })).text).toBe('┌─\npla');
     expect((await renderThroughTerminal(frame, { columns: 40, rows: 4 })).text).toBe(
       '┌─ 世界 ✓ ·\nplain row\n\n',
     );
   });
 
-  test('writes nothing when nothing changed, and only what did', async () => {
+  test('writes only what changed', async () => {
     const reader = openScreenReader({ columns, rows });
     await reader.draw(frame);
     await reader.draw(frame);
@@ -121,7 +121,7 @@ describe('one frame', () => {
     reader.close();
   });
 
-  test('is whole after the screen was forgotten or has another size', async () => {
+  test('is fully redrawn after an invalidation or resize', async () => {
     const reader = openScreenReader({ columns, rows });
     await reader.draw(frame);
     reader.resize({ columns: 24, rows: 4 });

@@ -1,6 +1,6 @@
 /**
- * A program with nothing but a terminal in it, for the tests in a real pseudo-terminal: shows what it was told, does
- * what some keys say, and ends as the terminal says.
+ * A minimal program for pseudo-terminal tests. It displays the events it receives, acts on a few keys and exits when
+ * the terminal ends.
  */
 import { spawn } from 'node:child_process';
 import { messageOf } from '../../src/base/core/errors.ts';

@@ -1,6 +1,6 @@
 /**
- * The operator's terminal in a real pseudo-terminal, under a real shell: whatever ends the program, the terminal is as it
- * was before, and the exit status says what happened.
+ * Runs the terminal adapter in a real pseudo-terminal under a real shell. However the program ends, the terminal must
+ * be restored and the exit status must be correct.
  */
 import { existsSync, mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -30,13 +30,13 @@ async function shell(env: NodeJS.ProcessEnv = {}): Promise<TestTerminal> {
   return terminal;
 }
 
-/** The program drawn, with the shell's settings of the terminal before; its pid. */
+/** Records the terminal settings, starts the program and waits for its first frame. Returns its PID. */
 async function running(terminal: TestTerminal): Promise<number> {
   terminal.type(`echo before $(stty -g); ${program}; echo "status=$?" after $(stty -g)\r`);
   return Number(/pid=(\d+)/.exec(await terminal.untilScreen(/pid=\d+/))?.[1]);
 }
 
-/** The settings are the same, the shell's own screen is back, the cursor is seen; the exit status. */
+/** Asserts that the settings, main screen and cursor are restored. Returns the exit status. */
 async function restored(terminal: TestTerminal): Promise<number> {
   const [, status, after] = await eventually('the shell continues', async () => {
     const found = /status=(\d+) after ([0-9a-f:]+)/.exec(terminal.output());
@@ -47,7 +47,7 @@ async function restored(terminal: TestTerminal): Promise<number> {
   expect(before).toMatch(/^[0-9a-f:]{60,}$/);
   expect(after).toBe(before);
   const last = (mode: string): string => /.$/.exec(lastMatch(terminal.output(), mode))?.[0] ?? '';
-  // The Linux console has one screen only.
+  // The Linux console has no alternate screen.
   expect(last('1049')).not.toBe('h');
   expect(last('25')).toBe('h');
   for (const mode of ['1002', '1003', '1006']) expect(last(mode)).not.toBe('h');
@@ -57,7 +57,7 @@ async function restored(terminal: TestTerminal): Promise<number> {
 const lastMatch = (output: string, mode: string): string =>
   output.match(new RegExp(`\\x1b\\[\\?${mode}[hl]`, 'g'))?.at(-1) ?? '';
 
-describe('however it ends, the terminal is as it was before', () => {
+describe('restores the terminal however the program ends', () => {
   test.each([
     ['q, an orderly end', 'q', 0],
     ['x, an exit from anywhere', 'x', 5],
@@ -91,7 +91,7 @@ describe('however it ends, the terminal is as it was before', () => {
     expect(await restored(terminal)).toBe(exit);
   });
 
-  test('suspended and brought back', async () => {
+  test('suspended and resumed', async () => {
     const terminal = await shell();
     terminal.type(`echo before $(stty -g); ${program}\r`);
     const pid = await terminal.untilScreen(/pid=\d+/);
@@ -108,7 +108,7 @@ describe('however it ends, the terminal is as it was before', () => {
     await terminal.untilScreen(/prompt>$/);
   });
 
-  test('stopped by somebody else and continued', async () => {
+  test('stopped by SIGTSTP and resumed', async () => {
     const terminal = await shell();
     const pid = await running(terminal);
     process.kill(pid, 'SIGTSTP');
@@ -117,11 +117,11 @@ describe('however it ends, the terminal is as it was before', () => {
     await terminal.untilScreen(/pid=/);
     terminal.type('q');
     await terminal.untilScreen(/prompt>$/);
-    // The rest of the line went on when the program stopped.
+    // The shell ran the rest of the command line when the program stopped.
     expect(await restored(terminal)).toBe(148);
   });
 
-  test('a closed line ends it', async () => {
+  test('exits on hangup', async () => {
     const terminal = openTerminal(['/bin/bash', '--norc', '-c', `exec ${program}`], {
       columns: 70,
       rows: 16,
@@ -134,8 +134,8 @@ describe('however it ends, the terminal is as it was before', () => {
   });
 });
 
-describe('the terminal is given to others', () => {
-  test('lent to an editor, and taken back', async () => {
+describe('sharing the terminal', () => {
+  test('lends it to an editor and takes it back', async () => {
     const terminal = await shell();
     await running(terminal);
     terminal.type('e');
@@ -146,7 +146,7 @@ describe('the terminal is given to others', () => {
     expect(await restored(terminal)).toBe(0);
   });
 
-  test('handed over byte for byte, and cleared of what was left switched on', async () => {
+  test('hands it over in raw mode, and resets any modes left enabled', async () => {
     const terminal = await shell();
     await running(terminal);
     terminal.type('h');
@@ -160,7 +160,7 @@ describe('the terminal is given to others', () => {
   });
 });
 
-/** Each byte by itself, and then time enough for everything that is held back. */
+/** Types one byte at a time, then waits for buffered input to flush. */
 async function typeSlowly(terminal: TestTerminal, keys: readonly string[], ms: number): Promise<void> {
   for (const byte of keys.join('')) {
     terminal.type(byte);
@@ -169,7 +169,7 @@ async function typeSlowly(terminal: TestTerminal, keys: readonly string[], ms: n
   await new Promise((resolve) => setTimeout(resolve, 600));
 }
 
-describe('keys of a slow line, and keys that came together', () => {
+describe('parses keys that arrive split or merged', () => {
   const none = { SSH_TTY: '', SSH_CONNECTION: '', MOSH_CONNECTION: '', TMUX: '', STY: '' };
   const places: readonly (readonly [string, NodeJS.ProcessEnv])[] = [
     ['without a word of SSH', none],
@@ -185,12 +185,12 @@ describe('keys of a slow line, and keys that came together', () => {
     await terminal.untilScreen(/1:LRPs/);
     terminal.type(':scale payments-worker 3\r');
     await terminal.untilScreen(/Scale payments-worker/);
-    // Again, because a busy machine may hold a byte back for longer than anybody would wait for it.
+    // Retry, because a busy machine may delay a byte beyond the escape timeout.
     await eventually('the dialog stays open', async () => {
       if (!/Scale payments-worker/.test(await terminal.screen())) terminal.type(':scale payments-worker 3\r');
       await terminal.untilScreen(/Scale payments-worker/);
       await typeSlowly(terminal, ['\x1b[C', '\x1b[A', '\x1bOB', '\x1b[D'], ms);
-      // Of an arrow key that falls apart, Escape closes the dialog.
+      // If an arrow key were split, its Escape would close the dialog.
       expect(await terminal.screen()).toMatch(/Scale payments-worker/);
     });
     terminal.type('\x1b:scale web');
@@ -200,7 +200,7 @@ describe('keys of a slow line, and keys that came together', () => {
   });
 });
 
-describe('what it is drawn with', () => {
+describe('terminal capabilities', () => {
   const terms = [
     ['xterm-256color', 256],
     ['tmux-256color', 256],
@@ -238,14 +238,14 @@ describe('what it is drawn with', () => {
     expect(await restored(terminal)).toBe(0);
   });
 
-  test.each(['dumb', ''])('TERM=%j is refused, with what to use instead', async (term) => {
+  test.each(['dumb', ''])('rejects TERM=%j and suggests an alternative', async (term) => {
     const terminal = await shell();
     terminal.type(`TERM=${term} ${program}; echo status=$?\r`);
     const screen = await terminal.untilScreen(/status=2/);
     expect(screen.replaceAll('\n', '')).toMatch(/use ?commands ?such ?as ?'skep ?ps'/);
   });
 
-  test('what is no terminal is refused', async () => {
+  test('rejects output that is not a terminal', async () => {
     const terminal = await shell();
     terminal.type(`${program} | cat; echo status=\${PIPESTATUS[0]}\r`);
     await terminal.untilScreen(/status=2/);

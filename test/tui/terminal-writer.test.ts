@@ -1,4 +1,4 @@
-/** Writing to a real terminal device that takes nothing for a while, or for good. */
+/** Tests writing to a real terminal device that stalls or closes. */
 import { closeSync, openSync, readlinkSync } from 'node:fs';
 import { type IPty, spawn } from '@lydell/node-pty';
 import { afterEach, expect, test } from 'vitest';
@@ -18,7 +18,7 @@ interface Line {
   closed(): number;
 }
 
-/** A terminal with nothing in it that would write. */
+/** Opens a raw terminal that produces no output of its own. */
 async function openLine(): Promise<Line> {
   const pty = spawn('sh', ['-c', 'stty raw -echo; echo ready; exec sleep 300'], { cols: 80, rows: 24 });
   cleanups.push(() => pty.kill('SIGKILL'));
@@ -36,7 +36,7 @@ async function openLine(): Promise<Line> {
   return { writer, pty, received: () => received, closed: () => closed };
 }
 
-test('what a stalled line does not take waits, and arrives whole when it goes on', async () => {
+test('buffers output while the terminal is stalled, and delivers all of it afterwards', async () => {
   const { writer, pty, received } = await openLine();
   let drained = 0;
   writer.onDrained(() => (drained += 1));
@@ -57,7 +57,7 @@ test('what a stalled line does not take waits, and arrives whole when it goes on
   expect(writer.written).toBe(text.length + 3);
 });
 
-test('the last words drop what was not taken, and end a sequence that was cut', async () => {
+test('the final write drops buffered output and cancels a partial escape sequence', async () => {
   const { writer, pty, received } = await openLine();
   pty.pause();
   writer.write('x'.repeat(300_000));
@@ -71,7 +71,7 @@ test('the last words drop what was not taken, and end a sequence that was cut', 
   expect(received().length).toBeLessThan(300_000);
 });
 
-test('a line that was closed is told once', async () => {
+test('reports a closed terminal once', async () => {
   const { writer, pty, closed } = await openLine();
   (pty as unknown as { destroy(): void }).destroy();
   await eventually('it is told', () => {

@@ -1,6 +1,6 @@
 /**
- * An update as an operator makes it: keys in a real pseudo-terminal, the real program, and a real API. The test plays the
- * brain and the cell: it writes what they would write.
+ * Performs an update with keystrokes in a real pseudo-terminal, against the real program and API. The test writes the
+ * records that the brain and cell would.
  */
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';

@@ -1,4 +1,4 @@
-/** Timers and caps of hosts, servers and their certificates. */
+/** Limits and timeouts for hosts, servers and their certificates. */
 import { certificateLateMs, lifeMs } from '../../../src/model/auth.ts';
 import { defaults } from '../../../src/model/defaults.ts';
 import { lastStartsMax } from '../../../src/model/last-start.ts';

@@ -1,4 +1,4 @@
-/** Timers and caps of volumes, their copies, and files that travel. */
+/** Limits and timeouts for volumes, their copies and file transfers. */
 
 import { lingerMs } from '../../../src/agent/forward/relays.ts';
 import { treeDeadlineMs } from '../../../src/agent/host/tree-program.ts';

@@ -1,4 +1,4 @@
-/** Timers and caps of services, routes and their certificates. */
+/** Limits and timeouts for services, routes and their certificates. */
 import { afterOrderMs } from '../../../src/api/routes/certificate-step.ts';
 import { headersMaxBytes } from '../../../src/api/routes/route-change.ts';
 import { clusterLimits } from '../../../src/api/status/cluster-limits.ts';

@@ -1,4 +1,4 @@
-/** A section of the page of timers and caps, and how its values are written. Each value is exact. */
+/** A section of the limits page, and formatters for its values. Values are never rounded. */
 import { plural } from '../../../src/base/core/text.ts';
 
 export interface Topic {
@@ -10,14 +10,14 @@ export interface Topic {
 
 export const count = (number: number): string => number.toLocaleString('en-US');
 
-/** In the largest unit that divides it. */
+/** Formats a duration in the largest unit that divides it evenly. */
 export function time(ms: number): string {
   const units = { day: 86_400_000, hour: 3_600_000, minute: 60_000 };
   const [unit, unitMs] = Object.entries(units).find(([, one]) => ms % one === 0) ?? [];
   return unit === undefined || unitMs === undefined ? `${ms / 1_000} s` : plural(ms / unitMs, unit);
 }
 
-/** In the largest unit that divides it. */
+/** Formats a size in the largest unit that divides it evenly. */
 export function size(bytes: number): string {
   const units = { GiB: 2 ** 30, MiB: 2 ** 20, KiB: 2 ** 10 };
   const [unit, unitBytes] = Object.entries(units).find(([, one]) => bytes % one === 0) ?? ['bytes', 1];

@@ -1,4 +1,4 @@
-/** Timers and caps of alerts, logs, metrics and events. */
+/** Limits and timeouts for alerts, logs, metrics and events. */
 
 import { fileSystemsMax, scanCacheMs } from '../../../src/agent/core/disk-scan.ts';
 import { scanStepMs } from '../../../src/agent/host/disk-scanner.ts';

@@ -1,4 +1,4 @@
-/** Timers and caps of what runs: applications, updates, instances, images, jobs. */
+/** Limits and timeouts for applications, updates, instances, images and jobs. */
 import { downloadSilenceMs, unpackSilenceMs } from '../../../src/agent/docker/pull-watch.ts';
 import { listMaxMs, pagesMax, versionsMax } from '../../../src/agent/docker/registry-watch.ts';
 import { resumeMs } from '../../../src/agent/images/exchange.ts';

@@ -53,11 +53,11 @@ describe('times', () => {
     '2023-02-30',
     '2023-02-30T10:00Z',
     '2023-11-14T',
-  ])('refuses %j', (text) => {
+  ])('rejects %j', (text) => {
     expect(() => parseTime('--since', text, clock)).toThrow(`--since: ${JSON.stringify(text)} is not a time`);
   });
 
-  test('a time of day before the clocks changed has the offset of that day', () => {
+  test('uses the earlier UTC offset for a time before a daylight saving change', () => {
     const morning = { ...clock, now: Date.parse('2023-10-29T08:00Z') };
     expect(parseTime('--at', '23:00', morning)).toBe(Date.parse('2023-10-28T21:00Z'));
   });
@@ -67,11 +67,11 @@ describe('times', () => {
     ['23:30', '01:00', '2023-11-13T22:30Z', '2023-11-14T00:00Z'],
     ['2023-11-01 03:00', '03:12', '2023-11-01T02:00Z', '2023-11-01T02:12Z'],
     ['2h', '1h', '2023-11-14T20:13:20Z', '2023-11-14T21:13:20Z'],
-  ])('from %s until %s', (since, until, from, to) => {
+  ])('parses --since %s --until %s', (since, until, from, to) => {
     expect(parsePeriod({ since, until }, clock)).toEqual({ since: Date.parse(from), until: Date.parse(to) });
   });
 
-  test('refuses a period that ends before it begins', () => {
+  test('rejects a period that ends before it begins', () => {
     expect(() => parsePeriod({ since: '1h', until: '2h' }, clock)).toThrow('"2h" is not later than --since');
   });
 });

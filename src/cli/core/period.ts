@@ -1,4 +1,4 @@
-/** Reads the times that people type for `--since`, `--until` and `--at`. */
+/** Parses the values of `--since`, `--until` and `--at`. */
 
 import { SkepError } from '../../base/core/errors.ts';
 import { withShortUnits } from '../../base/core/words.ts';
@@ -7,7 +7,7 @@ import { parseDurationMs, wrongValue } from './quantity.ts';
 /** The local time of the operator. */
 export interface LocalClock {
   readonly now: number;
-  /** `Date.getTimezoneOffset` at a time. */
+  /** Returns `Date.getTimezoneOffset` for the given time. */
   offsetMinutes(at: number): number;
 }
 
@@ -17,13 +17,13 @@ export interface Period {
 }
 
 const dayMs = 86_400_000;
-/** `Z`, `UTC`, `+02`, `-05:30`, `UTC+2`, and Go's `+0000 UTC`. Other names of zones have several meanings. */
+/** Matches `Z`, `UTC`, `+02`, `-05:30`, `UTC+2` and Go's `+0000 UTC`. Other time zone names are ambiguous. */
 const zoneAtEnd = /\s*(?:Z|UTC|GMT|(?:UTC|GMT)?([+-])(0?\d|1[0-4])(?::?([0-5]\d))?(?: [A-Z]{3,5})?)$/i;
 const timeOfDay = /^(\d\d?):([0-5]\d)(?::([0-5]\d(?:\.\d{1,3})?)(?:(?<=\.\d{3})\d+)?)?$/;
 
 /**
- * `--since` and `--until`. A time of day in `--until` is the first one after `--since`, so `23:00` to `01:00` is two
- * hours at any time of the day.
+ * Parses `--since` and `--until`. A time of day in `--until` means its first occurrence after `--since`, so `23:00` to
+ * `01:00` always spans two hours.
  */
 export function parsePeriod(
   flags: { readonly since?: string | undefined; readonly until?: string | undefined },
@@ -41,8 +41,8 @@ export function parsePeriod(
 }
 
 /**
- * `15m` ago, the last `03:12`, `yesterday`, an ISO date or time, or seconds since 1970, as milliseconds since 1970. A date or time
- * without a zone is local.
+ * Parses `15m` (ago), `03:12` (the most recent), `yesterday`, an ISO date or time, or Unix seconds into Unix
+ * milliseconds. Values without a time zone are local.
  */
 export function parseTime(what: string, typed: string, clock: LocalClock): number {
   const text = normalized(typed);
@@ -78,11 +78,14 @@ const normalized = (text: string): string =>
         `${(Number(hour) % 12) + (half.toLowerCase() === 'p' ? 12 : 0)}${rest || ':00'}`,
     );
 
-/** The date so many days after `at`. Empty when no calendar has it. */
+/** Returns the local date `days` days after `at`, or '' if it is out of range. */
 const dayAt = (at: number, days: number, { offsetMinutes }: LocalClock): string =>
   new Date(at - offsetMinutes(at) * 60_000 + days * dayMs).toJSON()?.slice(0, 10) ?? '';
 
-/** A time of day on the days around `at`. Another zone may be a whole day apart. Empty for other text. */
+/**
+ * Returns the occurrences of a time of day within two days of `at`, since time zones can differ by a whole day. Empty
+ * if `text` is not a time of day.
+ */
 function timesAround(text: string, at: number, clock: LocalClock): number[] {
   if (!/^([01]?\d|2[0-3]):/.test(text)) return [];
   return [-2, -1, 0, 1, 2]
@@ -90,11 +93,11 @@ function timesAround(text: string, at: number, clock: LocalClock): number[] {
     .filter((time) => !Number.isNaN(time));
 }
 
-/** NaN unless it understands the whole text. `Date.parse` would skip a zone that it does not know. */
+/** Returns NaN unless the whole text is valid. `Date.parse` would ignore an unknown time zone. */
 function parseDate(text: string, { offsetMinutes }: LocalClock): number {
   const [, date = '', rest = ''] = /^(\d{4}-\d\d-\d\d)(.*)$/.exec(text) ?? [];
   const day = Date.parse(`${date}T00:00Z`);
-  // Otherwise the 30th of February would be the 2nd of March.
+  // Prevents February 30 from rolling over to March 2.
   if (Number.isNaN(day) || !new Date(day).toISOString().startsWith(date)) return Number.NaN;
   const [zone, sign, hoursAhead = 0, minutesAhead = 0] = zoneAtEnd.exec(rest) ?? [];
   const time = rest.replace(zoneAtEnd, '') || (sign === undefined ? '0:00' : '');
@@ -104,7 +107,7 @@ function parseDate(text: string, { offsetMinutes }: LocalClock): number {
   const asUtc = day + ms;
   if (zone !== undefined)
     return asUtc + (sign === '-' ? 1 : -1) * (Number(hoursAhead) * 60 + Number(minutesAhead)) * 60_000;
-  // Uses the offset of that time, which is not today's if summer time began or ended between.
+  // Use the offset at that time, which may differ from today's because of daylight saving time.
   const near = asUtc + offsetMinutes(asUtc) * 60_000;
   return asUtc + offsetMinutes(near) * 60_000;
 }

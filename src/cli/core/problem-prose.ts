@@ -1,4 +1,4 @@
-/** A cause with what it broke and the ways out, as text for people. */
+/** Formats a problem's cause, effects and suggested fixes. */
 
 import { fixCost } from '../../api/status/fix-costs.ts';
 import type { ProblemGroup } from '../../api/status/problem-groups.ts';
@@ -17,7 +17,7 @@ const abridgedText = ({ code, text }: Problem): string =>
     ? text
     : `${text.slice(0, textMaxLength / 2)} ... ${text.slice(-textMaxLength / 3)}`;
 
-/** Each command ends its line, so that people can copy it. */
+/** Puts each command at the end of its line, so it is easy to copy. */
 export function groupLines({ cause, effects, severity, ways }: ProblemGroup, paint: Paint): string[] {
   const broken = someLines(effects.map(abridgedText), shownMax);
   const lines = [

@@ -37,7 +37,7 @@ const status = (change: Partial<Status>): Status => ({
   ...change,
 });
 
-test('status says each problem once, and lines the servers up', () => {
+test('status prints each problem once and aligns the server list', () => {
   const stale = 'the watch ended';
   const lines = statusLines(status({ stale, problems: [`may be old: ${stale}`] }), now, plain);
   expect(lines.filter((line) => line.includes(stale))).toEqual([`PROBLEM  may be old: ${stale}`]);
@@ -47,7 +47,7 @@ test('status says each problem once, and lines the servers up', () => {
   ]);
 });
 
-test('status begins with the line that the terminal UI begins with', () => {
+test('status starts with the same headline as the terminal UI', () => {
   const items = [
     { level: 'bad', text: '3 LRPs down' },
     { level: 'bad', text: 'host-e lost', since: now - 130_000 },
@@ -58,14 +58,14 @@ test('status begins with the line that the terminal UI begins with', () => {
   expect(lines.slice(0, 2)).toEqual(['✗ 3 LRPs down   ✗ host-e lost 2m   ! host-b disk 88%', '']);
 });
 
-test('what a loss would stop has no tick', () => {
+test('omits the check mark for the impact of losing a host', () => {
   const items = ['all 2 LRPs run', 'losing a would stop db'].map((text) => ({ level: 'ok' as const, text }));
   const lists = { lrps: 'ok', cells: 'ok', tasks: 'ok' } as const;
   const [line] = statusLines(status({ verdict: { level: 'ok', items, lists } }), now, plain);
   expect(line).toBe('✓ all 2 LRPs run   losing a would stop db');
 });
 
-test('status tells how far each restart is, and why one has stopped', () => {
+test('status shows the progress of each restart and why it stopped', () => {
   const web = { kind: 'restart', name: 'web', done: 2, of: 5, by: 'ann', at: now - 180_000 };
   const problem = 'the replacement of db/0 crashed';
   const db = { ...web, name: 'db', done: 0, of: 1, problem };
@@ -85,7 +85,7 @@ const event = (message: string, ageMs: number): Why['events'][number] => ({
   message,
 });
 
-test('why of one instance says it once, and what happened newest first', () => {
+test("why prints an instance's summary once and its events newest first", () => {
   const actual = buildActual({ state: 'RUNNING', routable: true, cellId: 'a', since: now - 5_000 });
   const summary = 'has run on a for 5 s';
   const events = [event('first', 9_000), event('last', 1_000)];
@@ -105,14 +105,14 @@ test('why of one instance says it once, and what happened newest first', () => {
   ]);
 });
 
-test('why counts the time of a stop from its beginning', () => {
+test('why measures the stopping time from the start of the stop', () => {
   const retire = { reason: 'replaced', since: now - 6_000 };
   const actual = buildActual({ state: 'RUNNING', cellId: 'a', since: now - 300_000, retire });
   const why = { subject: 'web/0', summary: '', head: '', instances: [{ actual, summary: '' }], events: [] };
   expect(whyLines(why, now, plain, 0)[0]).toBe('web/0  stopping for 6s');
 });
 
-test('why of an LRP counts above, and says below why the first of its instances is not ready', () => {
+test("why prints a service's ready count, then the reason under the affected instance", () => {
   const actual = buildActual({ state: 'CRASHED', since: now - 5_000 });
   const crashed = 'crashed 3 times, last: exited; next try';
   const summary = `${crashed} ${atText(now + 25_000)}`;
@@ -132,7 +132,7 @@ test('why of an LRP counts above, and says below why the first of its instances 
   ]);
 });
 
-describe('standing prose', () => {
+describe('scoreLines', () => {
   const plain = (_colour: string, text: string): string => text;
   const terms = { fill: 0.1, starting: 0.25, locality: 0, binPack: 0 };
   const standing: PlacementScores = {
@@ -143,7 +143,7 @@ describe('standing prose', () => {
     ranking: [{ cellId: 'a' as CellId, zone: 'z\u001b[31m', isHere: true, inZone: 0, terms, score: 0.35 }],
   };
 
-  test('the sentence, the rules and the scores; what the cluster said is escaped', () => {
+  test('prints the summary, requirements and scores, escaping text from the cluster', () => {
     const lines = scoreLines(standing, plain);
     expect(lines.slice(1, 5)).toEqual([
       'Placement',
@@ -161,12 +161,12 @@ describe('standing prose', () => {
       { inZone: 1, label: 'r1', inLabel: 0 },
       /by spread across label values, then across zones, then lowest placement score:/,
     ],
-  ])('what decides first is said first: %j', (change, order) => {
+  ])('lists the ranking criteria in order of precedence: %j', (change, order) => {
     const ranking = standing.ranking.map((row) => ({ ...row, ...change }));
     expect(scoreLines({ ...standing, ranking }, plain).join('\n')).toMatch(order);
   });
 
-  test('columns for the label are there when instances are spread by one', () => {
+  test('adds label columns when instances are spread by label', () => {
     const [row] = standing.ranking;
     const ranking = row === undefined ? [] : [{ ...row, label: '', inLabel: 2 }];
     expect(scoreLines({ ...standing, ranking }, plain).join('\n')).toMatch(
@@ -175,7 +175,7 @@ describe('standing prose', () => {
   });
 });
 
-test('what has no place: each cell and what it lacks, and what helps', () => {
+test("why lists each host's shortfall and possible fixes for an unplaced instance", () => {
   const shortfall: Why['shortfall'] = {
     name: 'search/0',
     memoryMb: 14_336,

@@ -1,4 +1,4 @@
-/** `status`, `why` and events as text for people. All text from the cluster is escaped here. */
+/** Formats `status`, `why` and events for the terminal. All text from the cluster is escaped here. */
 
 import { withTimes } from '../../api/moments.ts';
 import { sentLine } from '../../api/status/first-line.ts';
@@ -21,7 +21,7 @@ import { type Column, renderTable } from './table.ts';
 
 const dayMs = 86_400_000;
 
-/** Why an instance is on its cell: sentences, and a table of the scores. */
+/** Explains an instance's placement with a summary and a score table. */
 export function scoreLines(standing: PlacementScores, paint: Paint): string[] {
   const { ranking } = standing;
   const table = renderTable(scoreColumns(ranking), ranking, { headers: true, wide: true });
@@ -30,8 +30,8 @@ export function scoreLines(standing: PlacementScores, paint: Paint): string[] {
 }
 
 /**
- * The answer comes first, then the facts behind it.
- * @param offsetMinutes of the reader's clock
+ * Formats the summary first, then the supporting details.
+ * @param offsetMinutes the user's time zone offset
  */
 export function whyLines(why: Why, now: number, paint: Paint, offsetMinutes: number | undefined): string[] {
   const lines = why.outage === undefined ? [] : [paint('bold', escapeText(why.outage))];
@@ -68,14 +68,14 @@ export function whyLines(why: Why, now: number, paint: Paint, offsetMinutes: num
   return lines;
 }
 
-/** What each cell lacks, and what would help. */
+/** Lists what each cell is missing, followed by possible fixes. */
 function shortfallLines(shortfall: Shortfall, now: number, paint: Paint): string[] {
   const table = renderTable(shortfallColumns(now), shortfall.cells, { headers: true, wide: true });
   const helps = helpLines(shortfall).map(([change, effect]) => `  ${escapeText(`${change}: ${effect}`)}`);
   return [...table.map((line) => `  ${line}`), '', paint('bold', 'Possible fixes'), ...helps];
 }
 
-/** The text above the instances. What is about one instance stands below, with its name and age. */
+/** The heading above the instances. Per-instance details appear below, with the instance's name and age. */
 const headOf = ({ summary, head }: Why): string => head ?? summary;
 
 function indented(text: string, columns: number): string {
@@ -99,7 +99,7 @@ const signs = { ok: ['green', '✓'], warn: ['yellow', '!'], bad: ['red', '✗']
 /** The same as the first line of the terminal UI: `✗ 3 services down   ✗ host-e down 2m`. */
 function verdictLine({ items }: Headline, now: number, paint: Paint): string {
   const texts = items.map(({ level, text, since }, at) => {
-    // What follows good news says what a loss would do. A tick would praise that.
+    // Later `ok` items describe the impact of losing a host, so a check mark would be misleading.
     if (level === 'ok' && at > 0) return escapeText(text);
     const [colour, sign] = signs[level];
     return `${paint(colour, sign)} ${escapeText(text)}${since === undefined ? '' : ` ${roughSpan(now - since)}`}`;
@@ -126,7 +126,7 @@ function problemEntries({ problemList, problems }: Status, paint: Paint): string
 const ownNotes = ({ notes = [], problemList = [] }: Status): string[] =>
   notes.filter((note) => !problemList.some(({ text }) => note.startsWith(text)));
 
-/** The verdict and the problems come first: most people look here because of one. */
+/** Puts the headline and problems first, since most users run `status` to troubleshoot. */
 export function statusLines(status: Status, now: number, paint: Paint): string[] {
   const verdict = sentLine(status);
   const lines = verdict === undefined ? [] : [verdictLine(verdict, now, paint)];

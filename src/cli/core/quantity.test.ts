@@ -19,7 +19,7 @@ describe('durations', () => {
     ['2d', 172_800_000],
   ])('%s', (text, ms) => expect(parseDurationMs('--timeout', text)).toBe(ms));
 
-  test.each(['', '5', '-5s', '5 s', 's', '5x', '5s5', '1e3s', '99999999999999d'])('refuses %j', (text) => {
+  test.each(['', '5', '-5s', '5 s', 's', '5x', '5s5', '1e3s', '99999999999999d'])('rejects %j', (text) => {
     expect(() => parseDurationMs('--timeout', text)).toThrow(
       `--timeout: ${JSON.stringify(text)} is not a duration`,
     );
@@ -43,19 +43,20 @@ describe('sizes', () => {
     ['0b', 0],
   ])('%s', (text, mb) => expect(parseMebibytes('-m', text)).toBe(mb));
 
-  test.each(['', '-1', '12potatoes', '1.5', 'G', '1e3', '1bb', '256ib'])('refuses %j', (text) => {
+  test.each(['', '-1', '12potatoes', '1.5', 'G', '1e3', '1bb', '256ib'])('rejects %j', (text) => {
     expect(() => parseMebibytes('-m', text)).toThrow(`-m: ${JSON.stringify(text)} is not a size`);
   });
 
-  test.each(['512b', '1k', '0.0001G'])('refuses %j, which is less than a MiB', (text) => {
+  test.each(['512b', '1k', '0.0001G'])('rejects %j, which is less than 1 MiB', (text) => {
     expect(() => parseMebibytes('-m', text)).toThrow(`-m: ${JSON.stringify(text)} is not at least 1 MiB`);
   });
 });
 
 describe('whole numbers', () => {
-  test('within the range', () => expect(parseWhole('-n', '100000', 0, 100_000)).toBe(100_000));
+  test('accepts the upper bound of the range', () =>
+    expect(parseWhole('-n', '100000', 0, 100_000)).toBe(100_000));
   test.each(['-1', '100001', '1.5', 'lots', '', '0x10', '1e3', ' 1', '99999999999999999999'])(
-    'refuses %j',
+    'rejects %j',
     (text) => {
       expect(() => parseWhole('-n', text, 0, 100_000)).toThrow('a whole number from 0 to 100000');
     },
@@ -66,8 +67,8 @@ test.each([
   ['0.5', 500],
   ['2', 2000],
   ['0.001', 1],
-])('cores: %s', (text, milli) => expect(parseCpuMilli('--cpus', text)).toBe(milli));
-test.each(['-1', '0.0001', 'half', '1025'])('cores: refuses %j', (text) => {
+])('parses %s cores', (text, milli) => expect(parseCpuMilli('--cpus', text)).toBe(milli));
+test.each(['-1', '0.0001', 'half', '1025'])('rejects %j as a number of cores', (text) => {
   expect(() => parseCpuMilli('--cpus', text)).toThrow('a number of cores');
 });
 
@@ -97,19 +98,19 @@ describe('checks', () => {
     'tcp,failures=0:80',
     'tcp,timeout:80',
     'tcp,wait=5s:80',
-  ])('refuses %j', (text) => {
+  ])('rejects %j', (text) => {
     expect(() => parseCheck('--check', text)).toThrow('--check');
   });
   test.each([
     ['http://localhost:8080/ping?a=b', 'use http:8080/ping?a=b without a host'],
     ['http://localhost', 'use http:80/ without a host'],
     ['http:/ping', '"" is not a port, as in tcp:8080 or http:8080/ping'],
-  ])('%s is refused with what to write', (text, remedy) => {
+  ])('rejects %s and suggests the correct syntax', (text, remedy) => {
     expect(() => parseCheck('--check', text)).toThrow(remedy);
   });
 });
 
-test('a fixed port names the container and the host', () => {
+test('parses a fixed port as CONTAINER:HOST', () => {
   expect(parseFixedPort('8080:80')).toEqual({ containerPort: 8_080, hostPort: 80 });
   for (const wrong of ['80', '80:', '0:80', '80:65536', '1:2:3', 'a:b'])
     expect(() => parseFixedPort(wrong)).toThrow('--host-port');

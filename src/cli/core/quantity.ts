@@ -1,12 +1,12 @@
 /**
- * Reads what people type: durations, sizes, ports, times. It guesses nothing: each function throws `InvalidRequest`
- * with the value and an example of a right one.
+ * Strict parsers for durations, sizes, ports and other flag values. Invalid input throws `InvalidRequest` with the
+ * value and the expected format.
  */
 import { SkepError } from '../../base/core/errors.ts';
 
 const valueMaxChars = 60;
 
-/** The error for a wrong value. */
+/** Builds the error for an invalid value. */
 export function wrongValue(what: string, text: string, expected: string): SkepError {
   const shown = text.length > valueMaxChars ? `${text.slice(0, valueMaxChars)}…` : text;
   return new SkepError('InvalidRequest', `${what}: ${JSON.stringify(shown)} is not ${expected}`, {
@@ -14,14 +14,14 @@ export function wrongValue(what: string, text: string, expected: string): SkepEr
   });
 }
 
-/** One of a few words. */
+/** Returns `text` if it is one of `choices`, and throws otherwise. */
 export function parseOneOf<T extends string>(what: string, text: string, choices: readonly T[]): T {
   const found = choices.find((choice) => choice === text);
   if (found === undefined) throw wrongValue(what, text, `one of ${choices.join(', ')}`);
   return found;
 }
 
-/** A whole number in [low, high], in plain digits. */
+/** Parses a decimal integer in [low, high]. */
 export function parseWhole(what: string, text: string, low: number, high: number): number {
   const value = Number(text);
   if (!/^-?\d{1,15}$/.test(text) || value < low || value > high) {
@@ -30,7 +30,7 @@ export function parseWhole(what: string, text: string, low: number, high: number
   return value;
 }
 
-/** `8080:80`: the port of the container, then the fixed port of the host. */
+/** Parses `CONTAINER:HOST` ports, such as `8080:80`. */
 export function parseFixedPort(text: string): { containerPort: number; hostPort: number } {
   const [container, host, ...rest] = text.split(':');
   if (container === undefined || host === undefined || rest.length > 0) {
@@ -52,7 +52,7 @@ const durationUnitsMs: Readonly<Record<string, number>> = {
 };
 const durationPart = /(\d+(?:\.\d{1,3})?)(ms|s|m|h|d|w)/g;
 
-/** `500ms`, `90s`, `1m30s`, `2h`, `1d` in milliseconds. Only 0 may stand without a unit. */
+/** Parses `500ms`, `90s`, `1m30s`, `2h` or `1d` into milliseconds. Only 0 may omit the unit. */
 export function parseDurationMs(what: string, text: string): number {
   if (text === '0') return 0;
   let ms = 0;
@@ -97,7 +97,7 @@ export function parseMebibytes(what: string, text: string): number {
   return Math.ceil(mb);
 }
 
-/** Cores as thousandths: `0.5` is 500. */
+/** Parses cores into millicores: `0.5` becomes 500. */
 export function parseCpuMilli(what: string, text: string): number {
   const milli = Number(text) * 1_000;
   if (!/^\d{1,4}(\.\d{1,3})?$/.test(text) || milli > 1_024_000) {
@@ -106,7 +106,7 @@ export function parseCpuMilli(what: string, text: string): number {
   return Math.round(milli);
 }
 
-/** `NAME=VALUE` of a label. */
+/** Parses a `NAME=VALUE` label. */
 export function parseLabel(text: string): readonly [string, string] {
   const at = text.indexOf('=');
   if (at < 1) throw wrongValue('--label', text, 'NAME=VALUE');

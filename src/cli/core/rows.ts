@@ -1,4 +1,4 @@
-/** The columns of `ps`, `cells` and `task ls`. table.ts escapes the text of their cells. */
+/** The columns of `ps`, `cells` and `task ls`. table.ts escapes the values. */
 
 import type { AwayCell } from '../../api/cells/cell-shapes.ts';
 import type { ContainerMetrics, HostMetrics } from '../../api/cells/usage-shapes.ts';
@@ -23,11 +23,11 @@ import { callbackProblem } from '../../model/task-callback.ts';
 import { formatAge, formatDuration } from './format.ts';
 import type { Column } from './table.ts';
 
-/** Rounded, because one decimal more would only jump about. '' when nobody knows. */
+/** Rounds to an integer, since decimals would only fluctuate. Returns '' if the value is unknown. */
 const rounded = (value: number | null | undefined): string =>
   value === null || value === undefined ? '' : String(Math.round(value));
 
-/** What runs uses now. */
+/** Columns for current CPU and memory usage. */
 function usageColumns<T extends { readonly usage?: ContainerMetrics | undefined }>(): Column<T>[] {
   const column = (title: string, cell: Column<T>['cell']): Column<T> => ({
     title,
@@ -90,16 +90,19 @@ function lrpState({ desired, counts, rollout, pull, step }: LrpView): string {
   return desired.everyCell === true ? 'no eligible host' : 'stopped';
 }
 
-/** What an update does now, in a word or two. */
+/** A short label for an update's phase. */
 export function updateWord(phase: string | undefined): string {
   if (phase === 'returning') return 'rolling back';
   return phase === 'paused' || phase === 'canary' ? 'update waiting' : 'updating';
 }
 
-/** What the instance runs. The first definition has no number in its record. */
+/** The definition number the instance runs. Records omit it for the first definition. */
 const definitionOf = ({ definition = 1 }: InstanceView): string => String(definition);
 
-/** `ps NAME`: each row is an instance. @param rows all of them: while two definitions run, each row tells its own */
+/**
+ * `ps NAME`: each row is an instance.
+ * @param rows all rows; DEFINITION is shown by default only if it differs between them
+ */
 export function instanceColumns(now: number, rows: readonly InstanceView[]): Column<InstanceView>[] {
   const isMixed = new Set(rows.map(definitionOf)).size > 1;
   return [
@@ -128,7 +131,7 @@ const stateWords = {
   COMPLETED: 'completed',
 } as const;
 
-/** The state in one lower-case word or two. */
+/** A short lowercase label for the instance's state. */
 export function instanceState(lrp: ActualLrp): string {
   if (lrp.retire !== undefined) return 'stopping';
   const state = lrp.state === 'RUNNING' && !lrp.routable ? 'not ready' : stateWords[lrp.state];
@@ -143,7 +146,7 @@ function instanceAddress(lrp: ActualLrp): string {
     : netInfo.ports.map((port) => withPort(outerOf(netInfo), port.hostPort)).join(',');
 }
 
-/** Why it is not as desired, or what happened last. */
+/** Explains why the instance is not in its desired state, or what last happened to it. */
 export function instanceReason(lrp: InstanceView, now: number): string {
   if (lrp.retire !== undefined) return lrp.retire.reason;
   if (lrp.step !== undefined) return lrp.step;
@@ -209,7 +212,7 @@ export function cellColumns(now: number): Column<CellView>[] {
   ];
 }
 
-/** `cells` with cells that are away, about which less is known. */
+/** Extends the `cells` columns to offline cells, which have fewer details. */
 export function cellRowColumns(now: number): Column<CellView | AwayCell>[] {
   return cellColumns(now).map((column) => ({
     ...column,
@@ -240,14 +243,14 @@ function awayReason({ lostAt, drained, isUnheard }: AwayCell, now: number): stri
   return isUnheard === true ? `since the restore, ${age} ago` : `not seen for ${age}`;
 }
 
-/** The state in one lower-case word or two. */
+/** A short lowercase label for the cell's state. */
 function cellState({ presence, spec, instances, tasks }: CellView): string {
   if (!presence.engine.ok) return 'engine down';
   if (spec?.drain !== undefined) return instances + tasks === 0 ? 'drained' : 'draining';
   return spec?.cordon === undefined ? 'ready' : 'cordoned';
 }
 
-/** Why Skep places nothing there. */
+/** Explains why placement on the cell is blocked or restricted. */
 function cellReason({ presence, spec }: CellView): string {
   if (!presence.engine.ok) return presence.engine.reason ?? 'the container engine is not responding';
   const set = spec?.drain ?? spec?.cordon;
@@ -281,7 +284,7 @@ function tookOf(task: Task, now: number): string {
   return task.startedAt === undefined ? '' : formatDuration((task.firstCompletedAt ?? now) - task.startedAt);
 }
 
-/** Why it failed, or why it does not run yet. */
+/** Explains why the task failed or is not running yet. */
 export function taskReason(task: TaskView): string {
   const callback = callbackProblem(task);
   if (task.failed) return taskFailureText(task) + (callback === undefined ? '' : `; ${callback}`);

@@ -1,16 +1,16 @@
-/** Where a command line may name a service without its application: `db` for `shop_db`. */
+/** Defines which arguments accept a service name without its application prefix, such as `db` for `shop_db`. */
 
-/** What else a name could mean in release 0.1.0, besides an LRP. Such a meaning counts first. */
+/** What a name could refer to in release 0.1.0 besides an LRP. These meanings take precedence. */
 export type OtherMeaning = 'task' | 'application' | 'event';
 
 export interface NamePlaces {
-  /** The argument that names one LRP, or several. */
+  /** Index of the argument that names one or more LRPs. */
   readonly argument?: number;
   readonly flags?: readonly string[];
   readonly also?: readonly OtherMeaning[];
-  /** Only `NAME:PATH` counts, because a word without a colon is a file of this machine. */
+  /** Matches only `NAME:PATH`, because an argument without a colon is a local file. */
   readonly needsColon?: true;
-  /** No release took the beginning of another LRP's name here, so the service counts first. */
+  /** No release accepted LRP name prefixes here, so the short service name takes precedence. */
   readonly isWhole?: true;
 }
 
@@ -51,7 +51,7 @@ export const namePlaces: Readonly<Record<string, NamePlaces | undefined>> = {
   why: { ...first, also: ['task'] },
 };
 
-/** Cuts `db/0:proxy` or `web:80=3` behind the name. Undefined: the word names no LRP. */
+/** Splits `db/0:proxy` or `web:80=3` after the name. Returns undefined if the argument cannot name an LRP. */
 export function splitName(
   word: string,
   { needsColon }: NamePlaces,
@@ -60,7 +60,7 @@ export function splitName(
   return name === undefined || (needsColon && !rest.includes(':')) ? undefined : [name, rest];
 }
 
-/** The same name, or the only one that begins so. */
+/** Returns the exact match, or else the unique prefix match. */
 export function meaningAmong(name: string, known: readonly string[]): string | undefined {
   const begun = known.filter((other) => other.startsWith(name));
   return begun.includes(name) ? name : begun.length === 1 ? begun[0] : undefined;

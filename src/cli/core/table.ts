@@ -1,4 +1,4 @@
-/** Prints tables, and fits text into columns of a terminal. */
+/** Renders tables and fits text to terminal columns. */
 import { escapeText } from './escape.ts';
 
 export interface Column<T> {
@@ -7,7 +7,7 @@ export interface Column<T> {
   readonly align?: 'right' | undefined;
   /** Shown with `-o wide` only. */
   readonly wideOnly?: boolean | undefined;
-  /** It changes all the time. So it is not shown where only changed rows are printed. */
+  /** The value changes constantly, so the column is hidden when only changed rows are printed. */
   readonly isLive?: boolean | undefined;
   cell(row: T): string;
 }
@@ -15,13 +15,13 @@ export interface Column<T> {
 export interface TableOptions {
   readonly headers: boolean;
   readonly wide: boolean;
-  /** Width of the terminal. The last column is cut to fit; undefined cuts nothing. */
+  /** Terminal width. If set, lines are truncated to fit. */
   readonly maxWidth?: number | undefined;
 }
 
 /**
- * Returns one string for each line. Each column is as wide as its widest cell, with two spaces between columns. It escapes the cells, so
- * callers pass text from the cluster as it is.
+ * Returns one string per line. Each column is as wide as its widest cell, with two spaces between columns. Cells are
+ * escaped, so callers can pass raw text from the cluster.
  */
 export function renderTable<T>(
   columns: readonly Column<T>[],
@@ -54,9 +54,9 @@ function joinLine<T>(
   return maxWidth === undefined ? text.trimEnd() : clip(text.trimEnd(), maxWidth);
 }
 
-// How many columns a text takes in a terminal.
+// The helpers below measure text in terminal columns.
 
-/** [from, to] of characters that take two columns: East Asian wide and full-width, and emoji. */
+/** Code point ranges of double-width characters: East Asian wide, full-width and emoji. */
 const wide: readonly (readonly [number, number])[] = [
   [0x1100, 0x115f],
   [0x231a, 0x231b],
@@ -107,7 +107,7 @@ function charWidth(char: string): number {
   return wide.some(([from, to]) => code >= from && code <= to) ? 2 : 1;
 }
 
-/** Adds spaces after the text, up to `width` columns. Never cuts it. */
+/** Pads the text with trailing spaces to `width` columns. Never truncates. */
 export function padEnd(text: string, width: number): string {
   return text + ' '.repeat(Math.max(0, width - displayWidth(text)));
 }
@@ -117,7 +117,7 @@ export function padStart(text: string, width: number): string {
   return ' '.repeat(Math.max(0, width - displayWidth(text))) + text;
 }
 
-/** Cuts the text to `width` columns. If something is missing, the last one is `…`. */
+/** Truncates the text to `width` columns, ending with `…` if it was too long. */
 export function clip(text: string, width: number): string {
   if (displayWidth(text) <= width) return text;
   let used = 0;

@@ -1,4 +1,4 @@
-/** Reads `NAME` and `NAME/INDEX`. */
+/** Parses `NAME` and `NAME/INDEX`. */
 import { parseWhole, wrongValue } from './quantity.ts';
 
 export interface Target {
@@ -15,7 +15,7 @@ export function parseTarget(text: string): Target {
   return { name: text.slice(0, slash), index };
 }
 
-/** Cuts `web:proxy` and `web/0:proxy` before the name of the sidecar. */
+/** Splits `web:proxy` or `web/0:proxy` into target and sidecar. */
 export function splitSidecar(text: string): readonly [target: string, sidecar: string | undefined] {
   const colon = text.indexOf(':');
   return colon < 0 ? [text, undefined] : [text.slice(0, colon), text.slice(colon + 1)];

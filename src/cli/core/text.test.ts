@@ -21,18 +21,18 @@ describe('escaping', () => {
     ['⚠\ufe0f stays', '⚠\ufe0f stays'],
   ])('%j', (text, shown) => expect(escapeText(text)).toBe(shown));
 
-  test('lines of a reason keep their breaks', () => {
+  test('escapeLines preserves line breaks', () => {
     expect(escapeLines('a\r\n\tb\u001b[2J')).toBe('a\n    b^[[2J');
   });
 
-  test('a log line keeps colours where there are some, and nothing else', () => {
+  test('escapeLogLine keeps colours if enabled and escapes other control sequences', () => {
     const line = '\u001b[31mred\u001b[0m \u001b[2Jclear \u001b]0;t\u0007';
     expect(escapeLogLine(line, true)).toBe('\u001b[31mred\u001b[0m ^[[2Jclear ^[]0;t^G\u001b[0m');
     expect(escapeLogLine(line, false)).toBe('red ^[[2Jclear ^[]0;t^G');
   });
 });
 
-test('a log line keeps what joins emoji and parts Persian words, and nothing else that takes no room', () => {
+test('escapeLogLine keeps zero-width joiners and non-joiners but escapes zero-width spaces', () => {
   const line = '👩\u200d💻 می\u200cخواهم';
   expect(escapeLogLine(`${line}\u200b`, false)).toBe(`${line}\\u{200b}`);
   expect(escapeText(line)).toContain('\\u{200d}');
@@ -45,7 +45,7 @@ describe('width', () => {
     ['e\u0301', 1],
     ['👍', 2],
     ['', 0],
-  ])('of %j', (text, width) => expect(displayWidth(text)).toBe(width));
+  ])('measures %j', (text, width) => expect(displayWidth(text)).toBe(width));
   test('clips by columns, not by characters', () => {
     expect(clip('日本語', 5)).toBe('日本…');
     expect(clip('abc', 3)).toBe('abc');
@@ -69,14 +69,14 @@ describe('tables', () => {
     { name: 'a\u001b[2J', count: 12 },
   ];
 
-  test('align by width, escape what the cluster said, show emptiness', () => {
+  test('aligns by display width, escapes values and shows a dash for empty cells', () => {
     expect(renderTable(columns, rows, { headers: true, wide: false })).toEqual([
       'NAME    COUNT  WHY',
       '日本        7  -',
       'a^[[2J     12  many',
     ]);
   });
-  test('without headers, wide, cut to the terminal', () => {
+  test('supports omitting headers, wide output and truncation', () => {
     expect(renderTable(columns, rows.slice(0, 1), { headers: false, wide: true })).toEqual(['日本  7  x  -']);
     expect(renderTable(columns, rows.slice(1), { headers: false, wide: false, maxWidth: 9 })).toEqual([
       'a^[[2J  …',
@@ -93,8 +93,8 @@ describe('amounts', () => {
     [7_500_000, '2h5m'],
     [86_460_000, '1d'],
     [360_000_000, '4d4h'],
-  ])('%d ms', (ms, text) => expect(formatDuration(ms)).toBe(text));
-  test('ages, sizes, times', () => {
+  ])('formats %d ms', (ms, text) => expect(formatDuration(ms)).toBe(text));
+  test('formats ages, sizes and times', () => {
     expect(formatAge(1_000, 4_000)).toBe('3s');
     expect([128, 1024, 1536, 204_800].map(formatMb)).toEqual(['128M', '1G', '1.5G', '200G']);
     expect(formatTime(0, undefined)).toBe('1970-01-01T00:00:00.000Z');
@@ -103,7 +103,7 @@ describe('amounts', () => {
 });
 
 describe('names', () => {
-  test('of instances', () => {
+  test('parses NAME and NAME/INDEX', () => {
     expect(parseTarget('web')).toEqual({ name: 'web' });
     expect(parseTarget('web/2')).toEqual({ name: 'web', index: 2 });
     for (const text of ['web/x', 'web/-1', 'web/1/2', '/1'])
@@ -114,13 +114,13 @@ describe('names', () => {
     ['web', 'web'],
     ['web-', 'web-admin'],
     ['wo', 'worker'],
-  ])('%s means %s', (name, meant) => expect(nameAmong('lrp', name, known)).toBe(meant));
-  test('ambiguous: the candidates are named', () => {
+  ])('resolves %s to %s', (name, meant) => expect(nameAmong('lrp', name, known)).toBe(meant));
+  test('lists the matches for an ambiguous name', () => {
     expect(() => nameAmong('lrp', 'w', known)).toThrow(
       '"w" is ambiguous: it matches web, web-admin, wiki, worker',
     );
   });
-  test('unknown: the nearest is named', () => {
+  test('suggests the closest match for an unknown name', () => {
     expect(() => nameAmong('lrp', 'wroker', known)).toThrow(
       expect.objectContaining({ code: 'ResourceNotFound', hint: 'did you mean "worker"?' }),
     );
@@ -143,14 +143,14 @@ describe('colour', () => {
   ] as const)('%s %j terminal=%s', (mode, env, isTerminal, expected) => {
     expect(usesColour(mode, env, isTerminal)).toBe(expected);
   });
-  test('is the same for an instance in every run, and nothing when off', () => {
+  test('is deterministic per instance and omitted when disabled', () => {
     expect(paintByKey(true, 'web/1', 'x')).toBe(paintByKey(true, 'web/1', 'x'));
     expect(paintByKey(false, 'web/1', 'x')).toBe('x');
     expect(painter(false)('red', 'x')).toBe('x');
   });
 });
 
-test('every exit status of the catalogue is explained in help', () => {
+test('help explains every exit code in the error catalogue', () => {
   const explained = new Set(exitMeanings.map(([code]) => code));
   for (const { exit } of Object.values(errorCatalogue)) expect(explained).toContain(String(exit));
 });

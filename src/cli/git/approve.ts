@@ -1,4 +1,4 @@
-/** Shows the plan of a commit that waits, and lets a person agree. */
+/** Shows the plan for a pending commit and prompts for approval. */
 import type { FollowView } from '../../api/gitops/follow-shapes.ts';
 import { commitText } from '../../api/gitops/follow-text.ts';
 import { applicationPlanLines } from '../applications/application-prose.ts';
@@ -10,7 +10,7 @@ import { whileAnswering } from '../feeds.ts';
 import { mayAsk } from '../prompt.ts';
 import { findFollow, reportResult, untilSettled, type WatchFlags, waitForResult } from './status.ts';
 
-/** The server fetches the commit first. */
+/** Long enough for the server to fetch the commit first. */
 const planDeadlineMs = 15 * 60_000;
 
 async function fetchPlan(cli: Cli, { name, head }: FollowView) {
@@ -46,7 +46,9 @@ export async function approve(cli: Cli, name: string, flags: ApplyFlags): Promis
   return await agree(cli, planned, flags);
 }
 
-/** For `skep app follow`. Its `--yes` was typed before anybody saw a reason, so it answers only the harmless one. */
+/**
+ * Used by `skep app follow`. Its `--yes` is given before the user sees the plan, so it approves only a harmless commit.
+ */
 export async function settleFirstCommit(cli: Cli, begun: FollowView, flags: WatchFlags): Promise<number> {
   if (flags.detach === true) return await untilSettled(cli, begun, flags);
   const view = await waitForResult(cli, begun.name, flags);

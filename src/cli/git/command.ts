@@ -1,4 +1,4 @@
-/** `skep app`: applications that follow a git repository. */
+/** `skep app`: manages applications that track a Git repository. */
 
 import { sourceText } from '../../api/gitops/follow-text.ts';
 import type { ApplyFlags } from '../applications/apply.ts';

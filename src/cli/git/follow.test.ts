@@ -1,4 +1,4 @@
-/** What the commands say. No leader runs, so no commit is read. */
+/** Tests command output. No leader is running, so no commits are fetched. */
 import { expect, test } from 'vitest';
 import { FakeGit } from '../../../test/kit/applications/fake-git.ts';
 import { shop } from '../../../test/kit/applications/follow-fixture.ts';
@@ -14,7 +14,7 @@ const follow = (...words: string[]) => fixture.skep(['app', 'follow', 'shop', ..
 const stored = () => fixture.api.replica.state.follows.get('shop')?.value;
 const url = 'https://git.test/shop';
 
-test('without a terminal, it asks for the host key by name', async () => {
+test('requires --host-key without a terminal', async () => {
   expect(await follow('git@git.test:shop')).toMatchObject({
     code: 2,
     err: expect.stringContaining('--host-key SHA256:'),
@@ -26,20 +26,20 @@ test.each([
   [['--every', '1s'], '--every: must be at least 5 seconds'],
   [['--branch', 'a b'], '--branch: must be'],
   [['../x'], 'PATH: must be'],
-])('an error about %j names what was typed, before any question', async (words, said) => {
+])('rejects %j before prompting and names the argument', async (words, said) => {
   expect(await follow('git@other.test:shop', ...words)).toMatchObject({
     code: 2,
     err: expect.stringContaining(said),
   });
 });
 
-test('skep apps points to an application that has no commit in force', async () => {
+test('skep apps mentions an application with no deployed commit', async () => {
   await follow(url);
   expect((await fixture.skep(['apps'])).err).toContain('No commit has been deployed yet for shop');
   expect(await fixture.skep(['apps', '-o', 'name'])).toMatchObject({ out: '', err: '' });
 });
 
-test('the history calls a person what the status does', async () => {
+test('history identifies a local user as root or by uid', async () => {
   const run = fixture.start(['up', '-f', '-', 'shop', '--yes', '-d']);
   run.stdin.type('services: { web: { image: "web:1" } }');
   run.stdin.type(undefined);
@@ -47,7 +47,7 @@ test('the history calls a person what the status does', async () => {
   expect((await fixture.skep(['history', '--app', 'shop'])).out).toMatch(/deploying +(root|uid \d+) +\d/);
 });
 
-test('a sync names the commit that is being applied already', async () => {
+test('sync reports the commit that is already being deployed', async () => {
   await follow(url);
   const head = { commit: 'a'.repeat(40), subject: '', state: 'applying', since: 0 };
   const value = JSON.stringify({ ...fixture.api.replica.state.follows.get('shop')?.value, head });
@@ -58,7 +58,7 @@ test('a sync names the commit that is being applied already', async () => {
   await run.code;
 });
 
-test('an error about a token does not print it', async () => {
+test('does not print an invalid token in the error', async () => {
   const run = fixture.start(['app', 'follow', 'shop', url, '--token-stdin']);
   run.stdin.type('Bearer hunter2');
   run.stdin.type(undefined);
@@ -67,7 +67,7 @@ test('an error about a token does not print it', async () => {
   expect(run.err.text).not.toContain('hunter2');
 });
 
-test('a repeated command asks before it drops a setting', async () => {
+test('rerunning follow requires confirmation to reset omitted options', async () => {
   await follow(url, 'a', '--branch', 'live', '--env-file', 'b', '--profile', 'c', '--every', '9s');
   const { code, err } = await follow(url, '--every', '20s');
   expect(err).toContain('omits options that shop currently uses: a --branch live --env-file b --profile c\n');
@@ -77,7 +77,7 @@ test('a repeated command asks before it drops a setting', async () => {
   expect((await follow(url)).code).toBe(0);
 });
 
-/** Plays the leader, which finds that the commit must wait. */
+/** Simulates the leader marking the commit as awaiting approval. */
 async function followUntilWaiting(isHarmless: boolean, ...flags: string[]) {
   const [commit, digest] = [git.push(shop(2)), digestOf(applicationSpecSchema.parse(shop(2)))];
   const run = fixture.start(['app', 'follow', 'shop', url, ...flags]);
@@ -104,7 +104,7 @@ test('follow --yes shows the plan of a harmless first commit, and approves it', 
   expect(run.err.text).toContain('web:2');
 });
 
-test('a follow that does not wait leaves its --yes with the cluster', async () => {
+test('follow stores --yes in the cluster when it returns without waiting', async () => {
   await fixture.skep(['app', 'follow', 'shop', 'git@git.test:shop', '--yes']);
   expect(stored()?.approvesFirst).toBe(true);
   await follow(url);

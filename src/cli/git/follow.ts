@@ -1,4 +1,4 @@
-/** `skep app follow`: makes a push the deployment. */
+/** `skep app follow`: sets up deployment on Git push. */
 
 import { followRoutes } from '../../api/gitops/follow-routes.ts';
 import type { FollowView } from '../../api/gitops/follow-shapes.ts';
@@ -113,7 +113,7 @@ function fileText(flag: string, path: string | undefined): string | undefined {
   }
 }
 
-/** The server scans, because this machine may not reach the git server. */
+/** The Skep server scans the host keys, because this machine may not be able to reach the Git server. */
 async function trustedKeys(cli: Cli, url: string, wanted: readonly string[] | undefined): Promise<string[]> {
   const { host } = parseGitUrl(url);
   const limits = { signal: cli.signal, deadlineMs: serverDeadlineMs };
@@ -146,7 +146,7 @@ async function check(name: string, settings: object): Promise<void> {
   validate(followRoutes.setFollow.body, settings, 'the settings');
 }
 
-/** A forgotten --branch or --rehearse would apply the wrong thing at once. */
+/** Confirms resetting omitted options, since a forgotten --branch or --rehearse would take effect immediately. */
 async function confirmDefaults(cli: Cli, before: FollowView, settings: Readonly<Record<string, unknown>>) {
   const usual = followRoutes.setFollow.body.parse({ url: before.url });
   const typed = [
@@ -187,7 +187,7 @@ async function setUp(
     key,
     ca,
   };
-  // Nobody should compare host keys or type a token for a command that has a typo.
+  // Validate first, so the user does not verify host keys or enter a token only to hit a typo.
   await inFlags(check(name, settings), fieldFlags);
   if (before !== undefined) await confirmDefaults(cli, before, settings);
   const body = {
@@ -200,7 +200,7 @@ async function setUp(
   const limits = { signal: cli.signal, deadlineMs: serverDeadlineMs };
   const send = (approvesFirst?: true) =>
     cli.client.call('setFollow', { params: { name }, body: { ...body, approvesFirst } }, limits);
-  // A command that does not wait leaves its answer with the cluster. An older server would not ask.
+  // If the command does not wait, store `--yes` in the cluster. Older servers do not require this approval.
   const returnsAtOnce = flags.detach === true || (isSsh && !isKnown && key === undefined);
   const sent = send((cli.flags.yes && returnsAtOnce) || undefined).catch((error: unknown) => {
     if (error instanceof SkepError && error.field === 'approvesFirst') return send();

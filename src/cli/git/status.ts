@@ -1,4 +1,4 @@
-/** `skep app status`, and the wait for the result of a commit. */
+/** Implements `skep app status` and waits for a commit's deployment result. */
 
 import type { FollowView } from '../../api/gitops/follow-shapes.ts';
 import { commitText, followLines, followNews, headNews, staleLines } from '../../api/gitops/follow-text.ts';

@@ -1,4 +1,7 @@
-/** Commands take whatever fits the name. No leader runs, so nothing waits. */
+/**
+ * Commands accept any kind of resource that matches the name. No leader is running, so the tests do not wait for
+ * changes.
+ */
 import { beforeEach, expect, test, vi } from 'vitest';
 import { event, lostHosts, route, update } from '../../../test/kit/alerts/unhealthy-cluster.ts';
 import { knowingCell } from '../../../test/kit/applications/application-world.ts';
@@ -81,7 +84,7 @@ test.each([
   ['host drain c-1 --plan --deadline 5m --max-parallel 2 --reason disk --anyway', 'plan drain c-1', 5],
   ['host drain c-1 --plan --no-deadline --move-volumes --force', 'plan drain c-1', 5],
   ['host drain --zone default --plan', 'plan drain c-1', 5],
-])('skep %s answers as skep %s', async (line, same, code) => {
+])('skep %s gives the same result as skep %s', async (line, same, code) => {
   const before = state().revision;
   const expected = await skep(same);
   expect(await skep(line)).toEqual(expected);
@@ -95,7 +98,7 @@ test.each([
   ['schedules --app shop -o name', /^dump\n$/],
   ['schedules --app default -o name', /^$/],
   ['tasks --app shop -o name', /^$/],
-])('skep %s', async (line, out) => {
+])('skep %s prints the matching resources', async (line, out) => {
   expect(await skep(line)).toMatchObject({ code: 0, out: expect.stringMatching(out) });
 });
 
@@ -107,7 +110,7 @@ test.each([
   ['events --app shpo', 3, 'did you mean "shop"'],
   ['down --plan -y', 11, 'removes  shop_web'],
   ['ui --plain -o json', 0, 'Use a list command instead, such as: skep ps -o json'],
-])('skep %s changes nothing, and says what would', async (line, status, said) => {
+])('skep %s prints a hint or plan without changing anything', async (line, status, said) => {
   const before = state().revision;
   const { code, out, err } = await skep(line);
   expect([code, out + err, state().revision]).toEqual([status, expect.stringContaining(said), before]);
@@ -121,7 +124,7 @@ test('stop, start and scale print the LRPs as JSON', async () => {
   expect(await counts('scale web 3')).toEqual([3]);
 });
 
-test('pause, resume and cancel steer an update, a schedule and a task', async () => {
+test('pause, resume and cancel control updates, schedules and tasks', async () => {
   await fixture.seed(update(web));
   const change = () => state().rollouts.get(web)?.value.change;
   const paused = () => [change()?.pause, state().schedules.get('dump')?.value.paused].map(Boolean);
@@ -133,7 +136,7 @@ test('pause, resume and cancel steer an update, a schedule and a task', async ()
   expect((await skep('cancel dump-1')).err).toContain('dump-1 was cancelled');
 });
 
-test('an application, its route, its volume and its other service all lead to the crash', async () => {
+test('finds a crash from its application, route, volume or sibling service', async () => {
   const crash = { type: 'instance.crashed', at: clock.now() - 60_000, cellId: 'c-1' as CellId } as const;
   for (const subject of ['shop_db/0', 'blog_db/0']) await fixture.seed(event({ ...crash, subject }));
   for (const line of [
@@ -151,7 +154,7 @@ test('an application, its route, its volume and its other service all lead to th
   );
 });
 
-test('-w prints a list again when it has changed', async () => {
+test('-w reprints a list when it changes', async () => {
   const own = virtualClock();
   const sleep = vi.spyOn(own, 'sleep');
   const rounds = (count: number) => until(() => sleep.mock.calls.length === count);
@@ -185,7 +188,7 @@ test.each([
   ['up -f ', ':files'],
   ['exec web -- -', ''],
   ['--server /nonexistent/skep.sock ps ', ''],
-])('Tab behind "skep %s" offers "%s"', async (line, words) => {
+])('Tab after "skep %s" suggests "%s"', async (line, words) => {
   const { code, out, err } = await skep(`__complete ${line}`);
   expect([code, err, out.match(/^\S+/gm)?.join(' ') ?? '']).toEqual([0, '', words]);
 });

@@ -1,4 +1,7 @@
-/** `skep show`, `shell`, `pause`, `resume` and `cancel`. Each finds what a name means, and hands over to its command. */
+/**
+ * `skep show`, `shell`, `pause`, `resume` and `cancel`. Each resolves a name and delegates to the command for that kind
+ * of resource.
+ */
 
 import type { Named } from '../../api/names.ts';
 import { SkepError } from '../../base/core/errors.ts';

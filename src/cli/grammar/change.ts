@@ -1,4 +1,4 @@
-/** What every `plannable` command gets without code of its own: a plan, and JSON on request. */
+/** Generic `--plan` and JSON output support for every `plannable` command. */
 
 import type { CheckableRoute } from '../../api/checkable-routes.ts';
 import { isCheckable } from '../../api/checkable-routes.ts';
@@ -12,7 +12,7 @@ import { escapeLines, type Line, shownText, verbatim } from '../core/escape.ts';
 import { exitCodes } from '../core/exit-codes.ts';
 import { checkRequest } from './check-request.ts';
 
-/** They have a body, and change nothing. */
+/** POST routes that are read-only. */
 const readingPosts: readonly RouteName[] = [
   'plan',
   'planApplication',
@@ -25,14 +25,17 @@ const readingPosts: readonly RouteName[] = [
   'checkRequest',
 ];
 
-/** Undefined: the call only reads. The text leaves out the body, which may hold a password. */
+/**
+ * Returns the method and path of a mutating call, or undefined for a read. Omits the body, which may contain a
+ * password.
+ */
 function changeText(name: RouteName, input: unknown): string | undefined {
   if (paths[name].method === 'GET' || readingPosts.includes(name)) return undefined;
   const { method, path } = requestLine(paths[name], input);
   return `${method} ${path}`;
 }
 
-/** For `-o json`: a change that prints no data of its own lists the requests that the server has accepted. */
+/** For `-o json`: if a command prints no data of its own, lists the requests that the server accepted. */
 export async function withReceipt(cli: Cli, work: Work): ReturnType<Work> {
   const seen = { hasPrinted: false, requests: [] as string[] };
   const call: Client['call'] = async (name, input, limits) => {
@@ -45,7 +48,7 @@ export async function withReceipt(cli: Cli, work: Work): ReturnType<Work> {
     seen.hasPrinted = true;
     cli.print(line);
   };
-  // A copy would freeze `address`, which follows the server that answers.
+  // Inherit instead of copying, because `address` changes when the client switches servers.
   const client: Client = Object.assign(Object.create(cli.client), { call });
   const code = await work({ ...cli, client, print });
   if (!seen.hasPrinted && seen.requests.length > 0) await printData(cli, { requests: seen.requests });
@@ -55,8 +58,8 @@ export async function withReceipt(cli: Cli, work: Work): ReturnType<Work> {
 type End = { readonly question: string } | { readonly request: string };
 
 /**
- * For `--plan`: the real command runs, with its checks and warnings, and its output ends at its first question or change.
- * Its client can only read. Requests that delete or replace data go to the server for validation.
+ * Implements `--plan`: runs the real command, including checks and warnings, with a read-only client. Output stops at
+ * the first prompt or change. Requests that delete or replace data are validated by the server.
  */
 export async function dryRun(cli: Cli, work: Work): ReturnType<Work> {
   const ended = new AbortController();
@@ -91,7 +94,7 @@ export async function dryRun(cli: Cli, work: Work): ReturnType<Work> {
     return {} as never;
   };
 
-  // A command may catch the end, and report it as a failure.
+  // Suppress output once the dry run ends, since the command may catch the abort and report it as a failure.
   const untilEnd = (say: (line: Line) => void) => (line: Line) => {
     if (seen.end !== undefined) return;
     seen.lines.push(shownText(line));

@@ -7,7 +7,7 @@ import { isUnknownRoute } from '../../client/request.ts';
 import { queryString } from '../../client/urls.ts';
 import type { Cli } from '../cli-parts.ts';
 
-/** A check may test a backup target. */
+/** Generous, because a check may test a backup target. */
 const deadlineMs = 10 * 60_000;
 
 /** Throws the server's rejection. Returns false if the server cannot check the request. */

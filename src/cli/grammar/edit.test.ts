@@ -26,7 +26,7 @@ beforeEach(async () => {
   await fixture.seed({ cells: [knowingCell('c-1')] });
 });
 
-test('the edited fields of an LRP become its update', async () => {
+test('applies edited service fields as an update', async () => {
   const script =
     's/^image:.*/image: web:2/; s/^instances:.*/instances: 3/; s/^annotation:.*/annotation: new/';
   const { code, err, kept } = await edit('web -y -d --message why', script);
@@ -44,14 +44,17 @@ test.each([
   ['web/0', 'd', 2, 'hint: skep edit web', 0],
   ['we', 'd', 3, 'did you mean "web"', 0],
   ['c-1', 'd', 3, 'skep host label c-1', 0],
-])('skep edit %s with %s changes nothing, and loses no text', async (line, script, status, said, files) => {
-  const before = state().revision;
-  const { code, out, err, kept } = await edit(line, script);
-  expect([code, out + err, state().revision]).toEqual([status, expect.stringContaining(said), before]);
-  expect([kept.length, err.includes('Your edits are saved in')]).toEqual([files, files > 0]);
-});
+])(
+  'skep edit %s with %s applies nothing and preserves any edits',
+  async (line, script, status, said, files) => {
+    const before = state().revision;
+    const { code, out, err, kept } = await edit(line, script);
+    expect([code, out + err, state().revision]).toEqual([status, expect.stringContaining(said), before]);
+    expect([kept.length, err.includes('Your edits are saved in')]).toEqual([files, files > 0]);
+  },
+);
 
-test('on a terminal, the editor opens again with the problem above its line', async () => {
+test('reopens the editor on a terminal with the error above the affected line', async () => {
   const script = '/^# PROBLEM: instances/{n;s/.*/instances: 4/;b}; s/^instances: 1/instances: many/';
   const { code, err } = await edit('web -y -d', script, true);
   expect([code, web()?.instances], err).toEqual([0, 4]);
@@ -61,7 +64,7 @@ test('on a terminal, the editor opens again with the problem above its line', as
   });
 });
 
-test('an application is edited as its Compose file', async () => {
+test('edits an application as a Compose file', async () => {
   inDirectory({ 'compose.yml': 'services: {api: {image: "api:1"}}' });
   expect(await fixture.skep(['up', '-d', '--yes'])).toMatchObject({ code: 0 });
   const record = state().applications.get('shop')!.value;

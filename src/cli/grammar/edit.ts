@@ -1,4 +1,4 @@
-/** `skep edit`: opens an LRP or an application in the operator's editor. The text is that of `e` in the terminal UI. */
+/** `skep edit`: opens an LRP or application in the user's editor, in the same format as `e` in the terminal UI. */
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { SkepError } from '../../base/core/errors.ts';
@@ -78,7 +78,7 @@ export function editCommand(host: Host): Command {
 
 interface Editable {
   readonly original: string;
-  /** The problems of the text, or else what applies it. Undefined: it changes nothing. */
+  /** Returns validation problems, a function that applies the edit, or undefined if nothing changed. */
   read(text: string): readonly EditProblem[] | (() => Promise<number>) | undefined;
 }
 
@@ -96,7 +96,7 @@ async function edit(cli: Cli, editable: Editable, { plan }: ApplyFlags): Promise
   }
 }
 
-/** @param draft gets each text that the operator saves */
+/** @param draft updated each time the user saves */
 async function editUntilReadable(cli: Cli, editable: Editable, draft: { text: string }) {
   const editor = editorOf(cli.io.env);
   if (editor === 'vi' && cli.io.stdin.isTTY !== true)
@@ -154,7 +154,7 @@ async function lrpText(cli: Cli, name: string, flags: ApplyFlags): Promise<Edita
   };
 }
 
-/** Only the fields that the operator has changed are sent, so other changes in the meantime stay. */
+/** Sends only the edited fields, so concurrent changes to other fields are preserved. */
 async function changeLrp(cli: Cli, desired: DesiredLrp, edited: Edited, flags: ApplyFlags): Promise<number> {
   const { guid, generation } = desired;
   const { routes, annotation, ...light } = edited.light;
@@ -172,7 +172,9 @@ async function changeLrp(cli: Cli, desired: DesiredLrp, edited: Edited, flags: A
   return code;
 }
 
-/** An update does not take these two fields. They are only data for other programs. */
+/**
+ * Sets `routes` and `annotation`. They are only metadata for other programs, so a rolling update does not accept them.
+ */
 async function changeNotes(
   cli: Cli,
   desired: DesiredLrp,

@@ -1,4 +1,7 @@
-/** `skep logs h1` has found no LRP. This looks what else has the name, so a command about an LRP pays nothing for it. */
+/**
+ * Looks up other resource kinds when a command such as `skep logs h1` finds no LRP. As a fallback, it adds no cost to
+ * the common case.
+ */
 
 import { partsOfName } from '../../api/names.ts';
 import { type SkepError } from '../../base/core/errors.ts';

@@ -1,4 +1,4 @@
-/** Every change takes `--plan`, and then changes nothing. No leader runs. */
+/** Mutating commands accept `--plan` and change nothing with it. No leader is running. */
 import { beforeEach, expect, test, vi } from 'vitest';
 import { lostHosts, route, update } from '../../../test/kit/alerts/unhealthy-cluster.ts';
 import { buildDesired, buildTask } from '../../../test/kit/builders.ts';
@@ -70,20 +70,20 @@ test.each([
   ['pause dump', 0, /POST \/v1\/schedules\/dump\/pause/],
   ['cancel job', 0, /POST \/v1\/tasks\/job\/cancel/],
   ['run new web:1', 0, /POST \/v1\/lrps\n/],
-])('skep %s --plan', async (line, status, said) => {
+])('skep %s --plan changes nothing', async (line, status, said) => {
   const { code, out, err } = await plan(line);
   expect([code, out + err]).toEqual([status, expect.stringMatching(said)]);
 });
 
 test.each(['cancel web', 'update --abort web', 'update --pause web'])(
-  'skep %s --plan lets the update run',
+  'skep %s --plan does not affect the running update',
   async (line) => {
     await fixture.seed(update('web'));
     expect((await plan(line)).out).toContain('POST /v1/lrps/web/update/');
   },
 );
 
-test('plans, and what skep rm has removed, are JSON on request', async () => {
+test('--json prints plans and the services removed by skep rm', async () => {
   expect(JSON.parse((await plan('stop web --json')).out)).toMatchObject([
     { guid: 'web', stops: [{ from: 'c-1' }, { from: 'c-1' }] },
   ]);
@@ -94,17 +94,17 @@ test('plans, and what skep rm has removed, are JSON on request', async () => {
   expect(JSON.parse((await fixture.skep('rm idle -y -d --json'.split(' '))).out)).toEqual([{ guid: 'idle' }]);
 });
 
-test('a change without data of its own lists its requests as JSON', async () => {
+test('--json lists the requests of a command that has no output of its own', async () => {
   expect(JSON.parse((await fixture.skep('host cordon c-1 --json'.split(' '))).out)).toEqual({
     requests: ['POST /v1/cells/c-1/cordon'],
   });
 });
 
-/** They work on this machine or in a container, or they only test. */
+/** Commands that act locally or inside a container, or only run a test. */
 const withoutPlan =
   /^(ui|completion|agent|build|unfence|dev|exec|attach|cp|forward|(ctx|import|backup|console) .*|.*\b(shell|test|status|import|export|get|push|load|recover))$/;
 
-test('every other change takes --plan', async () => {
+test('every mutating command that is not exempt accepts --plan', async () => {
   const leaves = allShown(await wholeProgram()).filter(({ commands }) => commands.length === 0);
   const lacking = leaves
     .filter(({ options }) => !options.some((one) => /--plan\b/.test(one.flags)))

@@ -44,7 +44,7 @@ function findCommand(line: string): Command {
 }
 
 test.each(readRelease('0.3.0') as Spellings[])(
-  'skep $command accepts every spelling of 0.3.0',
+  'skep $command accepts all its aliases, arguments and flags from 0.3.0',
   ({ command, aliases, args, flags }) => {
     const now = findCommand(command);
     for (const alias of aliases) expect(wordsOf(findCommand(alias))).toBe(wordsOf(now));
@@ -63,7 +63,7 @@ test.each(readRelease('0.3.0') as Spellings[])(
 );
 
 test.each(readRelease('0.2.0') as Released[])(
-  'skep $command reads its flags and examples as before',
+  'skep $command parses its 0.2.0 flags and examples unchanged',
   async ({ command, flags, examples }) => {
     const now = findCommand(command);
     expect(flags.filter((flag) => !now.options.some((option) => option.is(flag)))).toEqual([]);
@@ -115,11 +115,11 @@ test.each([
   ['stack ps shop', 'ps --app shop'],
   ['-q diff -f a.yaml', 'up -q --dry-run -f a.yaml'],
   ['info', 'status'],
-])('skep %s is skep %s', async (line, same) => {
+])('skep %s is equivalent to skep %s', async (line, same) => {
   expect(await parsedLine(line.split(' '))).toEqual(await parsedLine(same.split(' ')));
 });
 
-test('a new spelling takes no word that had another meaning', async () => {
+test('new aliases do not change the meaning of existing arguments', async () => {
   expect(await parsedLine(['console', 'list'])).toMatchObject({ command: 'console', args: ['list', []] });
   expect((await parsedLine(['exec', 'web', 'tool', '--json'])).args).toEqual(['web', ['tool', '--json']]);
   expect((await parsedLine(['host', 'drain', 'h1', '--anyway'])).flags).not.toHaveProperty('force');

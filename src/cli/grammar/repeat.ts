@@ -1,4 +1,4 @@
-/** `-w` for a list that has no feed: runs its command again and again. */
+/** Implements `-w` for lists without a feed by rerunning the command periodically. */
 
 import { verbatim } from '../core/escape.ts';
 import { exitCodeOf, exitCodeOfSignal } from '../core/exit-codes.ts';
@@ -8,7 +8,7 @@ import { report } from '../report.ts';
 
 const everyMs = 2_000;
 
-/** Runs until Ctrl-C or a refusal. Once it has begun, it outlasts a server that does not answer. */
+/** Runs until Ctrl-C or an error. After the first successful run, it tolerates an unavailable server. */
 export async function repeat(host: Host, run: (host: Host) => Promise<void>): Promise<Exit> {
   const { io } = host;
   const interrupt = new AbortController();
@@ -55,7 +55,7 @@ function collector({ isTTY, columns }: Pick<OutStream, 'isTTY' | 'columns'>) {
   return stream;
 }
 
-/** A terminal gets the list in the same place. Anything else gets it again when it has changed. */
+/** Redraws the list in place on a terminal. Otherwise, reprints it whenever it changes. */
 function shower({ stdout, stderr }: Io): (out: string, err: string) => void {
   const draw = redrawer(stdout);
   let last: string | undefined;
@@ -67,7 +67,7 @@ function shower({ stdout, stderr }: Io): (out: string, err: string) => void {
       stderr.write(err);
       return;
     }
-    // The next drawing counts lines, so none may wrap.
+    // Disable line wrapping, because the next redraw relies on the line count.
     stdout.write('\u001b[?7l');
     draw(last.trimEnd().split('\n').map(verbatim));
     stdout.write('\u001b[?7h');

@@ -1,4 +1,4 @@
-/** The commands of ../verbs.ts that take the name of anything. */
+/** The commands in ../verbs.ts that accept the name of any kind of resource. */
 
 const group = 'General:';
 const load = () => import('./any-name.ts');

@@ -2,7 +2,7 @@
 import { Command } from '../command.ts';
 import { pathOf } from '../usage.ts';
 
-/** The text that a command has added to its help, and the examples in it. Each begins with `$`, and may have more lines. */
+/** Splits a command's extra help into text and examples. Each example starts with `$` and may span several lines. */
 export function manualOf(command: Command): { readonly text: string; readonly examples: readonly string[] } {
   const all = command.detailsText;
   const [section = '', lines = ''] = /^Examples?:\n((?: {2}.*\n?)+)/m.exec(all) ?? [];

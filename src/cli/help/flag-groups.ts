@@ -1,4 +1,4 @@
-/** The headings in the help of commands with many flags. A flag that no group names stays under "Options". */
+/** Help headings for commands with many flags. Ungrouped flags appear under "Options". */
 import { type Command, type Option } from '../command.ts';
 
 type Groups = Readonly<Record<string, string>>;
@@ -40,7 +40,7 @@ const volumeBackups: Groups = {
   'Hooks and pausing': 'before after in pause-limit',
 };
 
-/** By a flag that only such commands have. */
+/** Keyed by a flag unique to each family of commands. */
 const families = {
   '--memory': containers,
   '--grep': logs,

@@ -1,4 +1,4 @@
-/** The help of every command that the help lists. */
+/** Tests the help of every visible command. */
 import { expect, test, vi } from 'vitest';
 import { runCli } from '../../../test/kit/cli/cli-run.ts';
 import { parsedLine, skepCalls, wholeProgram } from '../../../test/kit/cli/parsed-line.ts';
@@ -34,7 +34,7 @@ test.each(commands)(
   },
 );
 
-test('each way to ask gets the help of that command', async () => {
+test('supports --help, -h and the help subcommand', async () => {
   const long = await skep('volume', 'move', '--help');
   expect(long).toMatchObject({ code: 0, out: expect.stringMatching(/^Usage: skep volume move /) });
   expect(await skep('help', 'volume', 'move')).toEqual(long);
@@ -47,7 +47,7 @@ test('each way to ask gets the help of that command', async () => {
   });
 });
 
-test('the manual page has every command, and no text that roff takes for a request', async () => {
+test('the man page covers every command and escapes roff control characters', async () => {
   const { out } = await skep('help', '--man');
   expect(out.match(/^\.SS /gm)).toHaveLength(commands.length - 1);
   expect(out.match(/^[.'](?!TH|SH|SS|PP|TP|nf|fi|nh|ad|\\").*|\P{ASCII}/gmu)).toBeNull();

@@ -6,7 +6,7 @@ import { pathOf } from '../usage.ts';
 import type { Verb } from '../verbs.ts';
 import { allShown, type HelpPage, helpPage, type Section } from './page.ts';
 
-/** Roff would make other signs of these, and a copied command would fail. */
+/** Roff would render these as typographic characters, breaking copied commands. */
 const signs: Readonly<Record<string, string>> = {
   '\\': '\\e',
   '-': '\\-',
@@ -25,7 +25,7 @@ const roff = (text: string): string =>
     )
     .replace(/^\./gm, '\\&.');
 
-/** A paragraph with indented lines is a table or an example, and keeps its lines. */
+/** A paragraph with indented lines is a table or example, so its line breaks are preserved. */
 const paragraph = (text: string): string[] =>
   /^ /m.test(text) ? ['.PP', '.nf', roff(text), '.fi'] : ['.PP', roff(text)];
 
@@ -41,7 +41,7 @@ const bodyOf = ({ description, examples, sections, text }: HelpPage): string[] =
   ...(text === '' ? [] : text.split('\n\n').flatMap(paragraph)),
 ];
 
-/** @param program with all its commands */
+/** @param program the root command, with all subcommands loaded */
 export function manPage(program: Command, verbs: readonly Verb[]): string {
   const top = helpPage(program, verbs);
   const pages = allShown(program).map((command) => ({ path: pathOf(command), ...helpPage(command, verbs) }));

@@ -1,4 +1,4 @@
-/** The help of a command as data. `-h`, `--help`, the manual page and the completion are made from it. */
+/** Structured help for a command, used to generate `-h`, `--help`, the man page and shell completion. */
 import { Help } from 'commander';
 import { type Command } from '../command.ts';
 import { everyCommand } from '../flags.ts';
@@ -27,7 +27,7 @@ export const shownVerbs = (verbs: readonly Verb[]): Verb[] => verbs.filter(({ is
 
 const usualVerbs = ['rm', 'set', 'add', 'show', 'ls'];
 
-/** The verbs that every noun has come first. */
+/** Returns the visible subcommands, with the standard ones (`ls`, `show` and so on) first. */
 export const shownCommands = ({ commands, parent }: Command): Command[] =>
   commands
     .filter((sub) => !sub.isHidden)
@@ -38,7 +38,7 @@ export const allShown = (command: Command): Command[] =>
 
 export const summaryOf = (command: Command): string => command.summary() || command.description();
 
-/** @param verbs those of `skep` itself, whose modules need not be loaded */
+/** @param verbs the top-level commands, which can be listed without loading their modules */
 export function helpPage(command: Command, verbs: readonly Verb[]): HelpPage {
   const head = { usage: usageOf(command), description: command.description() };
   if (command.parent === null) {

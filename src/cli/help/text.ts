@@ -55,7 +55,7 @@ export function shortHelp(command: Command): string {
   const head = ['Examples:', ...few, '', `Usage: ${usage}`, `  ${summaryOf(command)}`, ''];
   const all = sections.flatMap(({ heading, rows }) => (heading === everyCommand ? [] : rows));
   const room = screen.rows - heightOf(head) - 2;
-  // The flags of the examples are those that most people need.
+  // Prioritize flags used in the examples, since most users need those.
   const used = new Set(examples.join(' ').split(/[\s=]/));
   const isUsed = ([term]: Row): boolean =>
     !term.startsWith('-') || term.split(/[ ,]+/).some((flag) => used.has(flag));

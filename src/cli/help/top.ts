@@ -1,4 +1,4 @@
-/** The texts of `skep -h` and `skep --help`. */
+/** The help text for `skep -h` and `skep --help`. */
 import { exitMeanings } from '../core/exit-codes.ts';
 
 export const topExamples = [

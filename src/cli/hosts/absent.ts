@@ -1,4 +1,7 @@
-/** Finds the hosts of `skep host add` that are locked out or have lost their servers. core/absent.ts decides. */
+/**
+ * Finds hosts passed to `skep host add` that are locked out or cannot find their servers. core/absent.ts chooses the
+ * fix.
+ */
 import { X509Certificate } from 'node:crypto';
 import { z } from 'zod';
 import { certificateViewSchema } from '../../api/auth/auth-shapes.ts';
@@ -47,7 +50,7 @@ export function refuseOlderInstaller({ hosts }: AddPlan, program: Program): void
   throw new SkepError('InvalidStateTransition', message, { hint: 'upgrade the cluster first: skep upgrade' });
 }
 
-/** The cluster refuses to remove a server that its majority needs. */
+/** Frees the host's name by revoking its certificates. The cluster rejects this for a server needed for quorum. */
 export async function freeName(server: Remote, { name, revokes }: HostPlan): Promise<void> {
   if (revokes !== undefined) await server.must(skepScript('cert', 'revoke', name, '--yes'));
 }

@@ -1,4 +1,4 @@
-/** `skep host add`: makes a cluster of bare hosts, or adds them to the current one. */
+/** `skep host add`: creates a cluster from fresh hosts, or adds them to the current cluster. */
 
 import { SkepError } from '../../base/core/errors.ts';
 import { plural } from '../../base/core/text.ts';

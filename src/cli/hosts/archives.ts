@@ -1,4 +1,4 @@
-/** Files in memory, and the tar.gz of them. It needs no tar program, so it works the same on macOS. */
+/** Packs and unpacks tar.gz archives in memory. Does not use the tar binary, so it works the same on macOS. */
 import { posix } from 'node:path';
 import { Readable, Writable } from 'node:stream';
 import { buffer } from 'node:stream/consumers';
@@ -9,7 +9,7 @@ import { SkepError } from '../../base/core/errors.ts';
 import { readTar } from '../copy/read-tar.ts';
 import type { Remote } from './ssh.ts';
 
-/** By their relative paths. */
+/** Keyed by relative path. */
 export type Files = Map<string, { readonly bytes: Buffer; readonly isProgram: boolean }>;
 
 const maxBytes = 1_024 ** 3;
@@ -29,7 +29,7 @@ export async function unpackFiles(archive: Buffer): Promise<Files> {
   return files;
 }
 
-/** The same bytes for the same files, so that a later run can continue an upload. */
+/** The output is deterministic, so a later run can resume an upload. */
 export async function packFiles(files: Files): Promise<Buffer> {
   const tar = pack();
   const packed = buffer(tar);

@@ -1,4 +1,4 @@
-/** `skep host`: brings hosts into the cluster, and looks after them. */
+/** `skep host`: adds and manages the cluster's hosts. */
 
 import { cellCommand } from '../cells/cell.ts';
 import { type Command } from '../command.ts';

@@ -69,11 +69,11 @@ test.each([
   [[newer, older], '3.4.23 from the packages on older'],
   [[jammy, host('own', { libc: 35, own: '3.5.9' })], '3.5.9 from own'],
   [[older, arm], '3.4.23 from the packages on older, 3.4.30 from the packages on arm'],
-])('any host with a good etcd gives it: %#', async (hosts, wanted) => {
+])('takes etcd from any host with a compatible version: %#', async (hosts, wanted) => {
   expect(await found(hosts)).toBe(wanted);
 });
 
-test('without one, it names the reason of each host and the way out', async () => {
+test("lists each host's reason and a fix when no compatible etcd is found", async () => {
   const error = await found([jammy, rocky, newer]).catch((thrown: unknown) => thrown);
   expect(error).toMatchObject({ hint: expect.stringContaining('--etcd etcd-v3.5.N-linux-amd64.tar.gz') });
   expect((error as Error).message.split('\n    ').slice(1)).toEqual([
@@ -103,7 +103,7 @@ test('a cluster keeps its minor version', async () => {
   await expect(found([newer], { running: '3.4.23' })).rejects.toThrow('3.5.16, but the cluster requires 3.4');
 });
 
-test("a release of etcd comes before any host's, if it fits", async () => {
+test("prefers a compatible --etcd archive over a host's etcd", async () => {
   const folder = mkdtempSync(join(tmpdir(), 'skep-etcd-'));
   onTestFinished(() => rmSync(folder, { recursive: true }));
   const read = async (name: string, program: string) => {

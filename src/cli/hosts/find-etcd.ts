@@ -1,4 +1,4 @@
-/** Gets the etcd for the release of each CPU: from a release of etcd that the user names, or from a host. */
+/** Finds an etcd binary for each architecture, from a user-supplied archive or from a host. */
 import { readFile } from 'node:fs/promises';
 import { messageOf, SkepError } from '../../base/core/errors.ts';
 import { shellWord } from '../../base/core/text.ts';
@@ -20,10 +20,10 @@ import type { Etcd } from './release.ts';
 
 export interface EtcdSearch {
   readonly arches: readonly Arch[];
-  /** The hosts that may give one. It must run on all of them. */
+  /** Hosts that can supply etcd. The binary must run on all of them. */
   readonly hosts: readonly Visited[];
   readonly places: readonly EtcdPlace[];
-  /** What the user has named. For its CPU, no host is asked. */
+  /** User-supplied binaries. Hosts are not searched for these architectures. */
   readonly named: readonly Etcd[];
   /** The version that the cluster runs or is being upgraded to; '' for a new cluster. */
   readonly running: string;
@@ -32,8 +32,9 @@ export interface EtcdSearch {
 const reasonsShown = 6;
 
 /**
- * One etcd for each CPU, all of the same minor version. A new cluster gets the newest that runs on all its hosts.
- * @throws InvalidStateTransition with the reason of each host
+ * Returns one etcd per architecture, all with the same minor version. A new cluster gets the newest that runs on all
+ * its hosts.
+ * @throws InvalidStateTransition listing why each host's etcd is unusable
  */
 export async function findEtcds(cli: Cli, search: EtcdSearch): Promise<Etcd[]> {
   const unused = search.named.find(({ arch }) => !search.arches.includes(arch));
@@ -117,7 +118,7 @@ async function fromHosts(
 const sourceOf = ({ destination }: Visited, place: EtcdPlace): string =>
   place === 'own' ? destination : `the packages on ${destination}`;
 
-/** A text says why there is none. */
+/** Returns the etcd binary, or an error message on failure. */
 async function download(cli: Cli, host: Visited, place: EtcdPlace, arch: Arch): Promise<Etcd | string> {
   try {
     const files = await patiently(cli, cli.note, () => downloadFiles(host.remote, etcdScript(place)));
@@ -142,7 +143,7 @@ const refusedFile = (
   hint = 'specify a file from https://github.com/etcd-io/etcd/releases: etcd-vVERSION-linux-ARCH.tar.gz',
 ): SkepError => new SkepError('InvalidRequest', `--etcd ${path}: ${why}`, { field: '--etcd', hint });
 
-/** Reads an archive as etcd publishes them. The name of its directory has the version. */
+/** Reads an official etcd release archive. The version comes from its directory name. */
 export async function readEtcdRelease(path: string): Promise<Etcd> {
   const files = await readFile(path)
     .then(unpackFiles)

@@ -1,4 +1,4 @@
-/** The last step of `skep host add`: saves the logins and the context, and tries it. */
+/** The last step of `skep host add`: saves the SSH logins and the context, then tests the context. */
 import { shellWord } from '../../base/core/text.ts';
 import type { Cli } from '../cli.ts';
 import type { HostPlan } from './core/plan.ts';
@@ -8,7 +8,7 @@ import { statusOf } from './members.ts';
 import { saveAndTestContext, saveContext } from './save-context.ts';
 import type { Remote } from './ssh.ts';
 
-/** Returns whether commands reach the cluster from here. */
+/** Returns whether this machine can reach the cluster. */
 export async function finish(
   cli: Cli,
   server: Remote,

@@ -1,4 +1,4 @@
-/** Lets the hosts of `skep host add` through each other's firewalls before they join. Their agents keep the rules then. */
+/** Opens the firewalls between hosts before `skep host add` joins them. Their agents maintain the rules afterwards. */
 import { firewallWords } from '../../model/firewall.ts';
 import type { Cli } from '../cli.ts';
 import { needsOf, type Peer } from './core/ports.ts';
@@ -12,7 +12,10 @@ import { forHosts, printRefusals, type Survey, stopAt } from './survey.ts';
 
 const deadlineMs = 10 * 60_000;
 
-/** Adds the rules, and tries the ports again. @throws SkepError after it has taken the rules back */
+/**
+ * Adds the rules and probes the ports again.
+ * @throws SkepError after rolling back the rules
+ */
 export async function openFirewalls(cli: Cli, visits: Visits, survey: Survey): Promise<void> {
   const { network, plan } = survey;
   const hosts = network.peers.filter((host) => host.getsRules && newWords(host, network).length > 0);
@@ -28,7 +31,7 @@ export async function openFirewalls(cli: Cli, visits: Visits, survey: Survey): P
   }
 }
 
-/** Takes the new rules of these hosts back. Those that an agent keeps by now stay. */
+/** Removes the new rules from these hosts, except rules that an agent now manages. */
 export async function closeFirewalls(
   cli: Cli,
   visits: Visits,

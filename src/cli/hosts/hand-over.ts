@@ -1,4 +1,4 @@
-/** Keeps the key that signs upgrades in the cluster while its first hosts are replaced, one after the other. */
+/** Keeps the upgrade signing key in the cluster as its original hosts are replaced. */
 import type { Cli } from '../cli.ts';
 import { parseFacts } from './core/facts.ts';
 import { factsScript } from './core/scripts.ts';
@@ -6,8 +6,8 @@ import { fromAny, pinnedKeyOn, serverLogins, withVisits, writeKey } from './memb
 import type { Remote } from './ssh.ts';
 
 /**
- * Makes sure that another server has the key, if this host keeps it.
- * @throws Unavailable when none can be given it
+ * If this host stores the key, ensures that another server has a copy.
+ * @throws Unavailable if the key cannot be copied to any server
  */
 export async function handOverKey(cli: Cli, remote: Remote): Promise<void> {
   const { destination } = remote;

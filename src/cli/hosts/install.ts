@@ -1,4 +1,4 @@
-/** Brings a release file to one host, and runs its install.sh. Both continue after a broken connection. */
+/** Uploads a release file to a host and runs its install.sh. Both steps resume after a dropped connection. */
 
 import { Writable } from 'node:stream';
 import { SkepError } from '../../base/core/errors.ts';
@@ -14,7 +14,7 @@ const installDeadlineMs = 60 * 60_000;
 const chunkBytes = 256 * 1_024;
 const retryAfterMs = [1_000, 3_000, 10_000, 20_000];
 
-/** Repeats work that may be repeated, while only the line is at fault. */
+/** Retries idempotent work after SSH connection failures. */
 export async function patiently<T>(cli: Cli, tell: Tell, work: () => Promise<T>): Promise<T> {
   for (const waitMs of retryAfterMs) {
     try {
@@ -51,20 +51,23 @@ export async function upload(
 }
 
 export interface Installation {
-  /** It has been uploaded. Undefined: the release that is installed. */
+  /** The uploaded release, or undefined to use the installed one. */
   readonly release: Release | undefined;
   readonly words: readonly string[];
   readonly token?: string;
 }
 
-/** Returns what install.sh wants the user to know. @throws SkepError with its last lines */
+/**
+ * Returns the notes that install.sh printed for the user.
+ * @throws SkepError with the end of its output
+ */
 export async function install(
   cli: Cli,
   remote: Remote,
   { release, words, token = '' }: Installation,
   tell: Tell,
 ): Promise<string[]> {
-  // ssh and the checksum vouch for the file. Later releases need the key that it pins.
+  // SSH and the checksum already authenticate this file. Later releases must be signed with the key it pins.
   const source = release === undefined ? [] : ['--allow-unsigned'];
   const start = startScript(cli.io.newRequestId(), release?.sha256, [...words, ...source]);
   await patiently(cli, tell, () => remote.must(start, { input: token }));
@@ -73,7 +76,7 @@ export async function install(
   throw new SkepError('Internal', stderr.trim());
 }
 
-/** Waits for the install.sh that runs on the host, whoever has started it. */
+/** Waits for install.sh on the host, even if another run started it. */
 export async function awaitInstaller(
   cli: Cli,
   remote: Remote,

@@ -12,7 +12,7 @@ function fileOf({ env }: Io, clusterId: string): string {
   return join(base, 'skep', 'logins', `${encodeURIComponent(clusterId)}.json`);
 }
 
-/** The name of a host in the cluster → its destination for ssh. A damaged file counts as empty. */
+/** Maps host names to SSH destinations. A corrupt file is treated as empty. */
 export function loginsOf(io: Io, clusterId: string): ReadonlyMap<string, string> {
   const file = fileOf(io, clusterId);
   const known = existsSync(file) ? readJson(z.record(z.string(), z.string()), io.readFile(file)) : undefined;

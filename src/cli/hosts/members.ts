@@ -1,4 +1,4 @@
-/** Reaches a cluster through root on one of its hosts. That works also where only ssh gets through. */
+/** Accesses a cluster as root on one of its hosts, which works even when only SSH is reachable. */
 import { createPrivateKey, type KeyObject } from 'node:crypto';
 import { z } from 'zod';
 import { messageOf, SkepError } from '../../base/core/errors.ts';
@@ -13,7 +13,7 @@ import { loginsOf } from './logins.ts';
 import { openLocal, openRemote, type Remote } from './ssh.ts';
 
 const apiDeadlineMs = 5_000;
-/** As a destination: the machine that this command runs on. */
+/** A pseudo-destination for the local machine. */
 export const thisMachine = '(this machine)';
 
 export interface Visited {
@@ -23,9 +23,9 @@ export interface Visited {
 }
 
 export interface Visits {
-  /** Logs in once for each destination, and looks around. */
+  /** Logs in and gathers facts, once per destination. */
   visit(destination: string): Promise<Visited>;
-  /** Looks again. */
+  /** Refreshes the host's facts. */
   revisit(host: Visited): Promise<Visited>;
 }
 
@@ -56,7 +56,10 @@ export async function withVisits<T>(cli: Cli, work: (visits: Visits) => Promise<
   }
 }
 
-/** How this user may log in to the servers of the current cluster: as `skep host add` did, else as `user` at their addresses. */
+/**
+ * Returns SSH destinations for the cluster's servers: those saved by `skep host add`, or else `user` at each server's
+ * address.
+ */
 export async function serverLogins(cli: Cli, clusterId: string, user: string): Promise<string[]> {
   const logins = loginsOf(cli.io, clusterId);
   const at = (door: string): string => `${user}${splitPort(door)?.host ?? door}`;
@@ -79,14 +82,14 @@ export async function serverLogins(cli: Cli, clusterId: string, user: string): P
 export interface Search<T> {
   readonly clusterId: string;
   readonly destinations: readonly string[];
-  /** The start of the error when no host has it. */
+  /** The error message prefix if every host fails. */
   readonly none: string;
   readonly hint: string;
-  /** Throws when this host does not have it. */
+  /** Throws if this host cannot provide the result. */
   ask(host: Visited): Promise<T>;
 }
 
-/** Asks one host of the cluster after the other. */
+/** Tries the cluster's hosts in order and returns the first result. */
 export async function fromAny<T>(cli: Cli, visits: Visits, search: Search<T>): Promise<T> {
   const reasons: string[] = [];
   for (const destination of new Set(search.destinations)) {
@@ -102,7 +105,7 @@ export async function fromAny<T>(cli: Cli, visits: Visits, search: Search<T>): P
   throw new SkepError('Unavailable', `${search.none}:${reasons.join('')}`, { hint: search.hint });
 }
 
-/** Questions to one server take turns. A strict sshd allows only two sessions on a connection. */
+/** Serializes queries per server, because a strict sshd allows only two sessions per connection. */
 const lastQuestions = new WeakMap<Remote, Promise<string>>();
 
 export async function askJson<T>(remote: Remote, schema: z.ZodType<T>, ...words: string[]): Promise<T> {
@@ -121,7 +124,7 @@ const cellsSchema = z.array(
   z.object({ presence: z.object({ cellId: z.string() }).optional(), cellId: z.string().optional() }),
 );
 
-/** The names of the cells that are there, and of those that are away. */
+/** Returns the names of the online and offline cells. */
 export async function cellsOf(server: Remote): Promise<{ present: string[]; away: string[] }> {
   const rows = await askJson(server, cellsSchema, 'cells');
   return {
@@ -147,14 +150,14 @@ export async function withToken<T>(
   try {
     return await work(token);
   } catch (error) {
-    // After a broken line, install.sh is still at work and needs the token.
+    // After a dropped connection, install.sh is still running and needs the token.
     if (error instanceof SkepError && error.code === 'Internal')
       await server.run(skepScript('token', 'revoke', record.id)).catch(() => undefined);
     throw error;
   }
 }
 
-/** The private key on this host; undefined when it has none that can be read. */
+/** Returns the host's private signing key, or undefined if it is missing or unreadable. */
 export async function readKey({ remote }: Visited): Promise<KeyObject | undefined> {
   const text = await remote.must(readKeyScript);
   try {
@@ -164,7 +167,7 @@ export async function readKey({ remote }: Visited): Promise<KeyObject | undefine
   }
 }
 
-/** The private half of the key that this host has pinned, if it keeps that. */
+/** Returns the host's private signing key if it matches the pinned public key. */
 export async function pinnedKeyOn(host: Visited): Promise<KeyObject | undefined> {
   const key = host.facts.hasKey ? await readKey(host) : undefined;
   return key !== undefined && pinOf(key) === host.facts.pinned ? key : undefined;

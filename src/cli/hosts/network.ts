@@ -1,4 +1,4 @@
-/** Finds out, before the plan of `skep host add`, whether the hosts reach each other. It changes nothing. */
+/** Checks connectivity between hosts before `skep host add` shows its plan. Changes nothing. */
 import { connect } from 'node:net';
 import { type Clock } from '../../base/clock.ts';
 import { SkepError } from '../../base/core/errors.ts';
@@ -26,7 +26,7 @@ const reportDeadlineMs = 2_000;
 
 type HostPort = Network['closedHere'][number];
 
-/** Whether all hosts reach each other at their own addresses. */
+/** Whether all hosts can reach each other at their internal addresses. */
 export async function shareNetwork(cli: Cli, visits: Visits, hosts: readonly Seen[]): Promise<boolean> {
   const peers = hosts.map((host) => ({
     ...memberPeer(host, false),
@@ -41,7 +41,7 @@ export async function shareNetwork(cli: Cli, visits: Visits, hosts: readonly See
   return isSettled(await tryPorts(cli, visits, peers, { tries, isSettled }));
 }
 
-/** The hosts of the cluster that the command line does not name. */
+/** Existing cluster hosts that are not named on the command line. */
 export interface Present {
   readonly reached: readonly { readonly host: Seen; readonly isServer: boolean }[];
   readonly absent: readonly string[];

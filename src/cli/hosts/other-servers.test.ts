@@ -3,7 +3,7 @@ import type { Status } from '../../api/status/status-shapes.ts';
 import type { Cli } from '../cli.ts';
 import { dropFromContext } from './other-servers.ts';
 
-test('a removed server leaves the context, and one that has no address yet does not enter it', () => {
+test('drops a removed server from the context without adding servers that have no address', () => {
   const pem = '-----BEGIN CERTIFICATE-----';
   const context = { v: 1, user: 'u', clusterId: 'c', servers: ['a:1'], ca: pem, certificate: pem, key: pem };
   let text = JSON.stringify(context);

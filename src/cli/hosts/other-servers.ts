@@ -10,14 +10,14 @@ import { doorOf, doorsOf } from './core/facts.ts';
 import { loginsOf } from './logins.ts';
 import { tunnelOf } from './ssh-tunnel.ts';
 
-/** The addresses without those of the host. If it was among them, those of the other servers take its place. */
+/** Replaces the host's addresses, if present, with those of the other servers. */
 function without(addresses: readonly string[], servers: Status['servers'], own: readonly string[]): string[] {
   if (!addresses.some((address) => own.includes(address))) return [...addresses];
   const all = [...addresses, ...doorsOf(servers)];
   return [...new Set(all)].filter((address) => !own.includes(address));
 }
 
-/** The context whose ssh does not go through the host. The logins of the other servers take its place. */
+/** Returns a context that tunnels through the other servers instead of this host. */
 function withoutLogin({ io }: Cli, context: Context, servers: Status['servers'], host: string): Context {
   if (context.ssh === undefined) return context;
   const known = loginsOf(io, context.clusterId);
@@ -40,7 +40,7 @@ export function addressesOf({ address }: Cli, status: Status, host: string): str
   return [...new Set(own), ...(isOnly ? address.servers : [])];
 }
 
-/** Throws when no other server can be asked. */
+/** Returns a CLI that connects through the other servers. Throws if that is not possible. */
 export async function viaOthers(cli: Cli, status: Status, host: string): Promise<Cli> {
   const { address, io, signal } = cli;
   if (!('servers' in address)) {

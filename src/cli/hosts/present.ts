@@ -1,10 +1,13 @@
-/** Logs in to hosts of the cluster, so that they try ports with the new ones and let them in. */
+/** Logs in to existing hosts to test ports with the new hosts and open firewalls for them. */
 import type { Cli } from '../cli.ts';
 import { loginsOf } from './logins.ts';
 import type { Visited, Visits } from './members.ts';
 import type { Present } from './network.ts';
 
-/** Each login may ask for a password. The others let a new host in when it has joined. */
+/**
+ * Limited because each login may prompt for a password. The remaining hosts allow a new host's traffic once it has
+ * joined.
+ */
 const loginsMax = 8;
 
 export interface Members {
@@ -12,11 +15,11 @@ export interface Members {
   readonly server: Visited;
   readonly servers: readonly string[];
   readonly hosts: readonly string[];
-  /** Those that answer, the servers first. */
+  /** Responsive hosts, servers first. */
   readonly running: readonly string[];
 }
 
-/** It uses only logins that `skep host add` has used before. */
+/** Uses only SSH logins previously saved by `skep host add`. */
 export async function visitPresent(
   cli: Cli,
   visits: Visits,

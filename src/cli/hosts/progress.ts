@@ -1,4 +1,4 @@
-/** One line for each host, that says what it does now. Without a terminal, each new step is printed. */
+/** Shows one live progress line per host. Without a terminal, prints each new step instead. */
 import type { Cli } from '../cli.ts';
 import { escapeText } from '../core/escape.ts';
 import { clip, padEnd } from '../core/table.ts';

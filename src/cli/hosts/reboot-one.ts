@@ -1,4 +1,4 @@
-/** Reboots one host, and waits until it and its services are well again. */
+/** Reboots one host and waits until it and its services are healthy again. */
 
 import type { RebootPlan } from '../../api/hosts/upkeep-routes.ts';
 import { messageOf, SkepError } from '../../base/core/errors.ts';
@@ -18,7 +18,7 @@ const settleLimitMs = 5 * 60_000;
 const undrainDeadlineMs = 10_000;
 
 export async function moveVolumesOff(cli: Cli, plan: RebootPlan): Promise<void> {
-  // Standard output belongs to the reboot.
+  // Reserve stdout for the reboot's own output.
   const quiet: Cli = { ...cli, format: 'table', print: cli.note };
 
   for (const { application, volumes, to } of possibleMoves(plan)) {
@@ -38,7 +38,7 @@ export async function moveVolumesOff(cli: Cli, plan: RebootPlan): Promise<void> 
   }
 }
 
-/** Drains the host, and returns when its agent has agreed to reboot. */
+/** Drains the host and returns once its agent accepts the reboot request. */
 export async function orderReboot(
   cli: Cli,
   { host, hostBoot = '' }: RebootPlan,
@@ -77,7 +77,7 @@ export async function orderReboot(
   cli.note(`${host}: rebooting`);
 }
 
-/** @param unready the LRPs that were not ready before. The host is well without them */
+/** @param unready LRPs that were not ready before the reboot and are not waited for */
 export async function awaitReturn(
   cli: Cli,
   host: CellId,
@@ -109,7 +109,7 @@ export async function awaitReturn(
     const now = await health();
     const missed = now.unready.filter(({ guid }) => !unready.has(guid)).map(({ reason }) => reason);
     const lacks = now.lacks.length > 0 ? now.lacks : [...missed, ...(await serverLacks(cli))];
-    // The brain needs a moment to give the host the instances that belong to it.
+    // Require two healthy polls, since the brain needs a moment to assign the host its instances.
     const isFirst = !wasWell;
     wasWell = lacks.length === 0;
     return wasWell && isFirst ? ['it is back online'] : lacks;
@@ -122,7 +122,7 @@ function tellDrained(cli: Cli, host: CellId): void {
   );
 }
 
-/** It has a signal of its own, because it also follows Ctrl-C. The drain of an operator stays. */
+/** Cancels the reboot's drain, but not an operator's. Uses its own signal because it also runs after Ctrl-C. */
 async function takeBack(cli: Cli, host: CellId, isRefused: boolean): Promise<void> {
   const { client, warn } = cli;
   const limits = { signal: new AbortController().signal, deadlineMs: undrainDeadlineMs };

@@ -1,4 +1,4 @@
-/** `skep host reboot`: reboots hosts one after the other, while the services run on. */
+/** `skep host reboot`: reboots hosts one at a time while services keep running. */
 
 import type { RebootPlan } from '../../api/hosts/upkeep-routes.ts';
 import { SkepError } from '../../base/core/errors.ts';
@@ -92,7 +92,7 @@ async function reboot(cli: Cli, names: readonly string[], flags: Flags): Promise
   if (!moveVolumes && plans.some((plan) => possibleMoves(plan).length > 0))
     say('To move the volumes first, so that their services do not wait for the reboot, add --move-volumes.');
   if (flags.plan === true && isData(cli)) await printData(cli, plans);
-  // While a host is drained, the plans of the others count without it.
+  // While a host is drained, the other hosts' plans assume it is unavailable.
   const isBegun = plans[0]?.host === roles.begun;
   for (const [place, plan] of plans.entries()) refuse(plan, flags.anyway === true || (isBegun && place > 0));
   const exitCode = leftOut.length > 0 ? exitCodes.partial : exitCodes.done;
@@ -130,7 +130,7 @@ async function report(cli: Cli, rebooted: readonly CellId[], rebooting: CellId |
 interface Survey {
   readonly roles: Roles;
   readonly hosts: CellId[];
-  /** Why some hosts of the cluster are not among them. */
+  /** Messages explaining why hosts were skipped. */
   readonly leftOut: string[];
 }
 
@@ -167,7 +167,7 @@ async function survey(cli: Cli, names: readonly string[]): Promise<Survey> {
   return { roles, hosts: hosts as CellId[], leftOut };
 }
 
-/** An earlier command has rebooted a host that is not back yet. That one needs no second reboot. */
+/** Waits for a host that is still rebooting from an earlier command, so it is not rebooted twice. */
 async function awaitEarlier(cli: Cli, hosts: readonly CellId[], { begun }: Roles): Promise<CellId[]> {
   const id = hosts.find((host) => host === begun);
   if (id === undefined) return [];
@@ -175,7 +175,7 @@ async function awaitEarlier(cli: Cli, hosts: readonly CellId[], { begun }: Roles
   const hostBoot = spec?.drain?.upkeep?.hostBoot;
   if (present || hostBoot === undefined) return [];
   cli.note(`${id}: reboot already in progress`);
-  // Nobody knows any more what was ready before. At least what pauses for the host must come back.
+  // Readiness before the reboot is unknown, so at least wait for the services with volumes on this host.
   const { rows } = await cli.client.call('listVolumes', { query: { cell: id } }, { signal: cli.signal });
   const unready = await unreadyNow(cli, id);
   for (const { guid } of rows.flatMap(({ users }) => users)) unready.delete(guid);
@@ -232,11 +232,11 @@ interface Turns {
   readonly anyway: boolean;
   readonly moveVolumes: boolean;
   readonly own: string | undefined;
-  /** Grows with each host that is back and well. */
+  /** Each host is appended once it is healthy again. */
   readonly rebooted: CellId[];
 }
 
-/** Returns the host that this command runs on, as soon as that goes down. */
+/** Reboots the hosts in order. Returns early with the local host's name once its reboot is requested. */
 async function inTurn(cli: Cli, plans: readonly RebootPlan[], turns: Turns): Promise<CellId | undefined> {
   const { anyway, moveVolumes, own, rebooted } = turns;
   const flags = `${moveVolumes ? ' --move-volumes' : ''}${anyway ? ' --anyway' : ''}`;
@@ -269,7 +269,9 @@ async function inTurn(cli: Cli, plans: readonly RebootPlan[], turns: Turns): Pro
   return undefined;
 }
 
-/** The cluster has changed since the operator agreed. Undefined: the host has booted meanwhile. */
+/**
+ * Replans, since the cluster may have changed after confirmation. Returns undefined if the host has already rebooted.
+ */
 async function planAgain(
   cli: Cli,
   agreed: RebootPlan,
@@ -293,7 +295,7 @@ async function planAgain(
   return plan;
 }
 
-/** The operator has agreed to the pauses of the plan, and to no other. */
+/** Rejects downtime that was not in the plan the operator confirmed. */
 function refuseNewPause(agreed: RebootPlan, now: RebootPlan, isAnyway: boolean): void {
   const pause = now.pauses.find(({ guid }) => !agreed.pauses.some((known) => known.guid === guid));
   if (pause === undefined || isAnyway) return;

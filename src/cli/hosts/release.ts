@@ -1,6 +1,6 @@
 /**
- * Makes the release file for hosts, in memory. The program is that of this command or of a host of the cluster. Node
- * comes from npm, and etcd from find-etcd.ts, so this machine need not be Linux.
+ * Builds the release file for hosts in memory, from this CLI's own files or a cluster host's. Node comes from npm and
+ * etcd from find-etcd.ts, so this machine need not run Linux.
  */
 import { type KeyObject, randomUUID } from 'node:crypto';
 import { existsSync } from 'node:fs';
@@ -20,18 +20,18 @@ import { programScript } from './core/scripts.ts';
 import type { Remote } from './ssh.ts';
 
 const toolDeadlineMs = 20 * 60_000;
-/** The built program is one directory; in a checkout this file lies three below the top. */
+/** A build is a single directory. In a checkout, this file is three levels below the root. */
 const isBuilt = !import.meta.filename.endsWith('.ts');
 const top = join(import.meta.dirname, isBuilt ? '..' : '../../..');
 
-/** What runs on every CPU. */
+/** The architecture-independent part of a release. */
 export interface Program {
   readonly files: Files;
   readonly version: string;
-  /** The versions of its Node and of its pseudo-terminals. */
+  /** The versions of Node and node-pty to bundle. */
   readonly node: string;
   readonly pty: string;
-  /** Its name on the hosts that have it. */
+  /** The release name on hosts that have it installed. */
   readonly release?: string;
 }
 
@@ -42,7 +42,7 @@ export interface Release {
 
 const manifestSchema = z.object({
   version: z.string(),
-  // Releases before this field had these.
+  // Defaults to the versions used by releases that predate this field.
   linux: z.object({ node: z.string(), pty: z.string() }).default({ node: '24.21.0', pty: '1.1.0' }),
 });
 
@@ -63,7 +63,7 @@ export const installerOf = ({ files }: Program): string => textOf(files, 'instal
 
 export const firewallScriptOf = ({ files }: Program): string => textOf(files, 'packaging/firewall.sh');
 
-/** A checkout builds it. */
+/** Returns this CLI's own files, building them first when run from a checkout. */
 export async function ownProgram(cli: Cli): Promise<Program> {
   if (isBuilt) return programOf(await filesIn(import.meta.dirname));
   cli.note('Building Skep from this checkout…');
@@ -71,7 +71,7 @@ export async function ownProgram(cli: Cli): Promise<Program> {
     const out = join(scratch, 'dist');
     await runTool(cli, process.execPath, [join(top, 'scripts/build.ts'), '--out', out], top);
     const files = await filesIn(out);
-    // They name this run's directory, so each build would differ. Hosts do not read them.
+    // Source maps contain the temporary path, which would make every build differ. Hosts do not use them.
     for (const name of files.keys()) if (name.endsWith('.map')) files.delete(name);
     return programOf(files);
   });
@@ -84,14 +84,14 @@ export async function programOfHost(remote: Remote, release: string): Promise<Pr
 export interface Etcd extends EtcdFacts {
   readonly bytes: Buffer;
   readonly arch: Arch;
-  /** Where it is from, for the plan. */
+  /** The binary's source, shown in the plan. */
   readonly from: string;
 }
 
 export interface ReleaseOptions {
-  /** The release is for its CPU. */
+  /** Also determines the release's architecture. */
   readonly etcd: Etcd;
-  /** The release pins it, and is signed with it. Undefined: unsigned. */
+  /** The key that the release pins and is signed with. Undefined for an unsigned release. */
   readonly key: KeyObject | undefined;
   /** The public key that an unsigned release pins. Default: the one that the program pins. */
   readonly pinned?: string;
@@ -138,7 +138,7 @@ export async function makeRelease(
   return { bytes, sha256: sha256Of(bytes) };
 }
 
-/** From the packages that npm has installed with Skep, or else from the user's registry. */
+/** Reads a file from an npm package installed with Skep, or else downloads it from the user's registry. */
 async function fromNpm(cli: Cli, name: string, version: string, file: string): Promise<Buffer> {
   for (const folder of [join(top, 'node_modules', name), join(top, '..', name)]) {
     const manifest = await readFile(join(folder, 'package.json'), 'utf8').catch(() => '');
@@ -182,7 +182,7 @@ async function runTool(
   );
 }
 
-/** Without what an installed release has beside the program. */
+/** Reads the program's files, excluding an installed release's cache, Node, etcd and checksums. */
 async function filesIn(folder: string): Promise<Files> {
   const files: Files = new Map();
   for (const entry of await readdir(folder, { recursive: true, withFileTypes: true })) {

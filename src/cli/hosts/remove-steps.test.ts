@@ -8,7 +8,7 @@ import { emptyQuorum, type Quorum } from '../../model/quorum.ts';
 import { encode } from '../../store/core/codec.ts';
 import { leaderKey, quorumKey, revokedKey, serverKey } from '../../store/core/keys.ts';
 
-/** The test plays the leader. */
+/** Starts a removal. The test acts as the leader. */
 async function removing(...words: string[]) {
   const members = fakeMembers('host-a', 'host-b', 'host-c');
   members.silent.add('host-c');
@@ -38,7 +38,7 @@ test('host rm repeats a request that an older leader has dropped', async () => {
 });
 
 test.each(['host rm --no-uninstall', 'server remove'])(
-  '%s says what the leader waits for, and why it gave up',
+  '%s reports what the leader is waiting for and why it gave up',
   async (command) => {
     const { run, request, store } = await removing(...command.split(' '));
     const change = await request();
@@ -51,7 +51,7 @@ test.each(['host rm --no-uninstall', 'server remove'])(
 );
 
 test.each(['host rm --no-uninstall', 'server rm'])(
-  '%s ends only when each etcd has restarted for the revocation',
+  '%s waits for each etcd to restart after the revocation',
   async (words) => {
     const { run, request, store, api, members } = await removing(...words.split(' '));
     const put = (key: string, value: object) =>

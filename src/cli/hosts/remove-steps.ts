@@ -1,4 +1,4 @@
-/** The steps of `skep host rm` in the cluster. Each one skips what is done already. */
+/** The cluster-side steps of `skep host rm`. Each skips work that is already done. */
 import type { RemovalPlan } from '../../api/hosts/upkeep-routes.ts';
 import { SkepError } from '../../base/core/errors.ts';
 import type { CellId } from '../../model/ids.ts';
@@ -26,7 +26,9 @@ export function refuseObstacles({ host, obstacles: [first] }: RemovalPlan): void
   });
 }
 
-/** Returns the plan of the empty host. Throws if it has the only copy of something by then. */
+/**
+ * Moves volumes, drains the host and returns the updated plan. Throws if the host still has the only copy of any data.
+ */
 export async function emptyHost(
   cli: Cli,
   { host, volumes }: RemovalPlan,
@@ -45,7 +47,7 @@ export async function emptyHost(
     hasBegun = true;
     return waits;
   });
-  // A new volume may have got its home there before the drain began.
+  // A new volume may have been placed on the host before the drain began.
   for (const move of (await removalPlan(cli, host, force)).volumes) await moveAway(cli, host, move);
   const plan = await removalPlan(cli, host, force);
   refuseObstacles(plan);
@@ -59,7 +61,7 @@ async function moveAway(
 ): Promise<void> {
   const params = volumeIdOf(volume);
   const { home, job } = await findVolume(cli, volume);
-  // It may have gone along with another one.
+  // The volume may already have moved together with another.
   if (home !== host) return;
   cli.note(`${host}: moving volume ${volume} to ${to}`);
   const begin = () => cli.client.call('moveVolume', { params, body: { cell: to } }, { signal: cli.signal });
@@ -77,7 +79,7 @@ const serversWait = (host: CellId) => ({
   hint: 'check the servers: skep server ls',
 });
 
-/** Returns when the remaining servers are well, and a host that takes its place has its vote. */
+/** Removes the server role, then waits until the remaining servers are healthy and any replacement is a voter. */
 export async function leaveServers(cli: Cli, plan: RemovalPlan, force: boolean): Promise<void> {
   const { client, signal } = cli;
   const { host, edgeHosts, isServer } = plan;
@@ -87,7 +89,7 @@ export async function leaveServers(cli: Cli, plan: RemovalPlan, force: boolean):
   let startedAt: number | undefined;
   const wait = serversWait(host);
   await untilNothingLeft(cli, wait, async () => {
-    // An etcd of your own has no such list.
+    // The server list is unavailable with an external etcd.
     const servers = await client.call('listServers', {}, { signal }).catch(unless('InvalidRequest'));
     if (servers === undefined) return [];
     const { rows, quorum, auto, standby } = servers;
@@ -102,7 +104,7 @@ export async function leaveServers(cli: Cli, plan: RemovalPlan, force: boolean):
         hint: wait.hint,
       });
     if (rows.some(({ server }) => server === host)) {
-      // An older leader may drop the request, so it is repeated. A server that lags then refuses it.
+      // Repeat the request, since an older leader may drop it. A lagging server may reject the repeat.
       if (askedAt === undefined || last?.at !== askedAt) {
         const asked = await client
           .call('removeServer', { params: { server: host }, body: { force } }, { signal })
@@ -118,7 +120,7 @@ export async function leaveServers(cli: Cli, plan: RemovalPlan, force: boolean):
   });
 }
 
-/** After the revocation of a server each etcd restarts in turn. */
+/** Waits for the rolling etcd restart that follows revoking a server's certificate. */
 export async function awaitRestarts(cli: Cli, host: CellId): Promise<void> {
   let startedAt: number | undefined;
   await untilNothingLeft(cli, serversWait(host), async () => {
@@ -133,7 +135,7 @@ export async function awaitRestarts(cli: Cli, host: CellId): Promise<void> {
   });
 }
 
-/** A host that is no longer a server gets the certificate of a cell, so the first try may conflict with that. */
+/** A demoted server is issued a cell certificate, which may conflict with the first revocation attempt. */
 export async function revokeHost(cli: Cli, host: CellId): Promise<void> {
   const wait = {
     host,

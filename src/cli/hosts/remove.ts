@@ -1,4 +1,4 @@
-/** `skep host rm`. Each step looks at the cluster first, so the same command continues where it stopped. */
+/** `skep host rm`. Each step checks the cluster state first, so rerunning the command resumes it. */
 
 import type { RemovalPlan } from '../../api/hosts/upkeep-routes.ts';
 import type { Status } from '../../api/status/status-shapes.ts';
@@ -82,7 +82,7 @@ async function remove(cli: Cli, given: string, flags: Flags): Promise<undefined>
   const { client, signal } = cli;
   const status = await client.call('status', {}, { signal });
 
-  // This also refuses a viewer, before ssh asks anything. A cluster without TLS has no certificates.
+  // This also rejects viewers before any SSH prompt. A cluster without TLS has no certificates.
   const certificates = await client.call('listCertificates', {}, { signal }).catch(unless('InvalidRequest'));
   const trusted = (certificates?.rows ?? []).filter(
     ({ roles, revokedAt }) => (roles.includes('cell') || roles.includes('server')) && revokedAt === undefined,

@@ -1,4 +1,4 @@
-/** Gives the user of `skep host add` a context for the cluster, and finds out whether it works from here. */
+/** Saves a context for the user of `skep host add` and tests it from this machine. */
 import { hostname, userInfo } from 'node:os';
 import { messageOf, SkepError } from '../../base/core/errors.ts';
 import { createClient } from '../../client/client.ts';
@@ -26,7 +26,7 @@ export function contextOf({ io, context }: Cli, clusterId: string): NamedContext
       const found = loadContext(io.contexts, name);
       if (found.context.clusterId === clusterId) return found;
     } catch {
-      // A damaged context is not that of this cluster.
+      // Skip corrupt contexts.
     }
   }
   return undefined;
@@ -42,11 +42,11 @@ export function refuseTakenName(cli: Cli, name: string | undefined, clusterId: s
 }
 
 export interface Saved extends NamedContext {
-  /** It is new, and this machine misses a server. So it would not survive the loss of the others. */
+  /** The context is new and at least one server is unreachable from this machine, so failover to it would not work. */
   readonly missesServer?: boolean;
 }
 
-/** A context that exists learns the new servers. If the cluster refuses its certificate, it gets a new one. */
+/** Adds the new servers to an existing context, and replaces its certificate if the cluster rejects it. */
 export async function saveContext(
   cli: Cli,
   server: Remote,
@@ -61,7 +61,7 @@ export async function saveContext(
   const doors = doorsOf(status.servers);
   const inner = withMoreServers(known?.context ?? (await newContext(cli, server)), doors);
   const outer = outerDoorsOf(status, hosts);
-  // No server names these, so they must not count as learned.
+  // No server advertises these addresses, so they must not be marked as learned.
   const translated = outer.filter((door) => !doors.includes(door));
   let context: Context = { ...inner, servers: [...new Set([...translated, ...inner.servers])] };
   if (known !== undefined && (await isLockedOut(cli, context))) {
@@ -86,7 +86,7 @@ function withMoreServers(context: Context, doors: readonly string[]): Context {
   return { ...context, servers: [...context.servers, ...more], learned };
 }
 
-/** Its certificate has expired or was revoked, is of a former CA, or is newer than a restored store. */
+/** True if the context's certificate is expired, revoked, issued by a former CA, or newer than a restored store. */
 async function isLockedOut(cli: Cli, context: Context): Promise<boolean> {
   if ((context.endsAt ?? Infinity) <= cli.io.clock.now()) return true;
   const error = await failureOf(cli, context);
@@ -103,13 +103,16 @@ async function addUser({ io }: Cli, server: Remote): Promise<string> {
     .replace(/^[^a-z\d]*/i, '')
     .slice(0, 50);
   const first = await server.run(userScript(name));
-  // The name may be that of an earlier context, or of somebody else. Their access stays.
+  // The name may belong to an earlier context or another user. Add a suffix so they keep their access.
   return first.code === 0
     ? first.stdout
     : await server.must(userScript(`${name}-${io.newRequestId().slice(0, 4)}`));
 }
 
-/** Where the servers cannot be reached directly, it makes the context go through ssh. Undefined: the context works. */
+/**
+ * Switches the context to SSH if the servers are not directly reachable. Returns an error message if it still cannot
+ * connect.
+ */
 export async function saveAndTestContext(
   cli: Cli,
   { name, context, missesServer }: Saved,
@@ -125,7 +128,7 @@ export async function saveAndTestContext(
     if (context.ssh !== undefined) store({ ...context, ssh: [...new Set([...context.ssh, ...ofServers])] });
     return undefined;
   }
-  // Behind 1:1 NAT, a host may not reach its own outer address.
+  // Behind 1:1 NAT, a host may be unable to reach its own external address.
   const inner = status.servers.flatMap(({ apiAddress }) => apiAddress || []);
   const overSsh = { ...context, servers: [...new Set([...inner, ...context.servers])], ssh: logins };
   const second = await failureOf(cli, overSsh);

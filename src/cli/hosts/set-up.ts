@@ -1,4 +1,7 @@
-/** The second half of `skep host add`: installs all hosts side by side. Only the founder must be ready before the others. */
+/**
+ * The second half of `skep host add`: installs all hosts in parallel. The first server must be ready before the others
+ * join.
+ */
 import { generateKeyPairSync, type KeyObject } from 'node:crypto';
 import { SkepError } from '../../base/core/errors.ts';
 import type { Cli } from '../cli.ts';
@@ -19,10 +22,10 @@ const arriveDeadlineMs = 120_000;
 const pollMs = 1_000;
 
 export interface Outcome {
-  /** A server of the cluster; undefined: it could not be founded. */
+  /** A server of the cluster, or undefined if bootstrapping failed. */
   readonly server: Remote | undefined;
   readonly failures: readonly Refusal[];
-  /** What install.sh wants the user to know. */
+  /** Notes from install.sh for the user. */
   readonly notes: readonly string[];
 }
 
@@ -52,7 +55,7 @@ export async function setUp(
   const door = Promise.withResolvers<Door | undefined>();
   if (cluster !== undefined) door.resolve({ server: cluster.server.remote, join: cluster.join });
   const notes: string[] = [];
-  /** The new servers whose work has begun. The plan has them before its cells. */
+  /** Server installations that have started. The plan lists servers before cells. */
   const newServers: Promise<void>[] = [];
 
   async function bring(host: HostPlan, remote: Remote, tell: Tell): Promise<string[]> {
@@ -76,7 +79,7 @@ export async function setUp(
     if (founder !== undefined) tell(`waiting for ${founder.name}`);
     const { server, join } = (await door.promise) ?? notFounded();
     if (host.role !== 'both' && newServers.length > 0) {
-      // A cluster that still lacks a server would make one of this cell, and end up with too many.
+      // A cluster still short of servers would promote this cell and end up with too many.
       tell('waiting for the servers');
       await Promise.all(newServers);
     }
@@ -109,7 +112,7 @@ export async function setUp(
   return { server: (await door.promise)?.server, failures, notes };
 }
 
-/** The new hosts whose installation has failed. After a broken line, it may still be at work. */
+/** New hosts whose installation failed. Excludes SSH errors, since install.sh may still be running. */
 const undoneOf = ({ network }: Survey, failures: readonly Refusal[]): Peer[] =>
   network.peers.filter(
     ({ destination, facts }) =>
@@ -121,7 +124,10 @@ function notFounded(): never {
   throw new SkepError('Unavailable', 'skipped because installation failed on the first server');
 }
 
-/** The key is on the founder before anything pins it. A run that was cut has left one, and its uploads fit only that. */
+/**
+ * Stores the key on the first server before anything pins it. Reuses the key of an interrupted run, whose uploads match
+ * only that key.
+ */
 async function ensureReleaseKey(founder: Visited): Promise<KeyObject> {
   const kept = await readKey(founder);
   if (kept?.asymmetricKeyType === 'ed25519' && founder.facts.pinned === '') return kept;
@@ -144,7 +150,10 @@ async function releasesOf(
   return releases;
 }
 
-/** install.sh asks only its own agent. Here the cluster must say that the host is a cell, and votes if it should. */
+/**
+ * Waits until the cluster lists the host as a cell and, for a server, as a voter. install.sh checks only the local
+ * agent.
+ */
 async function awaitArrival(cli: Cli, { server }: Door, host: HostPlan, tell: Tell): Promise<void> {
   const { clock } = cli.io;
   const until = clock.monotonic() + arriveDeadlineMs;

@@ -6,7 +6,7 @@ import { networkLines } from './core/ports-prose.ts';
 import { allowsReboot } from './set-up.ts';
 import type { Survey } from './survey.ts';
 
-/** @param title in place of the name of the cluster */
+/** @param title replaces the first line, which names the cluster */
 export function showPlan(cli: Cli, { plan, cluster, network, program, etcds }: Survey, title?: string): void {
   const lines = planLines(plan, {
     cluster:

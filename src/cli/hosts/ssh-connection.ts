@@ -1,6 +1,6 @@
 /**
- * The one connection to a host that all scripts of a command share. Firewalls count connections: `ufw limit ssh`
- * refuses the sixth within 30 s.
+ * A single SSH connection per host, shared by all of a command's scripts. Firewalls rate-limit connections: `ufw limit
+ * ssh` refuses the sixth within 30 s.
  */
 import { type ChildProcessWithoutNullStreams, spawn } from 'node:child_process';
 import { mkdtempSync, rmSync } from 'node:fs';
@@ -15,14 +15,14 @@ import { exitOf, isShared, loginDeadlineMs, textOf, typingDeadlineMs } from './s
 const batch = ['-o', 'BatchMode=yes'];
 
 export interface Connection {
-  /** The program and its arguments, before the remote command. It logs in if no connection is open. */
+  /** Returns the program and arguments that precede the remote command, logging in first if needed. */
   words(): Promise<readonly string[]>;
-  /** After ssh has failed for a script: forgets a connection that has broken, and returns what its ssh said. */
+  /** Call after an SSH failure. Discards a broken connection and returns its stderr. */
   check(): Promise<string>;
   close(): void;
 }
 
-/** The ssh that keeps the connection open. */
+/** The ssh process that keeps the connection open. */
 interface Held {
   readonly socket: readonly string[];
   said(): string;
@@ -34,7 +34,7 @@ export class SshConnection implements Connection {
   readonly #destination: string;
   #words: Promise<readonly string[]> | undefined;
   #held: Held | undefined;
-  /** It stays after its end, for what it said. */
+  /** Kept after the process exits, for its stderr. */
   #last: Held | undefined;
 
   constructor(cli: Cli, destination: string) {
@@ -50,7 +50,7 @@ export class SshConnection implements Connection {
     return this.#words;
   }
 
-  /** Logs in, and lets ssh ask its questions at the terminal. */
+  /** Logs in interactively, letting ssh prompt on the terminal. */
   async logInAtTerminal(): Promise<void> {
     this.close();
     this.#words = Promise.resolve(await this.#logIn(true));
@@ -82,7 +82,7 @@ export class SshConnection implements Connection {
     return this.#hold(['-S', join(folder, 'ssh')], master, mayAsk, remove);
   }
 
-  /** This ssh ends with its input, so it never outlives this process. */
+  /** This ssh exits when its stdin closes, so it never outlives this process. */
   async #hold(
     socket: readonly string[],
     options: readonly string[],
@@ -90,7 +90,7 @@ export class SshConnection implements Connection {
     cleanUp?: () => void,
   ): Promise<readonly string[]> {
     const words = [...sshOptions, ...socket, ...options, ...(mayAsk ? [] : batch), '--', this.#destination];
-    // Without a terminal, the ssh of a jump host cannot ask either: it does not get our options.
+    // A jump host's ssh does not inherit our options, so detach from the terminal to stop it from prompting.
     const child = spawn('ssh', [...words, `echo ${beginMark}; exec cat`], {
       env: this.#cli.io.env,
       detached: !mayAsk,

@@ -1,6 +1,6 @@
 /**
- * A host through which a context reaches the servers. Its connection outlives the command for a minute, so the next
- * commands need no login. The socket is in a directory that only this user can enter.
+ * An SSH host through which a context reaches the servers. The connection persists for a minute, so later commands skip
+ * the login. Its socket is in a directory private to this user.
  */
 import { spawn } from 'node:child_process';
 import { createHash } from 'node:crypto';
@@ -23,10 +23,10 @@ import type { SshStream } from './ssh-stream.ts';
 
 export type GatewayIo = Pick<Io, 'env' | 'clock'>;
 
-/** The user's own connection may end at any time, and nothing tells us. */
+/** How long to assume the user's own connection is open, since it can close without notice. */
 const ownBelievedMs = 5_000;
 
-/** Whoever can reach a socket there can use its login. */
+/** The directory must be private, since anyone with access to a socket can use its SSH session. */
 function createPrivateDirectory({ env }: GatewayIo): string {
   const uid = process.getuid?.();
   const folder = join(env['TMPDIR'] || '/tmp', `skep-ssh-${uid}`);
@@ -42,7 +42,7 @@ export class Gateway {
   readonly login: string;
   readonly #io: GatewayIo;
   readonly #socket: string;
-  /** It exists while this connection is known to refuse TCP forwarding. */
+  /** A marker that exists while this connection is known to refuse TCP forwarding. */
   readonly #relayMark: string;
   #held: Socket | undefined;
   #ownUntil = 0;
@@ -50,7 +50,7 @@ export class Gateway {
   constructor(io: GatewayIo, clusterId: string, login: string) {
     this.#io = io;
     this.login = login;
-    // The path of a socket has room for about 100 bytes.
+    // Socket paths are limited to about 100 bytes.
     const name = createHash('sha256').update(`${clusterId} ${login}`).digest('hex').slice(0, 12);
     this.#socket = join(createPrivateDirectory(io), name);
     this.#relayMark = `${this.#socket}.relay`;
@@ -60,12 +60,12 @@ export class Gateway {
     return this.#held !== undefined || this.#io.clock.monotonic() < this.#ownUntil;
   }
 
-  /** When a server last answered through it; 0: it has no connection. */
+  /** When a server last responded through this gateway, or 0 if there is no connection. */
   get usedAt(): number {
     return statSync(this.#socket, { throwIfNoEntry: false })?.mtimeMs ?? 0;
   }
 
-  /** Takes the connection of an earlier command, if it is open. It does not end while a client is at its socket. */
+  /** Reuses an earlier command's connection, if open. Staying connected to its socket keeps it alive. */
   attach(): Promise<boolean> {
     return new Promise((resolve) => {
       const socket = connect(this.#socket).resume();
@@ -82,7 +82,7 @@ export class Gateway {
     });
   }
 
-  /** Takes a connection that the user's config shares, if it is open. */
+  /** Reuses a shared connection from the user's SSH config, if open. */
   async attachOwn(signal: AbortSignal): Promise<boolean> {
     if (!(await isShared(this.#io, this.login, [], signal))) return false;
     this.#ownUntil = this.#io.clock.monotonic() + ownBelievedMs;
@@ -108,11 +108,14 @@ export class Gateway {
       await exitOf(child).finally(() => child.stderr.destroy());
       return stderr();
     });
-    // Its status says nothing: a login that may only forward runs no command.
+    // Ignore the exit status, since a forwarding-only account cannot run commands.
     if (!(await this.attach())) throw sshFailure(this.login, said, false);
   }
 
-  /** Resolves when the server has answered. @throws Unavailable */
+  /**
+   * Resolves once the server responds.
+   * @throws Unavailable
+   */
   async carry(stream: SshStream, address: string): Promise<void> {
     const relay = relayCommand(address);
     const { env } = this.#io;
@@ -130,7 +133,7 @@ export class Gateway {
       if (isRelayed) mkdirSync(this.#relayMark, { recursive: true });
       utimesSync(this.#socket, new Date(), new Date());
     } catch {
-      // These notes only make the next command faster.
+      // Ignore errors, since these markers only speed up the next command.
     }
   }
 

@@ -1,4 +1,4 @@
-/** What every run of the user's `ssh` needs: its end, and what it said. */
+/** Helpers for collecting the exit status and output of `ssh` processes. */
 import { type ChildProcess, spawn } from 'node:child_process';
 import type { Readable } from 'node:stream';
 import { withDeadline } from '../../base/clock.ts';
@@ -6,7 +6,7 @@ import { SkepError } from '../../base/core/errors.ts';
 import type { Io } from '../io.ts';
 import { statusOfSsh } from './core/ssh-words.ts';
 
-/** Of each stream, the end is kept. */
+/** How many trailing characters of each stream are kept. */
 export const keptChars = 4 * 1_024 ** 2;
 export const loginDeadlineMs = 120_000;
 export const typingDeadlineMs = 10 * 60_000;
@@ -35,7 +35,8 @@ export function textOf(stream: Readable): () => string {
 
 /**
  * Whether a shared connection is open.
- * @param socket `-S PATH`; empty: that of the user's config. Its login may have needed a second factor
+ * @param socket `-S PATH`, or empty for the socket in the user's SSH config, whose login may have needed a second
+ * factor
  */
 export function isShared(
   { env, clock }: Pick<Io, 'env' | 'clock'>,

@@ -6,16 +6,16 @@ import { exitOf, textOf } from './ssh-process.ts';
 
 export class SshStream extends Duplex {
   #child: ChildProcessWithoutNullStreams | undefined;
-  /** The beginning of the handshake. It is kept until the server answers, for another try. */
+  /** The start of the handshake, buffered for a retry until the server responds. */
   #unanswered: Buffer[] | undefined = [];
 
   /**
-   * Resolves when the server has answered, or with what ssh said when it has ended before that.
-   * @param mark what stands before the server's bytes, after any text of the login
+   * Resolves once the server responds, or with ssh's stderr if it exits first.
+   * @param mark separates any login output from the server's bytes
    */
   attempt(env: Io['env'], words: readonly string[], mark = ''): Promise<string | undefined> {
     if (this.destroyed) return Promise.resolve('');
-    // In its own session it has no terminal, so it can neither ask nor get the user's Ctrl-C.
+    // Detached from the terminal, ssh can neither prompt nor receive the user's Ctrl-C.
     const child = spawn('ssh', words, { env, detached: true });
     this.#child = child;
     const said = textOf(child.stderr);
@@ -29,7 +29,7 @@ export class SshStream extends Duplex {
       if (!this.push(bytes)) child.stdout.pause();
     });
     child.stdout.once('end', () => this.#unanswered === undefined && this.push(null));
-    // The end of its output tells the reader.
+    // Ignore write errors. The reader notices when stdout ends.
     child.stdin.on('error', () => undefined);
     for (const chunk of this.#unanswered ?? []) child.stdin.write(chunk);
     exitOf(child).then(() => resolve(said()), reject);
@@ -53,7 +53,7 @@ export class SshStream extends Duplex {
 
   override _destroy(error: Error | null, done: (error: Error | null) => void): void {
     this.#child?.kill();
-    // The shared connection has these pipes too, and a broken one would keep them open.
+    // The master connection also holds these pipes and would keep them open if it is broken.
     for (const pipe of this.#child?.stdio ?? []) pipe?.destroy();
     done(error);
   }

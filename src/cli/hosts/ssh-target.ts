@@ -1,4 +1,4 @@
-/** Asks the user's `ssh` which address it dials for a host. A host behind 1:1 NAT does not know that one. */
+/** Gets the address that `ssh` connects to for a host. A host behind 1:1 NAT does not know this address itself. */
 import { spawn } from 'node:child_process';
 import { lookup } from 'node:dns/promises';
 import { withDeadline } from '../../base/clock.ts';
@@ -21,7 +21,7 @@ export function withOuterAddress({ io, signal }: Cli, { destination, facts }: Se
     const setting = (name: string): string => new RegExp(`^${name} (.*)$`, 'm').exec(printed())?.[1] ?? '';
     const isDirect = setting('proxyjump') === '' && setting('proxycommand') === '';
     const literal = ipAddress(setting('hostname'));
-    // A jump host may know a name by another address.
+    // A jump host may resolve the name to a different address.
     const addresses =
       literal === undefined && isDirect ? await resolve(setting('hostname')) : [literal ?? []].flat();
     const outer = outerAddressOf(facts, { addresses, port: Number(setting('port')) });

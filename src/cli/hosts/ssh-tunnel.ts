@@ -1,6 +1,6 @@
 /**
- * The way of a context whose servers this machine reaches only with the user's `ssh`. One host carries the
- * connections to all servers. When it fails, the next one does.
+ * The tunnel for contexts whose servers are reachable only over SSH. One host carries the connections to all servers,
+ * with failover to the next.
  */
 import { SkepError } from '../../base/core/errors.ts';
 import type { Tunnel } from '../../client/options.ts';
@@ -11,19 +11,19 @@ import { Gateway, type GatewayIo } from './ssh-gateway.ts';
 import { SshStream } from './ssh-stream.ts';
 
 export interface TunnelOptions {
-  /** Whether ssh may ask at the terminal. It counts only for the first login: later, the screen may be in use. */
+  /** Whether ssh may prompt on the terminal. Applies only to the first login, since the screen may be in use later. */
   readonly mayAsk?: () => boolean;
-  /** It takes only a connection that is open. */
+  /** Only reuse connections that are already open. */
   readonly neverLogsIn?: boolean;
 }
 
-/** How long it leaves a host alone after a failed login. ufw allows five in 30 s, and fail2ban five refusals in 10 min. */
+/** Backoff after a failed login. ufw allows five connections in 30 s, and fail2ban five failures in 10 min. */
 const restMs = 8_000;
 const restAfterRefusalMs = 3 * 60_000;
-/** For the connection to a host: while another one could be tried, for the last one, and while the user types. */
+/** Connect timeouts: when other hosts remain to be tried, for the last host, and for interactive logins. */
 const connectSeconds = { early: 5, last: 30, typing: 120 };
 
-/** Undefined: the context reaches its servers directly. */
+/** Returns undefined if the context connects to its servers directly. */
 export const tunnelOf = (
   io: GatewayIo,
   context: Context,
@@ -68,7 +68,7 @@ export class SshTunnel implements Tunnel {
     return await untilAborted(isTurned, signal);
   }
 
-  /** Ends a login that is under way. The connection stays for the next command. */
+  /** Aborts any login in progress. The connection stays open for the next command. */
   close(): void {
     this.#closed.abort(new SkepError('Cancelled', 'the command has exited'));
     this.#current?.release();
@@ -78,7 +78,7 @@ export class SshTunnel implements Tunnel {
     return this.#current?.isOpen === true ? Promise.resolve(this.#current) : this.#choose(this.#gateways);
   }
 
-  /** All who wait share one search. */
+  /** Concurrent callers share one search. */
   #choose(among: readonly Gateway[]): Promise<Gateway> {
     this.#choosing ??= this.#search(among)
       .then((found) => {
@@ -105,7 +105,7 @@ export class SshTunnel implements Tunnel {
     throw noLogin(errors);
   }
 
-  /** Undefined: it is open now. */
+  /** Opens the gateway. Returns the error, or undefined on success. */
   async #failureOf(gateway: Gateway, isLast: boolean): Promise<SkepError | undefined> {
     const { clock } = this.#io;
     const before = this.#failures.get(gateway.login);
@@ -121,7 +121,7 @@ export class SshTunnel implements Tunnel {
     }
   }
 
-  /** First without a terminal: a jump host's ssh that has one would end with the user's next Ctrl-C. */
+  /** Tries without a terminal first, since Ctrl-C would kill a jump host's ssh that is attached to one. */
   async #logIn(gateway: Gateway, isLast: boolean): Promise<void> {
     const { signal } = this.#closed;
     if (this.#options.neverLogsIn === true) throw new SkepError('Unavailable', 'no connection is open');
@@ -138,7 +138,7 @@ export class SshTunnel implements Tunnel {
   }
 }
 
-/** The work goes on for the others who wait for it. */
+/** Stops waiting on abort, while the work continues for other callers. */
 function untilAborted<T>(work: Promise<T>, signal: AbortSignal): Promise<T> {
   return new Promise((resolve, reject) => {
     const stop = (): void => reject(signal.reason as Error);

@@ -1,6 +1,6 @@
 /**
- * Runs shell scripts as root on another host, with the user's own `ssh`: their config, agent, jump hosts and known
- * hosts. Secrets belong into the input of a script, because the host's `ps` shows the script itself.
+ * Runs shell scripts as root on another host using the user's own `ssh`, config, agent, jump hosts and known hosts.
+ * Pass secrets on stdin, because the script itself is visible in `ps`.
  */
 import { type ChildProcessWithoutNullStreams, spawn } from 'node:child_process';
 import { Readable, Writable } from 'node:stream';
@@ -27,7 +27,7 @@ const defaultDeadlineMs = 120_000;
 
 export interface ScriptOptions {
   readonly input?: string | AsyncIterable<Uint8Array>;
-  /** Gets the standard output as it comes, instead of `stdout` of the result. */
+  /** If set, stdout is streamed here instead of being returned in the result. */
   readonly output?: Writable;
   readonly deadlineMs?: number;
 }
@@ -40,26 +40,29 @@ export interface Ran {
 
 export interface Remote {
   readonly destination: string;
-  /** All scripts share one connection. After a break, the next one logs in again. @throws SshError; Timeout */
+  /**
+   * All scripts share one connection. If it drops, the next script reconnects.
+   * @throws SshError or Timeout
+   */
   run(script: string, options?: ScriptOptions): Promise<Ran>;
-  /** Returns the output. It also throws when the status is not 0, with the last lines. */
+  /** Like `run`, but returns stdout. Throws with the last lines of output on a nonzero exit status. */
   must(script: string, options?: ScriptOptions): Promise<string>;
-  /** Ends the connection. The command does not end before that. */
+  /** Closes the connection, which otherwise keeps the process alive. */
   close(): void;
 }
 
 interface Login {
   readonly destination: string;
   readonly connection: Connection;
-  /** Lets ssh ask at the terminal. It is gone once that was tried. */
+  /** Logs in interactively. Cleared after the first attempt. */
   askSsh?: (() => Promise<void>) | undefined;
   sudoPassword?: string;
   sudoTries?: number;
 }
 
 /**
- * Logs in and becomes root once, to find out whether that works. At a terminal, ssh may ask its questions, and we ask
- * for the password of sudo. Several hosts can be opened at once: their questions take turns.
+ * Logs in and verifies root access. On a terminal, ssh may prompt, and Skep prompts for the sudo password. Prompts are
+ * serialized when several hosts are opened at once.
  * @throws SshError, whose message does not name the host
  */
 export async function openRemote(cli: Cli, destination: string): Promise<Remote> {
@@ -73,7 +76,7 @@ const noConnection: Connection = {
   close: () => undefined,
 };
 
-/** The same for this machine, without ssh. */
+/** Like `openRemote`, but for the local machine, without SSH. */
 export const openLocal = (cli: Cli): Promise<Remote> =>
   open(cli, { destination: 'localhost', connection: noConnection });
 
@@ -110,11 +113,11 @@ async function becomeRoot(cli: Cli, login: Login): Promise<void> {
   }
 }
 
-/** As sudo itself. */
+/** Matches sudo's default. */
 const sudoTriesMax = 3;
 const questions = new WeakMap<Cli, Promise<unknown>>();
 
-/** True when the user has answered something, so that another try makes sense. */
+/** Prompts the user if that could fix the error. Returns true if the caller should retry. */
 async function askAbout(cli: Cli, login: Login, error: unknown): Promise<boolean> {
   if (!(error instanceof SshError) || !mayAsk(cli)) return false;
   const askSsh = isMendedByAsking(error) ? login.askSsh : undefined;
@@ -156,10 +159,10 @@ async function runScript(cli: Cli, login: Login, script: string, options: Script
   });
 }
 
-/** Without what the login and sudo have printed. */
+/** Strips output from the login and sudo. */
 const afterBeginning = (stderr: string): string => stderr.split(`${beginMark}\n`).at(-1) ?? '';
 
-/** Whether sudo has taken the password. */
+/** Whether sudo accepted the password. */
 function sudoVerdict(child: ChildProcessWithoutNullStreams, stderr: () => string): Promise<boolean> {
   return new Promise((resolve) => {
     const look = (): void => {
@@ -181,7 +184,7 @@ async function* inputOf(
   yield `${Buffer.from(`${start}\n${script}`).toString('base64')}\n`;
   if (sudoPassword !== undefined) {
     yield `${sudoPassword}\n`;
-    // sudo must not read the input: it would take it for more passwords, or keep a part of it.
+    // Hold the input until sudo accepts the password, or sudo would treat it as more passwords or consume part of it.
     if (input === '' || !(await isAccepted())) return;
   }
   if (typeof input === 'string') yield input;
@@ -194,7 +197,7 @@ async function talk(
   output: Writable | undefined,
 ): Promise<{ code: number; stdout: string; hasBegun: boolean }> {
   const ended = exitOf(child);
-  // A script may end without reading all. Its status says how it went.
+  // A script may exit without reading all its input. Rely on its exit status instead.
   pipeline(Readable.from(input), child.stdin).catch(() => undefined);
   let hasBegun = false;
   async function* afterMark(chunks: AsyncIterable<Buffer>) {

@@ -1,4 +1,4 @@
-/** The first half of `skep host add`: looks at all hosts and at the cluster, and makes the plan. It changes nothing. */
+/** The read-only first half of `skep host add`: inspects the hosts and the cluster and builds the plan. */
 import type { KeyObject } from 'node:crypto';
 import { messageOf, SkepError } from '../../base/core/errors.ts';
 import { plural } from '../../base/core/text.ts';
@@ -36,21 +36,21 @@ import { type Members, visitPresent } from './present.ts';
 import { type Etcd, installerOf, ownProgram, type Program, programOfHost } from './release.ts';
 import { withOuterAddress } from './ssh-target.ts';
 
-/** sshd drops logins when more than ten wait, and a jump host sees them all. */
+/** sshd drops connections when more than ten logins are pending, and they may all pass through one jump host. */
 const hostsAtOnce = 8;
 
 export interface AddOptions extends HostPlanOptions {
   readonly destinations: readonly string[];
   readonly isNew: boolean;
   readonly via: string | undefined;
-  /** Releases of etcd. */
+  /** Paths of etcd release archives. */
   readonly etcdFiles?: readonly string[] | undefined;
 }
 
 export interface Existing extends ClusterNow, Members {
-  /** What new hosts join: `HOST:PORT`. */
+  /** The `HOST:PORT` that new hosts join. */
   readonly join: string;
-  /** Undefined: its releases are signed by somebody's own key, or by none. */
+  /** Undefined if the cluster's releases are unsigned or signed with a user-managed key. */
   readonly key: KeyObject | undefined;
 }
 
@@ -58,13 +58,13 @@ export interface Survey {
   readonly plan: AddPlan;
   readonly cluster: Existing | undefined;
   readonly network: Network;
-  /** Undefined: no host needs it. */
+  /** Undefined if no host needs a release. */
   readonly program: Program | undefined;
-  /** One for each CPU of the new hosts. */
+  /** One per architecture of the new hosts. */
   readonly etcds: readonly Etcd[];
 }
 
-/** Runs `work` for a few hosts at a time. Returns why it failed for which. */
+/** Runs `work` on a few hosts at a time and returns the failures by host. */
 export async function forHosts<T extends { readonly destination: string }>(
   cli: Cli,
   hosts: readonly T[],
@@ -157,7 +157,7 @@ async function planOf(
   options: AddOptions,
 ): Promise<AddPlan> {
   const seen = await Promise.all(hosts.map((host) => withOuterAddress(cli, host)));
-  // New hosts get the release of the cluster.
+  // New hosts install the cluster's release, which may not support firewall rules.
   const leavesFirewalls = options.leavesFirewalls === true || cluster?.server.facts.knowsFirewall === false;
   const apart = planHosts(seen, cluster, { ...options, leavesFirewalls });
   const together = planHosts(seen, cluster, { ...options, leavesFirewalls, shareNetwork: true });
@@ -178,7 +178,7 @@ async function checkHost(visits: Visits, host: HostPlan, script: string, program
   throw new SkepError('InvalidStateTransition', said.replace('--advertise-addr', '--address HOST=IP'));
 }
 
-/** The current cluster. Without one, that which a named host is in: so a run that was cut continues. */
+/** Returns the current cluster's ID. Falls back to the cluster of a listed host, so an interrupted run can resume. */
 async function clusterIdOf(
   cli: Cli,
   visits: Visits,
@@ -237,7 +237,7 @@ async function existing(
     'specify a server with --via USER@HOST, or create another cluster with --new. If all hosts are lost, restore from a backup: skep host add --restore TARGET HOSTS';
   const found = await fromAny(cli, visits, { clusterId, destinations, none, hint, ask });
   if (found.key !== undefined || found.server.facts.pinned === '') return found;
-  // A cell that became a server by itself has no copy of the key.
+  // A cell that was automatically promoted to server has no copy of the key.
   for (const destination of destinations) {
     const key = await visits.visit(destination).then(
       (host) => (host.facts.pinned === found.server.facts.pinned ? pinnedKeyOn(host) : undefined),

@@ -1,4 +1,4 @@
-/** Lets hosts try each other's ports, all at the same time. It changes nothing. */
+/** Has all hosts probe each other's ports concurrently. Changes nothing. */
 import { Writable } from 'node:stream';
 import { SkepError } from '../../base/core/errors.ts';
 import type { Cli } from '../cli.ts';
@@ -9,15 +9,15 @@ import type { Visits } from './members.ts';
 
 export interface Round {
   readonly tries: readonly Try[];
-  /** What has arrived is enough, so the tries need not wait for their deadline. */
+  /** True once the results are conclusive, so the probes can stop before their deadline. */
   isSettled(heard: Heard): boolean;
-  /** More TCP ports to listen at, for `meanwhile`. */
+  /** Extra TCP ports to listen on for `meanwhile`. */
   readonly more?: (host: Peer) => readonly number[];
   /** Runs while the hosts listen. */
   readonly meanwhile?: (heard: Heard) => Promise<void>;
 }
 
-/** Judging all tries takes a while in a large cluster. */
+/** Evaluating all probes is slow in a large cluster, so do it at intervals. */
 const judgeEveryMs = 100;
 
 export const tryPorts = (cli: Cli, visits: Visits, peers: readonly Peer[], round: Round): Promise<Heard> =>
@@ -46,7 +46,7 @@ async function playRound(cli: Cli, visits: Visits, peers: readonly Peer[], round
   });
   const haveAll = (line: string): boolean =>
     [...heard.values()].every((lines) => lines.has(line) || lines.has('ended'));
-  // Each session has a deadline.
+  // No timeout is needed here, since each session has its own deadline.
   const until = async (isMet: () => boolean): Promise<void> => {
     while (failure === undefined && !isMet()) await cli.io.clock.sleep(judgeEveryMs, cli.signal);
   };

@@ -1,4 +1,4 @@
-/** The part of `skep host rm` that needs SSH: finds out which host a login leads to, and uninstalls Skep there. */
+/** The SSH part of `skep host rm`: identifies the host behind a login and uninstalls Skep there. */
 import { X509Certificate } from 'node:crypto';
 import { messageOf, SkepError } from '../../base/core/errors.ts';
 import type { Cli } from '../cli.ts';
@@ -29,12 +29,12 @@ echo 'this host was not set up with install.sh, so uninstall Skep manually' >&2
 exit 1`;
 
 export interface Reached {
-  /** Its name in the cluster. */
+  /** The host's name in the cluster. */
   readonly name: string;
   readonly remote: Remote;
 }
 
-/** Throws unless the login leads to a host of this cluster, and to the one that was meant. */
+/** Throws unless the login reaches the intended host of this cluster. */
 export async function reachHost(cli: Cli, given: string, known: ExpectedHost): Promise<Reached> {
   const destination = loginsOf(cli.io, known.clusterId).get(given) ?? given;
   const remote = await openRemote(cli, destination).catch((error: unknown) => {

@@ -1,4 +1,4 @@
-/** The waits of `skep host reboot` and `skep host rm`. */
+/** Polling helpers for `skep host reboot` and `skep host rm`. */
 
 import { SkepError } from '../../base/core/errors.ts';
 import { someLines, someOf } from '../../base/core/text.ts';
@@ -18,14 +18,14 @@ export const timeoutOption = (): Option =>
 
 interface Wait {
   readonly host: string;
-  /** Follows the host's name at the time-out: `is not empty`. */
+  /** Follows the host's name in the timeout message, such as `is still draining`. */
   readonly late: string;
-  /** `--timeout` replaces it. */
+  /** Overridden by `--timeout`. */
   readonly limitMs: number;
   readonly hint: string;
 }
 
-/** Asks until nothing is left to wait for. Servers come and go meanwhile, so their silence only means "not yet". */
+/** Polls until nothing is left to wait for. Servers may restart in the meantime, so transient errors are retried. */
 export async function untilNothingLeft(
   cli: Cli,
   wait: Wait,
@@ -39,7 +39,7 @@ export async function untilNothingLeft(
       if (error.retryable || error.code === 'Timeout') return [error.message];
       throw error;
     });
-  // The caller knows better what goes on after Ctrl-C.
+  // Suppress the generic Ctrl-C message, since the caller prints a more specific one.
   await follow(
     { ...cli, warn: () => undefined },
     {
@@ -58,7 +58,7 @@ export async function untilNothingLeft(
   );
 }
 
-/** What is not well with the servers. */
+/** Lists server health problems. */
 export async function serverLacks(
   { client, signal }: Cli,
   except: readonly string[] = [],

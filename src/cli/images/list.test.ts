@@ -11,7 +11,9 @@ import { definitionKey, pushedImageKey } from '../../store/core/keys.ts';
 
 const fixture = cliFixture();
 const idOf = (number: number): string => `sha256:${String(number).repeat(64)}`;
-/** The definitions of `web` name 1 to 5. 1 is loaded, 2 and 7 are pushed, and a container of somebody else has 6. */
+/**
+ * The definitions of `web` use images 1 to 5. Image 1 was loaded, 2 and 7 were pushed, and a non-Skep container uses 6.
+ */
 const stored = [1, 2, 3, 4, 5, 6, 7].map((number) => ({
   id: idOf(number),
   names: [`web:${number}`, ...(number === 1 ? [] : [`web@${idOf(number)}`])],
@@ -40,7 +42,7 @@ beforeEach(async () => {
   await fixture.api.seed({ puts: [...definitions, ...pushes] });
 });
 
-/** Cell c-1 answers, and the engine of c-2 is down. */
+/** Cell c-1 responds, while the engine on c-2 is down. */
 async function skep(line: string) {
   const removed: string[] = [];
   const cells = setInterval(() => {
@@ -53,13 +55,13 @@ async function skep(line: string) {
   return { ...(await fixture.skep(line.split(' ')).finally(() => clearInterval(cells))), removed };
 }
 
-test('the list names the users, and the cell that did not answer', async () => {
+test('ls shows what uses each image and reports an unresponsive host', async () => {
   const { code, out, err } = await skep('image ls');
   expect(out).toMatch(/c-1 +web:4 +4{12} +5\S+ +kept for web\n.*web:5 .* {2}web\n.*web:6 .* a container\n/);
   expect({ code, err }).toEqual({ code: 9, err: 'Host c-2 is missing from this list: no engine\n' });
 });
 
-test('the refusal names a schedule that needs the image', async () => {
+test('rm names the schedule that requires the image', async () => {
   const job = { kind: 'image', task: { image: 'web:2' } };
   const record = {
     v: 1,
@@ -91,11 +93,11 @@ test.each([
   });
 });
 
-test('rm removes an old image that a registry gave', async () => {
+test('rm removes an old image pulled from a registry', async () => {
   expect(await skep('image rm -y web:3 --cell c-1')).toMatchObject({ code: 0, removed: [idOf(3)] });
 });
 
-test('after rm from all cells, the tag no longer means the pushed image', async () => {
+test("rm on all hosts deletes the tag's push record", async () => {
   expect(await skep('image rm -y web:7')).toMatchObject({ code: 9, removed: [idOf(7)] });
   expect((await readPushed(fixture.api.bbs, ['web:7', 'web:2'], fixture.api.signal)).map(Boolean)).toEqual([
     false,

@@ -11,7 +11,7 @@ import { withGlobals } from '../flags.ts';
 import type { Host } from '../io.ts';
 import { confirm } from '../prompt.ts';
 
-/** The server waits for slow cells, and then names them. */
+/** Long enough for the server to wait for slow cells and report them. */
 const deadlineMs = 90_000;
 
 interface CellFlag {

@@ -1,4 +1,4 @@
-/** From a file through a server to cells. */
+/** Pushes images from an archive through a server to cells. */
 import { randomBytes } from 'node:crypto';
 import { once } from 'node:events';
 import { readdirSync, symlinkSync, writeFileSync } from 'node:fs';
@@ -22,7 +22,7 @@ const second = await tarOf(oldLayout(two, 'web:1'));
 const oci = await tarOf(ociLayout([arm, one], 'docker.io/library/web:1'));
 const spooled = digestOf(base).replace(':', '-').concat('.pieces');
 
-/** As pzstd writes it: a skippable frame, then one with a checksum, and so on. */
+/** Mimics pzstd, which alternates skippable frames and checksummed frames. */
 function inFrames(data: Buffer): Buffer {
   const skippable = Buffer.from('502a4d180400000001020304', 'hex');
   const params = { [constants.ZSTD_c_checksumFlag]: 1 };
@@ -37,7 +37,7 @@ test.each([
   ['zstd with several frames', inFrames(first)],
   ['OCI with layers of several frames', await tarOf(ociLayout([one], 'web:1', inFrames))],
   ['OCI with several platforms', oci],
-])('%s reaches two cells, and leaves no file there', async (_, archive) => {
+])('loads %s onto two cells without leaving temporary files', async (_, archive) => {
   const { a, b, c, load } = await imageWorld();
   expect(await load(archive)).toEqual({ code: 0, said: expect.stringContaining('is on 2 hosts.') });
   const layers = one.layers.map(digestOf);
@@ -49,7 +49,7 @@ test.each([
   expect(readdirSync(a.folder)).toEqual([]);
 });
 
-test('each cell gets only the layers that it lacks, also when its engine wants all of them', async () => {
+test("sends only missing layers, even if the cell's engine requires all of them", async () => {
   const { a, b, c, load } = await imageWorld();
   b.engine.wantsAllLayers = true;
   await load(first);
@@ -60,7 +60,7 @@ test('each cell gets only the layers that it lacks, also when its engine wants a
   expect((await load(second)).said).toContain('a already had all layers');
 });
 
-test('a cell that runs another version gets it, and what is started then pins it', async () => {
+test('pushes to cells running another version and pins new workloads to the pushed digest', async () => {
   const { server, assign, load } = await imageWorld();
   await assign('c', 'web:0');
   await load(first);
@@ -78,7 +78,7 @@ test('a cell that runs another version gets it, and what is started then pins it
   );
 });
 
-test('an interrupted push resumes within the layer, and the other cell does not suffer', async () => {
+test('resumes an interrupted push mid-layer without affecting the other cell', async () => {
   const { a, load } = await imageWorld();
   let pieces = 0;
   a.onPiece = (piece, cut) => {
@@ -95,7 +95,7 @@ test('an interrupted push resumes within the layer, and the other cell does not 
   expect(a.engine.find('web:1')?.layers.map(digestOf)).toEqual(one.layers.map(digestOf));
 });
 
-test('a cell keeps what has arrived when its engine goes away, and asks for no more', async () => {
+test('keeps received layers and requests no extra ones when the engine is down', async () => {
   const { a, load } = await imageWorld();
   await load(first);
   const away = vi
@@ -112,9 +112,9 @@ test('a cell keeps what has arrived when its engine goes away, and asks for no m
   expect(await load(second)).toEqual({ code: 0, said: expect.stringContaining('a already had all layers') });
 });
 
-test('a disk that fills during a push is named', async () => {
+test('reports a disk that fills up during a push', async () => {
   const { a, load } = await imageWorld();
-  // After the cell has swept its directory.
+  // Runs after the cell has cleaned up its directory.
   vi.spyOn(a.engine, 'baseOf').mockImplementation(async () => {
     symlinkSync('/dev/full', join(a.folder, spooled));
     return undefined;
@@ -124,13 +124,13 @@ test('a disk that fills during a push is named', async () => {
   );
 });
 
-test('a push begins again when the server has stopped waiting for a slow engine', async () => {
+test('retries a push after the server times out waiting for a slow engine', async () => {
   const { load } = await imageWorld();
   const slow = vi.spyOn(ImageWire.prototype, 'receivePiece').mockImplementation(async function (
     this: ImageWire,
     deadlineMs,
   ) {
-    // Only the server names a deadline. Cells wait until it hangs up.
+    // Only the server passes a deadline. Cells wait until it disconnects.
     if (deadlineMs === undefined) await once(this.signal, 'abort');
     else slow.mockRestore();
     throw new SkepError('Timeout', 'the client made no progress');
@@ -141,7 +141,7 @@ test('a push begins again when the server has stopped waiting for a slow engine'
   });
 });
 
-test('a damaged beginning from an earlier push is replaced', async () => {
+test('replaces a corrupt partial layer from an earlier push', async () => {
   const { a, load } = await imageWorld();
   writeFileSync(join(a.folder, spooled), Buffer.alloc(3 * pieceBytes + 5));
   expect((await load(first)).code).toBe(0);
@@ -151,7 +151,7 @@ test('a damaged beginning from an earlier push is replaced', async () => {
 test.each([
   ['does not match the digest', pieceBytes],
   ['was corrupted in transit', 100 * pieceBytes],
-])('a cell refuses a layer that %s, and the name does not count as pushed', async (reason, bytes) => {
+])('rejects a layer that %s and does not record the push', async (reason, bytes) => {
   const { a, load, server } = await imageWorld();
   a.onPiece = (piece) => (piece.length > 100 ? zstdCompressSync(Buffer.alloc(bytes)) : piece);
   expect(await load(first, '--cell', 'a')).toEqual({ code: 1, said: expect.stringContaining(reason) });
@@ -181,7 +181,7 @@ test.each([
   ['requires a name and tag', first, ['--as', `web@${one.id}`]],
   ['has uppercase letters', first, ['--as', 'Web:1']],
   ['nobody', first, ['--cell', 'nobody']],
-])('refused: %s', async (reason, archive, flags) => {
+])('rejects the load with "%s"', async (reason, archive, flags) => {
   const { a, load } = await imageWorld();
   const { code, said } = await load(archive, ...flags);
   expect(said).toContain(reason);

@@ -68,7 +68,7 @@ export async function pushAll(cli: Cli, source: ImageSource, flags: Flags): Prom
   const { signal } = cli;
   const given = 'image' in source ? source.image : undefined;
   const name = flags.as ?? given;
-  // To read an image takes long, so everything else is checked first.
+  // Reading an image is slow, so validate everything else first.
   checkSource(cli, source);
   if (name !== undefined) queryOf(name, flags);
   await cli.client.call('version', {}, { signal });
@@ -143,7 +143,7 @@ interface Pushed {
   readonly image: string;
   readonly id: string;
   readonly bytes: number;
-  /** With the bytes that each one got. */
+  /** Includes the number of bytes each cell received. */
   readonly cells: readonly Omit<WireMessage<'cell'>, 'kind'>[];
 }
 
@@ -167,7 +167,7 @@ async function pushFitting(
         refusal = error;
         if (!(error instanceof SkepError) || cli.signal.aborted) throw error;
         if (error.field === 'platform') break;
-        // The server stops waiting when the engine needs long for a layer that was left out. By now it is read.
+        // The server may time out while the engine reads a previously skipped layer. That layer is ready for the retry.
         if (!['Unavailable', 'Timeout'].includes(error.code) || tries >= triesMax) throw error;
         cli.note(`Retrying: ${error.message}`);
         await cli.io.clock.sleep(retryMs, cli.signal);

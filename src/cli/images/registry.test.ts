@@ -1,4 +1,4 @@
-/** `skep registry`, what cells are told, and commands that wait for a pull. */
+/** Tests `skep registry`, the credentials sent to cells, and pull progress. */
 import { rootCertificates } from 'node:tls';
 import { expect, test } from 'vitest';
 import { buildActual, buildCell, buildDesired } from '../../../test/kit/builders.ts';
@@ -35,7 +35,7 @@ function loginAt(place: string, user: string, password: string, ...more: string[
   return run;
 }
 
-test('only a cell that needs the registry gets the newest password, and the store never shows it', async () => {
+test('sends the latest password only to cells that need it and never stores it in plain text', async () => {
   await fixture.seed({ cells, ...starting });
   await login('first-password\n', '--no-test').code;
   await login(' second-password\r\n', '--no-test', '--mirror', 'near.example.org/hub').code;
@@ -53,7 +53,7 @@ test('only a cell that needs the registry gets the newest password, and the stor
   expect((await skep('registry ls')).out).toBe('');
 });
 
-test('a second login says whose it replaces', async () => {
+test("login reports when it replaces another user's credentials", async () => {
   const said = async (user: string) => {
     const run = loginAt(host, user, 'good', '--no-test');
     expect(await run.code).toBe(0);
@@ -63,7 +63,7 @@ test('a second login says whose it replaces', async () => {
   expect(await said('bob')).toContain('replaces the credentials for ann');
 });
 
-test('the login of the longest path counts, and only a cell that runs an image of that path gets it', async () => {
+test('uses the credentials with the longest matching path, only on cells running an image under it', async () => {
   const seed = (name: string) =>
     fixture.seed({
       ...starting,
@@ -95,7 +95,7 @@ test('the login of the longest path counts, and only a cell that runs an image o
   expect((await skep('registry ls -o name')).out).toBe(`${host}\n${host}/a\n`);
 });
 
-test('a login for a path waits until no cell has an older release', async () => {
+test('rejects a path-scoped login while a cell runs an older release', async () => {
   await fixture.seed({ cells });
   const run = loginAt(`${host}/a`, 'ann', 'x', '--no-test');
   expect([(await run.code) === 0, run.err.text]).toEqual([
@@ -104,7 +104,7 @@ test('a login for a path waits until no cell has an older release', async () => 
   ]);
 });
 
-test('a terminal does not show the password, and another cell tests it when the first is cut off', async () => {
+test('hides the typed password and tests it from a second cell if the first cannot connect', async () => {
   await fixture.seed({ cells });
   const run = fixture.start(['registry', 'login', 'https://index.docker.io/v1/'], { terminal: true });
   run.stdin.type('ann\n');
@@ -121,7 +121,7 @@ test('a terminal does not show the password, and another cell tests it when the 
   expect(run.err.text).toContain('Tested from host c-2');
 });
 
-test('a refused login is tried once, and the old one stays', async () => {
+test('tries rejected credentials only once and keeps the old ones', async () => {
   await fixture.seed({ cells });
   await login('good', '--no-test').code;
   const before = await stored();
@@ -135,13 +135,13 @@ test('a refused login is tried once, and the old one stays', async () => {
   expect(await stored()).toBe(before);
 });
 
-test('a password that is too long is not repeated', async () => {
+test('does not echo an overlong password in the error', async () => {
   const run = login('hidden'.repeat(3_000));
   expect(await run.code).toBe(2);
   expect(run.err.text).not.toContain('hidden');
 });
 
-test('a key in the file of the CA is not stored', async () => {
+test('does not store a private key found in the CA file', async () => {
   await skep(`registry set ${host} --ca ca.pem --no-test`);
   expect(await stored()).toContain('BEGIN CERTIFICATE');
   expect(await stored()).not.toContain('PRIVATE KEY');
@@ -160,7 +160,7 @@ test.each([
   [`login ${host} -u ann`, '--password-stdin'],
   ['set a.example.org --plain-http', 'no host is available to test'],
   ['logout a.example.org', 'not logged in'],
-])('registry %s is refused', async (line, reason) => {
+])('rejects registry %s', async (line, reason) => {
   await login('good', '--no-test').code;
   const { code, err } = await skep(`registry ${line}`);
   expect(err).toContain(reason);
@@ -170,7 +170,7 @@ test.each([
 const pulling = (progress: string) =>
   fixture.seed({ cells: [buildCell('c-1', { pulls: [{ image, progress }] })] });
 
-test('ps shows how far a pull is', async () => {
+test('ps shows pull progress', async () => {
   await fixture.seed(starting);
   await pulling('1 of 3 layers');
   for (const line of ['ps', 'ps web'])

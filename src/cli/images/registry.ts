@@ -1,4 +1,4 @@
-/** `skep registry`: how all cells log in to registries and reach them. */
+/** `skep registry`: manages registry credentials and connection settings for all cells. */
 
 import { registryText } from '../../api/images/registry-change.ts';
 import type { RegistryChange } from '../../api/images/registry-routes.ts';
@@ -14,7 +14,7 @@ import type { Host } from '../io.ts';
 import { askFor, readPassword } from '../prompt.ts';
 import { collect, inFlags } from '../workloads/spec-flags.ts';
 
-/** Two cells may try, one after the other. */
+/** Allows time for two cells to run the test in sequence. */
 const testDeadlineMs = 40_000;
 const hostHelp =
   'registry as it appears in image names, such as docker.io, registry.example.org:5000 or ghcr.io/team';
@@ -70,7 +70,7 @@ function withSettings(command: Command): Command {
   return withGlobals(command);
 }
 
-/** Also takes what people paste: `https://index.docker.io/v1/`. */
+/** Also accepts commonly pasted URLs such as `https://index.docker.io/v1/`. */
 function parseHost(text: string): string {
   if (text.startsWith('http://'))
     throw wrongValue('HOST', text, 'a registry name without http://. Add --plain-http instead');

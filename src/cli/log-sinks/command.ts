@@ -1,4 +1,4 @@
-/** `skep sink`: where the lines of the logs go. */
+/** `skep sink`: manages log forwarding. */
 
 import { type Cli, isData, printData, runCli } from '../cli.ts';
 import { Command } from '../command.ts';
@@ -51,7 +51,7 @@ async function remove(cli: Cli, name: string): Promise<undefined> {
   const waiting = sink?.cells.some(({ behindMs = 0 }) => behindMs > 0)
     ? ' without sending its queued logs'
     : '';
-  // The server refuses an unknown name.
+  // For an unknown name, skip the prompt and let the server reject it.
   if (sink !== undefined) await confirm(cli, `Remove sink ${name} (${sink.shown})${waiting}?`);
   const { revision } = await client.call('removeSink', { params: { name } }, { signal });
   if (isData(cli)) await printData(cli, { name, revision });

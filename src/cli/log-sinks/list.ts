@@ -1,4 +1,4 @@
-/** `skep sink ls`: the sinks, whether they work, and which cell is how far behind. */
+/** `skep sink ls`: lists sinks with their health and each cell's lag. */
 
 import type { SinkCell, SinkView } from '../../api/log-sinks/sink-routes.ts';
 import { cellsText, linesText, lossesOf, olderText } from '../../api/log-sinks/sink-text.ts';
@@ -49,7 +49,7 @@ function behindText({ cells }: SinkView): string {
   );
 }
 
-/** A terminal would cut these off in a column. */
+/** Printed below the table, since a column would truncate them. */
 function notesOf({ name, cells }: SinkView, now: number): string[] {
   const [older, unknown] = [inState(cells, 'older'), inState(cells, 'unknown')];
   const failures = Map.groupBy(inState(cells, 'failing'), ({ failure }) => failure?.reason);

@@ -1,4 +1,4 @@
-/** `skep sink test`: has each cell send a test line, and says what happened. */
+/** `skep sink test`: sends a test message from each cell and reports the results. */
 
 import type { RouteOutput } from '../../api/endpoints.ts';
 import { cellsText } from '../../api/log-sinks/sink-text.ts';
@@ -24,7 +24,7 @@ async function testAll(cli: Cli, given: readonly string[]): Promise<number> {
   const names = given.length > 0 ? given : sinks.map(({ name }) => name);
   if (names.length === 0)
     throw new SkepError('ResourceNotFound', 'no log sinks are configured', { hint: 'skep sink add URL' });
-  // All at once, so that a silent sink holds up no other.
+  // Test in parallel, so an unresponsive sink does not delay the others.
   const results = await Promise.all(names.map((name) => sendTest(cli, name)));
   if (isData(cli)) await printData(cli, results);
   return results.every(hasPassed) ? 0 : 1;

@@ -1,4 +1,4 @@
-/** `skep sink` against a server whose cell really sends. Only the cell's store of logs is a fake. */
+/** Tests `skep sink` with real log delivery from a cell. Only the cell's log store is faked. */
 import { mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -25,7 +25,7 @@ import { put } from '../../server/write.ts';
 import { root, serverKey } from '../../store/core/keys.ts';
 
 const parts = { clock: systemClock, rng: seededRng(1), log: silentLog };
-// It needs the store of the API, which starts later.
+// Created later, because it needs the API server's store.
 let real: Dispatcher | undefined;
 const dispatcher: Dispatcher = {
   serve: async (...all) => await real?.serve(...all),
@@ -74,7 +74,7 @@ async function startCell() {
   return { directory, stop, writes };
 }
 
-test('a wrong sink holds up no other, gets its lines when it is corrected, and nothing shows its password', async () => {
+test('a misconfigured sink blocks no other, catches up once fixed, and never reveals its password', async () => {
   const cell = await startCell();
   const syslog = await syslogReceiver();
   const loki = await httpReceiver((response, { url = '' }) =>
@@ -120,7 +120,7 @@ test('a wrong sink holds up no other, gets its lines when it is corrected, and n
   expect((await bbs.list(root, { signal })).records.filter(({ key }) => key.endsWith('/loki'))).toEqual([]);
 });
 
-test('an older cell is named, and an older server is a reason to wait', async () => {
+test('reports older cells and requires older servers to be upgraded first', async () => {
   await fixture.seed({ cells: [buildCell('old')] });
   const { code, err } = await skep('sink add syslog://logs.test');
   expect([code, err]).toEqual([
@@ -153,7 +153,7 @@ test.each([
   ['sink add http://loki.test --tenant a\nb', 'letters, digits'],
   ['sink rm loki --yes', 'sink "loki" not found'],
   ['sink test loki', 'sink "loki" not found'],
-])('%j is refused', async (line, words) => {
+])('rejects %j', async (line, words) => {
   await skep('sink add syslog://logs.test --no-test');
   const { code, err } = await skep(line);
   expect([code === 0, err]).toEqual([false, expect.stringContaining(words)]);

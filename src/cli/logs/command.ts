@@ -1,4 +1,4 @@
-/** `skep logs`: prints what instances write, in the order of time. */
+/** `skep logs`: prints instance output in chronological order. */
 
 import { lastCrashText } from '../../api/workloads/crash-text.ts';
 import { messageOf, SkepError } from '../../base/core/errors.ts';
@@ -37,7 +37,7 @@ import { cellOf, findTargets, type TargetFlags } from './log-targets.ts';
 import { type Reading, readRest } from './read-rest.ts';
 import { nothingStored, openStored } from './stored-logs.ts';
 
-/** How many ends are told. With more instances, nobody reads them. */
+/** The maximum number of exit notes. More would just be noise. */
 const notesMax = 10;
 
 interface Flags extends LogFlags, TargetFlags {
@@ -119,7 +119,7 @@ export async function logs(cli: Cli, names: readonly string[], flags: Flags): Pr
         choice: about.sidecar,
       });
     const following = { range: engineRange(range), stored, isAsked, sidecar: about.sidecar };
-    // The others go on when the search breaks off.
+    // Keep following live logs if the search fails.
     const past = stored.print().catch((error: unknown) => cli.warn(`-- ${messageOf(error)} --`));
     const print = (lrp: Partial<Target>) => printLrpLogs(cli, printer, lrp, following);
     const later = about.application ? [followNewServices(cli, about.application, lrps ?? [], print)] : [];
@@ -137,7 +137,10 @@ interface Asked {
   readonly choice: ContainerChoice;
 }
 
-/** The containers to read. Undefined is the main container. Of a crash, the one that has crashed counts. */
+/**
+ * Selects the containers to read, where undefined is the main container. After a crash, defaults to the one that
+ * crashed.
+ */
 function containersToRead(cli: Cli, { previous, choice }: Pick<Asked, 'previous' | 'choice'>) {
   const sidecarsOf = sidecarNames(logReader(cli), choice);
   return async (lrp: ActualLrp): Promise<(string | undefined)[]> => {
@@ -163,7 +166,7 @@ async function readAll(
     (lrp) =>
       lrp.instanceGuid !== undefined || lrp.crashCount > 0 || lrp.state === 'COMPLETED' || isNamed(lrp),
   );
-  // The printer must know all streams before its first line, or it cannot sort them.
+  // The printer needs all streams before the first line in order to sort them.
   const containers = await Promise.all(instances.map(containersToRead(cli, { previous, choice })));
   const printed = stored.print();
   const notes: string[] = [];
@@ -189,7 +192,7 @@ async function readAll(
       if (end.at !== undefined) notes.push(endNote(cli, named, end, lrp));
       return () => exitCodes.done;
     } catch (error) {
-      // Its turn to start has not come yet.
+      // This container may still be waiting for its turn to start.
       const isEarly = (containers[i]?.length ?? 0) > 1 && !previous && lrp.state === 'CLAIMED';
       if (isEarly && error instanceof SkepError && error.code === 'NotRunning') return () => exitCodes.done;
       return () => tellFailure(cli, named, whySilent(lrp, error));
@@ -214,7 +217,7 @@ async function readAll(
     : (failed[0] ?? exitCodes.failed);
 }
 
-/** Cron mails what a script writes to standard error. So a script gets the hint only where silence would mislead. */
+/** Cron emails anything written to stderr, so scripts get the hint only if the output would otherwise mislead. */
 async function hintAtHistory(
   cli: Cli,
   { grep, isTailImplied }: LogRange,
@@ -247,7 +250,7 @@ async function composeShowsMore(cli: Cli, targets: readonly Target[], hasEarlier
   );
 }
 
-/** For an instance that could not start, the useful answer is why, and not that it has no log. */
+/** If the instance failed to start, reports that cause instead of the missing log. */
 function whySilent(lrp: ActualLrp | undefined, error: unknown): unknown {
   const isSilent =
     error instanceof SkepError && (error.code === 'NotRunning' || error.code === 'ResourceNotFound');

@@ -5,7 +5,7 @@ import type { Cli } from '../cli.ts';
 import { formatTime } from '../core/format.ts';
 import type { LogOrigin } from './log-printer.ts';
 
-/** @param record of the instance; a task has none */
+/** @param record the instance's record; omitted for tasks */
 export function endNote({ io }: Cli, { name, cellId }: LogOrigin, end: LogEnd, record?: ActualLrp): string {
   const timeOf = (at: number): string => formatTime(at, io.offsetMinutes(at)).slice(11, 19);
   return describeEnd(end, { name, cellId, record, now: io.clock.now(), timeOf });

@@ -1,4 +1,4 @@
-/** `logs -f`: prints the logs of an LRP's instances, and says when one begins or ends. */
+/** `logs -f`: follows the logs of an LRP's instances and reports when one starts or exits. */
 
 import { pause } from '../../base/clock.ts';
 import { messageOf } from '../../base/core/errors.ts';
@@ -13,14 +13,14 @@ import { endNote } from './end-note.ts';
 import type { LogPrinter } from './log-printer.ts';
 import type { StoredLogs } from './stored-logs.ts';
 
-/** Of one LRP. A cell serves 256 streams, and consoles need some too. */
+/** Per LRP. A cell serves up to 256 streams, and consoles need some too. */
 const streamsMax = 200;
 
 interface Following extends Pick<LrpLogs, 'range' | 'isAsked' | 'sidecar'> {
   readonly stored: StoredLogs;
 }
 
-/** Continues the stored lines, and runs until Ctrl-C. */
+/** Picks up after the stored lines and runs until Ctrl-C. */
 export const printLrpLogs = (
   cli: Cli,
   printer: LogPrinter,

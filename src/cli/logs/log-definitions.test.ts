@@ -1,4 +1,4 @@
-/** During an update, `skep logs` and `skep ps` tell the old instance from its replacement. */
+/** During an update, `skep logs` and `skep ps` distinguish the old instance from its replacement. */
 
 import { expect, test } from 'vitest';
 import { buildActual, buildDesired } from '../../../test/kit/builders.ts';
@@ -11,7 +11,7 @@ const fixture = cliFixture();
 const frame = (channel: 'stdout' | 'control', value: object): Uint8Array =>
   packFrame(channel, Buffer.from(JSON.stringify(value)));
 
-test('lines of an instance and its replacement name their definitions', async () => {
+test('labels lines from an instance and its replacement with their versions', async () => {
   const running = { state: 'RUNNING', cellId: 'c-1', routable: true } as const;
   await fixture.seed({
     desired: [buildDesired({ generation: 2 })],
@@ -33,7 +33,7 @@ test('lines of an instance and its replacement name their definitions', async ()
   await run.code;
 });
 
-test('`skep ps` blames no drain for the old instance of an update', async () => {
+test('`skep ps` does not mention a drain for an instance replaced by an update', async () => {
   const old = buildActual({ state: 'RUNNING', cellId: 'c-1', routable: true, presence: 'EVACUATING' });
   await fixture.seed({ desired: [buildDesired({ generation: 2 })], actual: [old] });
   const run = fixture.start(['ps', 'web']);
@@ -68,7 +68,7 @@ test.each([
   await run.code;
 });
 
-test('while the main container waits for a sidecar, its missing log is no failure, and exec reaches the sidecar', async () => {
+test('logs and sidecar exec work while the main container waits for the sidecar', async () => {
   await fixture.seed({
     desired: [buildDesired({ sidecars: sidecarsSchema.parse([{ name: 'vpn', image: 'vpn' }]) })],
     actual: [buildActual({ state: 'CLAIMED', cellId: 'c-1', instanceGuid: 'i' })],

@@ -1,4 +1,4 @@
-/** What `--grep` takes, and that no expression holds up the CLI. */
+/** Tests which patterns `--grep` accepts and that none can hang the CLI. */
 import { expect, test } from 'vitest';
 import type { Cli } from '../cli.ts';
 import { printerOptionsOf, sinceOf } from './log-flags.ts';
@@ -12,17 +12,17 @@ const cli = {
 const matcher = async (grep: string): Promise<(text: string) => boolean> =>
   (await printerOptionsOf(cli, { grep, lines: 100, prefix: true })).matches;
 
-test('capitals count, and it may be anywhere', async () => {
+test('matches case-sensitively anywhere in the line', async () => {
   const matches = await matcher('err[0-9]+ (a|b)');
   expect(['an err12 b', 'ERR12 b', 'err b'].map(matches)).toEqual([true, false, false]);
 });
 
-test('one that would take for ever is run in time that grows with the line', async () => {
+test('avoids catastrophic backtracking', async () => {
   const matches = await matcher('(a+)+$');
   expect(matches(`${'a'.repeat(40_000)}b`)).toBe(false);
 });
 
-test.each(['(', '(a+)+\\1', 'a{900}b{900}(c*)*'])('%j is refused with what to do', async (grep) => {
+test.each(['(', '(a+)+\\1', 'a{900}b{900}(c*)*'])('rejects %j with a hint', async (grep) => {
   await expect(matcher(grep)).rejects.toMatchObject({
     code: 'InvalidRequest',
     field: '--grep',
@@ -30,7 +30,7 @@ test.each(['(', '(a+)+\\1', 'a{900}b{900}(c*)*'])('%j is refused with what to do
   });
 });
 
-test('a time that is still to come is told, since nothing will be shown', () => {
+test('prints a note when --since is in the future', () => {
   const notes: string[] = [];
   const told = { ...cli, note: (text: string) => notes.push(text) } as unknown as Cli;
   expect(sinceOf(told, { since: '1969-12-31' })).toBe(-86_400_000);

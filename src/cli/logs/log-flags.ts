@@ -42,21 +42,21 @@ export interface LogFlags {
 
 export const defaultLines = 100;
 
-/** Which lines of a log are wanted. */
+/** Selects which log lines to show. */
 export interface LogRange
   extends Period,
     Around,
     Pick<LogSearch, 'grep' | 'ignoreCase' | 'invert' | 'stream'> {
-  /** Undefined: all. */
+  /** Undefined for all lines. */
   readonly tail: number | undefined;
   /**
-   * Earlier containers count, and `tail` counts the lines that match. Otherwise `grep` and `stream` filter the last
-   * lines of the present containers: scripts wait for a line of a new container in that way.
+   * If true, earlier containers are included and `tail` limits the matching lines. Otherwise `grep` and `stream` filter
+   * the tail of the current containers, which scripts rely on to wait for a new container's output.
    */
   readonly isSearch: boolean;
-  /** A cell that was not searched makes the status 9. Scripts that use only `--since` expect 0. */
+  /** Exit with status 9 if a cell could not be searched. Scripts that use only `--since` expect 0. */
   readonly mustBeWhole: boolean;
-  /** Nobody has asked for `tail`. */
+  /** `tail` is the default, not set by the user. */
   readonly isTailImplied: boolean;
 }
 
@@ -105,7 +105,7 @@ function parseLines(flag: string, text: string): number | 'all' {
   return text === 'all' ? 'all' : parseWhole(flag, text, 0, logTailMax);
 }
 
-/** Which lines to print, and how. Throws `InvalidRequest` for a wrong value. */
+/** Builds the filter and format options. Throws `InvalidRequest` for an invalid value. */
 export async function printerOptionsOf(cli: Cli, flags: LogFlags): Promise<PrinterOptions> {
   const { io, colour, format } = cli;
   const offsetMinutes = io.offsetMinutes(io.clock.now());
@@ -131,7 +131,7 @@ export function sinceOf({ io, note }: Cli, { since }: Pick<LogFlags, 'since'>): 
   return at;
 }
 
-/** Throws `InvalidRequest` for a wrong value. */
+/** Throws `InvalidRequest` for an invalid value. */
 export function rangeOf(cli: Cli, flags: LogFlags): LogRange {
   const { grep, ignoreCase, follow } = flags;
   if (follow === true && flags.until !== undefined)
@@ -166,7 +166,7 @@ export function noteDefaultLimit(cli: Cli, { isTailImplied }: LogRange, counts: 
 
 export const asSearch = (range: LogRange): LogRange => ({ ...range, isSearch: true, mustBeWhole: true });
 
-/** The engine knows no `until`, so its last lines may all be too new. */
+/** The engine query has no `until`, so a tail could contain only lines that are too new. */
 export const engineRange = ({ tail, since, until }: LogRange): Pick<LogQuery, 'tail' | 'since'> => ({
   tail: until === undefined ? tail : undefined,
   since,
@@ -177,10 +177,7 @@ function streamsOf(text: string | undefined): readonly ('stdout' | 'stderr')[] {
   return parseOneOf('--stream', text, ['out', 'err']) === 'out' ? ['stdout'] : ['stderr'];
 }
 
-/**
- * Workloads write these lines. No expression may take much longer on a line than the line is long, or one line could
- * block the command.
- */
+/** Workloads control these lines, so matching must take roughly linear time or one line could hang the command. */
 async function matcherOf(cli: Cli, flags: LogFlags): Promise<(text: string) => boolean> {
   const { grep: pattern, ignoreCase = false, invertMatch = false } = flags;
   if (pattern === undefined && (invertMatch || wantsContext(aroundOf(flags))))

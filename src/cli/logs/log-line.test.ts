@@ -9,7 +9,7 @@ const line = (stream: string, at: number, text: string): MergedLine => ({
   channel: 'stdout',
 });
 
-test('a printed line: prefix, time, colour, escapes', () => {
+test('formats the prefix and timestamp, and escapes control characters unless raw', () => {
   const options = { prefix: true, colour: false, raw: false, time: 'none' } as const;
   const evil = line('i', 0, 'x\u001b[2J');
   expect(formatLogLine(evil, 'web/2 cell-1', 14, options)).toBe('web/2 cell-1   | x^[[2J');

@@ -9,7 +9,7 @@ export interface LogLineOptions {
   readonly colour: boolean;
   /** Print control characters as they are. */
   readonly raw: boolean;
-  /** The time before the line: in UTC, in local time (the offset as of `Date`), or none. */
+  /** The timestamp format: none, UTC, or local time with an offset as in `Date.getTimezoneOffset`. */
   readonly time: 'none' | 'utc' | { readonly offsetMinutes: number };
 }
 

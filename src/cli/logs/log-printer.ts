@@ -1,4 +1,4 @@
-/** Prints the lines of many logs in the order of their time. */
+/** Merges multiple logs and prints them in chronological order. */
 
 import { gapNote, type LogFrame, lineText } from '../../api/cells/stream-frames.ts';
 import { type Around, contextTaker, type TakeLine } from '../../api/logs/log-context.ts';
@@ -27,17 +27,17 @@ export interface LogOrigin {
 
 interface Line extends MergedLine, Pick<FoundLine, 'isContext' | 'beginsGroup'> {
   readonly origin: LogOrigin;
-  /** Set for a mark of missing lines. */
+  /** Set if this entry marks missing lines. */
   readonly mark?: FoundLine | undefined;
 }
 
-/** In the merge, all stored lines are one log. No guid has this name. */
+/** The stream ID shared by all stored lines in the merge. It cannot collide with a guid. */
 const stored = ' stored';
 
 export const secondOf = ({ io }: Cli, at: number): string =>
   formatTime(at, io.offsetMinutes(at)).slice(0, 19);
 
-/** With more instances, nobody reads the notes. */
+/** More notes than this would just be noise. */
 const lateNotesMax = 10;
 
 export interface PrinterOptions extends LogLineOptions, Around {
@@ -54,11 +54,11 @@ export class LogPrinter {
   readonly #cli: Cli;
   readonly #options: PrinterOptions;
   readonly #merge = new LogMerge<Line>();
-  /** Their next line says in JSON that lines are missing before it. */
+  /** Origins whose next JSON line gets `isAfterGap`. */
   readonly #afterGap = new Set<LogOrigin>();
   readonly #late = new Set<string>();
   readonly #origins = new Map<string, LogOrigin>();
-  /** The definitions of each LRP. During an update, an instance and its replacement have one name. */
+  /** The definitions seen for each LRP. During an update, an instance and its replacement share a name. */
   readonly #definitions = new Map<string, Set<number | undefined>>();
   readonly #out: string[] = [];
   #stored: PromiseWithResolvers<void> | undefined;
@@ -80,7 +80,7 @@ export class LogPrinter {
     return this.#longest;
   }
 
-  /** Makes room for its name in the prefix. */
+  /** Registers an origin and widens the prefix to fit its name. */
   know(origin: LogOrigin): LogOrigin {
     const guid = guidOf(origin);
     const definitions = this.#definitions.get(guid) ?? new Set();
@@ -92,7 +92,7 @@ export class LogPrinter {
     return origin;
   }
 
-  /** The line if it is wanted, and those before it that are wanted because of it. */
+  /** Returns the line if it should be printed, along with any preceding context lines. */
   #select(line: Line): Line[] {
     const { streams, matches } = this.#options;
     if (!streams.some((one) => one === line.channel)) return [];
@@ -101,7 +101,7 @@ export class LogPrinter {
     return take(line, matches(line.text));
   }
 
-  /** From now on all other lines wait for the stored ones. */
+  /** Makes all other lines wait for the stored ones. */
   beginStored(): void {
     this.#stored = Promise.withResolvers();
     this.#merge.add(stored, this.#cli.io.clock.monotonic(), true);
@@ -129,9 +129,9 @@ export class LogPrinter {
   }
 
   /**
-   * Adds a log of the engine. From now on lines of other logs wait for its lines, so that the order is right.
+   * Adds an engine log to the merge. Other logs then wait for its lines to preserve the order.
    * @param hasStored its cell has searched the earlier containers
-   * @param isFollowed its lines then come after all stored ones, whatever their times say
+   * @param isFollowed with `hasStored`, its lines come after all stored lines regardless of timestamp
    */
   add(origin: LogOrigin, hasStored = false, isFollowed = false): LogListener {
     const { clock } = this.#cli.io;
@@ -161,7 +161,7 @@ export class LogPrinter {
     this.flush();
   }
 
-  /** Otherwise the silence before the first line looks as if nothing had been written. */
+  /** Notes that a container started after `--since`, so the gap is not mistaken for a period without output. */
   #noteLateStart({ name }: LogOrigin, startedAt = 0): void {
     const { since = Infinity } = this.#options;
     if (startedAt <= since || this.#late.has(name) || this.#late.size >= lateNotesMax) return;
@@ -171,7 +171,7 @@ export class LogPrinter {
     this.#cli.note(note);
   }
 
-  /** `web/2 host-a`, and with logs of several definitions also which one this is. */
+  /** Formats `web/2 host-a`, adding the version if the logs span several definitions. */
   #sourceOf(origin: LogOrigin): string {
     const isMixed = (this.#definitions.get(guidOf(origin))?.size ?? 0) > 1;
     const { cellId, definition } = origin;
@@ -227,7 +227,7 @@ export class LogPrinter {
     this.#timer?.cancel();
   }
 
-  /** One write for many lines takes a fraction of the time. */
+  /** Batches lines into one write, which is much faster. */
   #write(): void {
     if (this.#out.length > 0) this.#cli.print(verbatim(this.#out.splice(0).join('\n')));
   }

@@ -1,4 +1,4 @@
-/** Finds what the names and flags of `skep logs` mean: what to search for, and which instances there are now. */
+/** Resolves the names and flags of `skep logs` into a search and the current instances. */
 
 import type { LogSearch } from '../../api/logs/log-search.ts';
 import { nameAmong } from '../../api/names.ts';
@@ -27,14 +27,14 @@ export interface TargetFlags {
 
 export interface LogTargets {
   readonly about: LogSearch;
-  /** The LRPs to follow. Undefined: all that run on the cell. */
+  /** The LRPs to follow, or undefined for all LRPs on the cell. */
   readonly lrps: readonly Target[] | undefined;
-  /** Their records now. */
+  /** The current instance records. */
   readonly instances: readonly ActualLrp[];
-  /** Those on lost hosts. */
+  /** Instances on lost hosts. */
   readonly away: readonly ActualLrp[];
   isAsked(instance: ActualLrp): boolean;
-  /** Only the stored logs know one of the names. */
+  /** At least one name exists only in the stored logs. */
   readonly isGone: boolean;
 }
 
@@ -45,7 +45,7 @@ const textOf = ({ name, index }: Target): string => (index === undefined ? name 
 const isNotFound = (error: unknown): boolean =>
   error instanceof SkepError && error.code === 'ResourceNotFound';
 
-/** Throws `ResourceNotFound` for a name that neither a record nor a stored log has. */
+/** Throws `ResourceNotFound` if a name matches neither a record nor a stored log. */
 export async function findTargets(
   cli: Cli,
   names: readonly string[],
@@ -76,7 +76,10 @@ export async function findTargets(
   };
 }
 
-/** An application counts before a removed LRP of its name, because a lost cell makes every name a possible one. */
+/**
+ * An application takes precedence over a removed LRP of the same name, because with a lost cell any name might have
+ * stored logs.
+ */
 const namesOrApplication: typeof namesOf = async (cli, names, app, cell) => {
   const [only, ...more] = names;
   if (only === undefined || more.length > 0 || app !== undefined) return await namesOf(cli, names, app, cell);
@@ -85,7 +88,7 @@ const namesOrApplication: typeof namesOf = async (cli, names, app, cell) => {
   );
   const whole = found.isGone ? await wholeApplication(cli, names) : undefined;
   if (whole !== undefined) return await namesOf(cli, [], whole.name, cell);
-  // A volume often has the name of the LRP that it has outlived.
+  // Exclude volumes, which often share the name of a removed LRP.
   const kinds = only.includes(':') ? undefined : (['schedule', 'host', 'route'] as const);
   if (!found.isGone || cell !== undefined || (await namedIfAny(cli, only, kinds)) === undefined) return found;
   throw new SkepError('ResourceNotFound', `service "${only}" not found`, { field: 'name' });
@@ -109,7 +112,7 @@ async function namesOf(
         lrps.push({ name: found.name, index: found.index });
       sidecars.add(typeof found === 'string' ? undefined : (typed ?? found.sidecar));
     }
-    // Names that mean different containers get all of them.
+    // If the names refer to different containers, read all containers.
     const [sidecar] = sidecars.size === 1 ? sidecars : [];
     return { about: { lrp: lrps.map(textOf), task, sidecar }, lrps, isGone };
   }
@@ -127,7 +130,9 @@ async function namesOf(
   });
 }
 
-/** `skep run --app` gives an LRP no prefix. A service of that name counts first. */
+/**
+ * `skep run --app` creates LRPs without the application prefix. A prefixed service of the same name takes precedence.
+ */
 async function targetIn(cli: Cli, application: string | undefined, text: string): Promise<Target> {
   if (application === undefined) return parseTarget(text);
   const service = parseTarget(lrpNameOf(application, text));
@@ -136,7 +141,7 @@ async function targetIn(cli: Cli, application: string | undefined, text: string)
   return names.includes(name) && !names.includes(service.name) ? { ...service, name } : service;
 }
 
-/** The whole name of a removed LRP counts before the beginning of another name. Text is the name of a task. */
+/** A removed LRP's full name takes precedence over a prefix match. A string result is a task name. */
 async function findName(
   cli: Cli,
   target: Target,
@@ -157,7 +162,7 @@ async function findName(
   throw found;
 }
 
-/** Throws `ResourceNotFound` when none of the LRPs has the sidecar, and no stored log is from it. */
+/** Throws `ResourceNotFound` if the sidecar appears in neither the LRPs nor the stored logs. */
 async function isSidecarGone(
   cli: Cli,
   lrps: readonly Target[],
@@ -180,7 +185,7 @@ async function findCell({ client, signal }: Cli, name: string): Promise<CellId> 
 const instancesOn = ({ client, signal }: Cli, cell: string | undefined): Promise<ActualLrp[]> =>
   allPages((after) => client.call('listInstances', { query: { cell, after } }, { signal }));
 
-/** Undefined: the index was scaled away, and has stored lines. */
+/** Returns undefined if the index was removed by scaling down but still has stored logs. */
 async function instancesOf(
   cli: Cli,
   target: Target,

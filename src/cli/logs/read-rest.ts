@@ -1,4 +1,7 @@
-/** Asks the engine for what the stored lines of a container lack: its newest lines, all of them, or only how it ended. */
+/**
+ * Fetches from the engine whatever a container's stored log is missing: the latest lines, all lines, or just the exit
+ * details.
+ */
 import type { LogEnd } from '../../api/cells/log-end.ts';
 import { type LogQuery, rangeAfter, readLog } from '../../client/log-source.ts';
 import type { Cli } from '../cli.ts';
@@ -23,7 +26,7 @@ interface Container {
   readonly isOpen?: boolean;
 }
 
-/** Throws why the log cannot be read, unless the stored lines answer the question. */
+/** Throws if the log cannot be read, unless the stored lines already satisfy the query. */
 export async function readRest(
   { cli, printer, stored, range }: Reading,
   printed: Promise<Printed>,
@@ -42,7 +45,7 @@ export async function readRest(
   if (present !== undefined && (present.isLate === true || (query.follow && isOpen)))
     return await read(rangeAfter(present.last, range.since));
   if (present !== undefined && isRunning) return {};
-  // The store learns of a new container a moment after the engine. A container that has ended may be older than the store.
+  // The log store sees a new container slightly later than the engine, and an exited container may predate the store.
   const isAnswered = (await printed).counts.has(origin.name) || range.isSearch;
   const isStored = present !== undefined || (instanceGuid === undefined && isAnswered);
   const rest = read(isStored ? { tail: 0, since: undefined } : engineRange(range));

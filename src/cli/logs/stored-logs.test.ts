@@ -24,7 +24,7 @@ const numbers = async (...args: string[]): Promise<number[]> => {
   return numbersIn(out);
 };
 
-/** An update has moved web/0 from a to b, and web/1 was scaled away. */
+/** An update moved web/0 from a to b, and web/1 was removed by scaling down. */
 async function updated() {
   const stores = await seed({ desired: [buildDesired({ instances: 1 })], actual: [running('b', 'new')] });
   stores.a.add(logSource({ instanceGuid: 'old' }), lines(1, 2, 4));
@@ -33,7 +33,7 @@ async function updated() {
   return stores;
 }
 
-test('it spans an update and two cells', async () => {
+test('searches logs across an update and two cells', async () => {
   await updated();
   expect(await skep(['logs', 'web/0', '--history', '-n', '3'])).toEqual({
     code: 0,
@@ -52,7 +52,7 @@ test('it spans an update and two cells', async () => {
   expect(JSON.parse(out)).toEqual({ at: time(5), ...fields });
 });
 
-test('a period with both ends is printed whole, and a search says when it prints only the last lines', async () => {
+test('prints all lines between --since and --until, and reports when a search is truncated', async () => {
   const { b } = await updated();
   b.add(logSource({ instanceGuid: 'new', definition: '2' }), lines(...range(6, 150)));
   expect(await numbers('web/0', '--since', time(1), '--until', 'now')).toEqual(range(1, 150));
@@ -60,8 +60,8 @@ test('a period with both ends is printed whole, and a search says when it prints
   expect([numbersIn(out), err]).toEqual([range(51, 150), expect.stringContaining('-n all')]);
 });
 
-describe('a script that is older than the stored logs', () => {
-  test('gets no line of an earlier container, so it can wait for a line of a new one', async () => {
+describe('compatibility with scripts that predate stored logs', () => {
+  test("omits earlier containers, so a script can wait for a new container's output", async () => {
     await updated();
     engine.set('new', lines(3, 5));
     for (const flags of [[], ['-n', 'all'], ['--grep', 'line']])
@@ -73,7 +73,7 @@ describe('a script that is older than the stored logs', () => {
     expect(numbersIn(run.out.text)).toEqual([3, 5]);
   });
 
-  test('greps only the last lines, and gets a hint unless it has asked for their number', async () => {
+  test('greps only the last lines and prints a hint unless the script passed -n', async () => {
     await updated();
     engine.set('new', lines(3, 5));
     const args = ['logs', 'web', '-n', '1', '--grep', '3'];
@@ -92,7 +92,7 @@ describe('a script that is older than the stored logs', () => {
     expect(numbersIn(out)).toEqual([12]);
   });
 
-  test('gets 100 lines at most with --since', async () => {
+  test('limits --since alone to 100 lines', async () => {
     const { b } = await updated();
     b.add(logSource({ instanceGuid: 'new', definition: '2' }), lines(...range(6, 150)));
     const { out, err } = await skep(['logs', 'web/0', '--since', time(1)]);
@@ -100,7 +100,7 @@ describe('a script that is older than the stored logs', () => {
   });
 });
 
-test('what was removed is read by its whole name, before a name that begins with it', async () => {
+test('finds a removed workload by its full name before trying prefixes', async () => {
   const { a } = await seed({ desired: [buildDesired({ guid: 'web-admin', instances: 0 })] });
   a.add(logSource({ application: 'shop' }), lines(1));
   a.add(logSource({ kind: 'task', guid: 'night', instanceGuid: 'try' }), lines(2));
@@ -112,14 +112,14 @@ test('what was removed is read by its whole name, before a name that begins with
     expect((await skep(['logs', ...args])).code).toBe(3);
 });
 
-test('--app also takes the whole name of one of its LRPs', async () => {
+test("--app also accepts an LRP's full name", async () => {
   await updated();
   engine.set('new', lines(3));
   expect(await numbers('--app', buildDesired().domain, 'web')).toEqual([3]);
   expect((await skep(['logs', '--app', 'blog', 'web'])).code).toBe(3);
 });
 
-test('a task is read after its container has gone, and not mixed with an earlier one of its name', async () => {
+test("reads a task's log after its container is gone, excluding earlier tasks of the same name", async () => {
   const task = buildTask({ guid: 'night', state: 'COMPLETED', cellId: 'a', attempt: 'second' as never });
   const { a } = await seed({ tasks: [task] });
   a.add(logSource({ kind: 'task', guid: 'night', instanceGuid: 'first' }), lines(1));
@@ -127,7 +127,7 @@ test('a task is read after its container has gone, and not mixed with an earlier
   expect(await skep(['task', 'logs', 'night'])).toEqual({ code: 0, out: 'night a | line 2\n', err: '' });
 });
 
-test('-i ignores capitals, and what would silently find nothing gets a note', async () => {
+test('-i ignores case, and filters that would silently match nothing print a hint', async () => {
   await updated();
   engine.set('new', lines(3, 5));
   expect(await numbers('web', '-i', '--grep', 'LINE [25]')).toEqual([5]);
@@ -138,7 +138,7 @@ test('-i ignores capitals, and what would silently find nothing gets a note', as
   expect(JSON.parse((await skep(['logs', 'web', '-n', '1', '-o', 'json'])).out)).toMatchObject({ id: 'new' });
 });
 
-test('escapes of a workload and of a mark do not reach the terminal', async () => {
+test('escapes terminal control sequences in log lines and gap markers', async () => {
   const { a } = await seed();
   const evil = '\u001b]0;owned\u0007\u009b2J';
   a.add(logSource(), [logLine(base, evil), { kind: 'dropped', at: base, text: evil }]);
@@ -153,8 +153,8 @@ test('escapes of a workload and of a mark do not reach the terminal', async () =
   }
 });
 
-describe('what is missing', () => {
-  test('a gap is a note with its period, and a field of the next line', async () => {
+describe('missing logs', () => {
+  test('reports a gap with its time range and sets isAfterGap on the next line', async () => {
     const { a } = await seed();
     a.add(logSource(), [gapOf('rotated', base, base + 9_000), ...lines(9)]);
     const { code, out, err } = await skep(['logs', 'web', '-o', 'jsonl']);
@@ -164,7 +164,7 @@ describe('what is missing', () => {
     );
   });
 
-  test('a host that is away makes the status 9, but not with --since alone, which older scripts use', async () => {
+  test('exits 9 if a host is down, except with --since alone', async () => {
     const roster = { v: 1, cells: { lost: { zone: '', lostAt: base } } } as const;
     const { a } = await seed({
       roster,
@@ -178,7 +178,7 @@ describe('what is missing', () => {
     expect(await skep(['logs', 'web', '--since', time(0)])).toEqual({ code: 0, out, err });
   });
 
-  test('an older cell gives what its engine has, in the order of time', async () => {
+  test("merges an older cell's engine logs in chronological order", async () => {
     const actual = [running('a', 'instance-1'), running('old', 'there', 1)];
     const { a } = await seed({
       cells: [buildCell('old')],
@@ -192,13 +192,13 @@ describe('what is missing', () => {
     expect(err).toMatch(/logs on old from .* may be missing: the host is running an older Skep version/);
   });
 
-  test('what a full disk kept of an ended container comes from memory, and what it lost is named', async () => {
+  test("serves an exited container's unwritten lines from memory when the disk is full, and reports lost lines", async () => {
     const { a } = await updated();
     const run = runOf(logLine(base + 4_500, 'line 45'));
     a.add(logSource({ instanceGuid: 'old' }), [logLine(base + 4_500, 'line 45')]);
     a.end('old');
     a.late = [{ key: 'old', since: base + 4_000, reason: 'the disk is full' }];
-    // The disk has taken the first one meanwhile.
+    // The first of these lines has since been written to disk.
     a.waiting.set('old', {
       ...run,
       first: 3,
@@ -214,7 +214,7 @@ describe('what is missing', () => {
     expect((await skep(['logs', 'web', '--since', time(2)])).err).toBe('');
   });
 
-  test('what ran only on a host that is away is not called unknown', async () => {
+  test('reports a down host instead of "not found" for workloads that ran only there', async () => {
     const roster = { v: 1, cells: { lost: { zone: '', lostAt: base } } } as const;
     const task = buildTask({ guid: 'night', state: 'RUNNING', cellId: 'lost', attempt: 'try' as never });
     const actual = [{ ...running('lost', 'cut'), presence: 'SUSPECT' } as const];
@@ -226,20 +226,20 @@ describe('what is missing', () => {
     expect(await skep(['logs', 'web'])).toEqual({ code: 0, out: '', err: away });
   });
 
-  test('a search exits with 9 also when the only instance waits for its host', async () => {
+  test('a search exits 9 when the only instance is on a lost host', async () => {
     const roster = { v: 1, cells: { lost: { zone: '', lostAt: base } } } as const;
     await seed({ roster, desired: [buildDesired()], actual: [running('lost', 'cut')] });
     expect((await skep(['logs', 'web', '--history'])).code).toBe(9);
   });
 
-  test('a log that has lost its owner may be that of any LRP', async () => {
+  test('warns about a damaged log that could belong to any LRP', async () => {
     const { b } = await updated();
     b.add(logSource({ kind: 'task', guid: 'xyz', instanceGuid: 'xyz' }), lines(1, 2));
     expect((await skep(['logs', 'web', '--history'])).err).toMatch(/on b from .* damaged.*--host b/);
     expect((await skep(['logs', 'web', '--since', time(3)])).err).toBe('');
   });
 
-  test('what a full disk kept out of the store comes from the engine', async () => {
+  test('reads lines from the engine when a full disk kept them out of the store', async () => {
     const { b } = await updated();
     b.late = [{ key: 'new', since: base + 5_000, reason: 'the disk is full' }];
     engine.set('new', lines(3, 5, 6));
@@ -247,7 +247,7 @@ describe('what is missing', () => {
   });
 });
 
-describe('-f continues the stored lines without a hole or a double', () => {
+describe('-f continues from the stored lines without gaps or duplicates', () => {
   const atOnce = (at: number, ...all: number[]) => all.map((number) => logLine(base + at, `line ${number}`));
   test.each([
     ['a few new lines', lines(...range(6, 9)), lines(10, 11)],
@@ -266,7 +266,7 @@ describe('-f continues the stored lines without a hole or a double', () => {
     expect([numbersIn(run.out.text), run.err.text]).toEqual([all, '']);
   });
 
-  test('or says that the engine has deleted lines in between', async () => {
+  test('reports a gap if the engine has deleted the lines in between', async () => {
     await updated();
     engine.set('new', lines(50));
     const run = start(['logs', '-f', 'web/0', '--history']);
@@ -293,14 +293,14 @@ describe.each([
         .replaceAll('\n', ',');
   }
 
-  test('matches the text as it is shown', async () => {
+  test('matches the text as displayed, ignoring control sequences', async () => {
     const found = await grep(['\u001b[31mERROR\u001b[0m payment', '\u001b[?1h\u001b=info', '10%\r50%']);
     expect(await found('ERROR payment')).toBe('ERROR payment');
     expect(await found('^info|10% 50%')).toBe('info,10% 50%');
     expect(await found('31m')).toBe('');
   });
 
-  test('has -A, -B, -C and -v, as grep has', async () => {
+  test("supports grep's -A, -B, -C and -v", async () => {
     const found = await grep('a b c X1 d e f g X2 h X3 i j'.split(' '));
     expect(await found('X', '-A', '1')).toBe('X1,d,--,X2,h,X3,i');
     expect(await found('X', '-B', '3')).toBe('a,b,c,X1,--,e,f,g,X2,h,X3');
@@ -309,14 +309,14 @@ describe.each([
   });
 });
 
-test('in a search -n counts the matches, and each has the lines of its own container around it', async () => {
+test('a search applies -n to matches and takes context lines from the same container', async () => {
   await updated();
   expect(await numbers('web/0', '--history', '--grep', '[12]', '-n', '1', '-C', '1')).toEqual([1, 2, 4]);
   expect(await numbers('web/0', '--history', '--grep', '[25]', '-n', '1', '-B', '1')).toEqual([3, 5]);
   expect((await skep(['logs', 'web', '-A', '1'])).err).toContain('require --grep');
 });
 
-test('says when the default limit has cut a log', async () => {
+test('reports when the default limit truncates a log', async () => {
   await updated();
   engine.set('new', lines(...range(1, 151)));
   expect((await skep(['logs', 'web'])).err).toContain('-n all');

@@ -1,4 +1,4 @@
-/** Prints what cells have stored, and says what is missing in it. */
+/** Prints the logs stored on cells and reports any gaps. */
 
 import { wantsContext } from '../../api/logs/log-context.ts';
 import { isMark, missingText, ownerName } from '../../api/logs/log-filter.ts';
@@ -11,22 +11,21 @@ import { exitCodes } from '../core/exit-codes.ts';
 import { type LogRange, noteDefaultLimit } from './log-flags.ts';
 import { type LogOrigin, type LogPrinter, secondOf } from './log-printer.ts';
 
-/** With more, nobody reads them. */
+/** The maximum number of gaps to list. More would just be noise. */
 const missingMax = 10;
 
 export interface StoredLogs {
-  /** False: the cell is older or does not answer, so only its engine has lines. */
+  /** False if the cell runs an older release or did not respond, so only its engine logs are available. */
   isSearched(cellId: string | undefined): boolean;
-  /** Undefined: the store does not have this container. */
+  /** Returns undefined if the container is not in the log store. */
   presentOf(instanceGuid: string | undefined, sidecar?: string): PresentLog | undefined;
-  /** Prints the lines. */
   print(): Promise<Printed>;
 }
 
 export interface Printed {
   /** 9 when a cell that may have lines was not searched. */
   readonly code: number;
-  /** How many lines of each instance or task. */
+  /** The number of lines per instance or task. */
   readonly counts: ReadonlyMap<string, number>;
 }
 
@@ -36,7 +35,7 @@ export const nothingStored: StoredLogs = {
   print: () => Promise.resolve({ code: exitCodes.done, counts: new Map() }),
 };
 
-/** Resolves when the cells have begun. */
+/** Resolves once the cells have started searching. */
 export async function openStored(
   cli: Cli,
   printer: LogPrinter,
@@ -123,7 +122,10 @@ function tellMissing(cli: Cli, missing: readonly MissingLogs[]): void {
   if (missing.length > missingMax) cli.warn(`-- and ${plural(missing.length - missingMax, 'more gap')} --`);
 }
 
-/** Whether a cell has lines of something, or ran it and cannot be asked. If not, it says what else is missing. */
+/**
+ * Whether any cell has matching logs, or ran the workload but cannot be queried. Otherwise, optionally reports other
+ * gaps.
+ */
 export async function hasStored(cli: Cli, about: LogSearch, tellsMissing = true): Promise<boolean> {
   const missing: MissingLogs[] = [];
   if (![...(about.lrp ?? []), ...(about.task ?? [])].every((name) => /^[\w-]{1,256}(\/\d+)?$/.test(name)))

@@ -1,4 +1,4 @@
-/** `skep mesh paths`, and the same paths below what other commands print. */
+/** `skep mesh paths`, and the path table appended to other commands' output. */
 
 import type { CellView } from '../../api/endpoints.ts';
 import type { MeshPath } from '../../api/mesh/path-routes.ts';
@@ -85,7 +85,7 @@ async function list(cli: Cli, name: string | undefined): Promise<number> {
   return rows.some((path) => pathSeverity(path) === 'bad') ? 1 : 0;
 }
 
-/** A script that cuts columns expects one table. */
+/** Scripts that parse columns expect a single table. */
 const isForPeople = ({ format, flags }: Cli): boolean =>
   (format === 'table' || format === 'wide') && flags.headers;
 
@@ -97,7 +97,7 @@ async function printTable(cli: Cli, rows: readonly MeshPath[]): Promise<void> {
     cli.print(painted(`${cli.paint('cyan', 'Try:')} ${escapeText(hint)}`));
 }
 
-/** Adds the paths of some hosts, or of all, to a page. The page is worth having without them. */
+/** Appends the mesh paths of the given hosts, or of all hosts. Errors are ignored, since the paths are optional. */
 export async function printPaths(cli: Cli, of?: readonly string[]): Promise<void> {
   if (!isForPeople(cli)) return;
   const { rows = [] } = (await askPaths(cli).catch(() => undefined)) ?? {};
@@ -110,7 +110,7 @@ export async function printPaths(cli: Cli, of?: readonly string[]): Promise<void
   if (more > 0) cli.print(morePathsText(more));
 }
 
-/** Empty without a mesh, and when the server is older. */
+/** Empty without a mesh or with an older server. */
 export async function pathChecks(cli: Cli): Promise<Check[]> {
   const { shown, more } = fewPaths((await askPaths(cli).catch(() => undefined))?.rows ?? []);
   return [

@@ -1,4 +1,4 @@
-/** `skep mesh rekey`: lets a host replace its WireGuard key. */
+/** `skep mesh rekey`: rotates a host's WireGuard key. */
 
 import { SkepError } from '../../base/core/errors.ts';
 import type { CellId } from '../../model/ids.ts';

@@ -5,12 +5,12 @@ import { toRemove } from './command.ts';
 const rowsOf = (...phases: Rehearsal['phase'][]) =>
   phases.map((phase, index) => ({ name: `shop-${index}`, application: 'shop', phase }) as Rehearsal);
 
-test('the name of an application stands for its copy, also behind a newer report', () => {
+test('an application name selects its existing test copy over a newer finished rehearsal', () => {
   expect(toRemove(rowsOf('over', 'kept', 'over'), 'shop').name).toBe('shop-1');
   expect(toRemove(rowsOf('over', 'over'), 'shop').name).toBe('shop-0');
   expect(toRemove(rowsOf('over', 'kept'), 'shop-0').name).toBe('shop-0');
 });
 
-test('of several copies it is the newest', () => {
+test('selects the newest of several test copies', () => {
   expect(toRemove(rowsOf('over', 'starting', 'kept'), 'shop').name).toBe('shop-1');
 });

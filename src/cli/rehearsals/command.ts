@@ -1,4 +1,4 @@
-/** `skep rehearsal`: the reports of rehearsals and drills, and the copies that still run. */
+/** `skep rehearsal`: shows rehearsal and drill reports and manages running test copies. */
 
 import { SkepError } from '../../base/core/errors.ts';
 import type { Rehearsal } from '../../model/rehearsal.ts';
@@ -58,7 +58,7 @@ const everyOne = async ({ client, signal }: Cli): Promise<readonly Rehearsal[]> 
 
 const hasCopy = ({ phase }: Rehearsal): boolean => phase !== 'over';
 
-/** @param rows the newest first */
+/** @param rows sorted newest first */
 export const toRemove = (rows: readonly Rehearsal[], name: string): Rehearsal =>
   find([...rows.filter(hasCopy), ...rows], name);
 

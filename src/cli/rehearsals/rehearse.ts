@@ -1,4 +1,4 @@
-/** Shows the plan of a rehearsal or a drill, asks, and watches it until its end. The cluster does the work. */
+/** Shows the plan for a rehearsal or drill, prompts for confirmation and watches the cluster run it. */
 
 import type { RehearsalPlan } from '../../api/rehearsals/rehearsal-routes.ts';
 import { rehearsalLabel } from '../../api/rehearsals/rehearsal-text.ts';
@@ -13,7 +13,7 @@ import { confirm } from '../prompt.ts';
 import { timeText } from '../volumes/new-data.ts';
 import { planLines, progressLines, reportLines } from './report.ts';
 
-/** The server asks registries, and the cells measure the volumes. */
+/** Allows time for the server to query registries and for cells to measure volumes. */
 const deadlineMs = 180_000;
 
 export interface RehearseFlags {
@@ -71,7 +71,7 @@ export async function rehearse(cli: Cli, flags: RehearseFlags, calls: Calls): Pr
   return ended.result?.outcome === 'passed' ? exitCodes.done : exitCodes.failed;
 }
 
-/** Until the copy is kept or removed. */
+/** Watches until the test copy is kept or removed. */
 export function watch(cli: Cli, rehearsal: Rehearsal, timeoutMs?: number): Promise<Rehearsal> {
   const { name: id, application: name } = rehearsal;
   const linesOf = (now: Rehearsal): string[] => [
@@ -89,7 +89,7 @@ export function watch(cli: Cli, rehearsal: Rehearsal, timeoutMs?: number): Promi
     ask: () => cli.client.call('getRehearsal', { params: { name, id } }, { signal: cli.signal }),
     isDone: ({ phase }) => phase === 'kept' || phase === 'over',
     lines: linesOf,
-    // The report has the last state of each line.
+    // Once there is a result, the report shows the final state instead.
     news: (now) => (now.result ? [] : linesOf(now).filter((line) => !told.has(line) && told.add(line))),
   });
 }

@@ -2,7 +2,7 @@ import { expect, test } from 'vitest';
 import type { Rehearsal } from '../../model/rehearsal.ts';
 import { reportLines } from './report.ts';
 
-test('a report has the last output once', () => {
+test('a report includes the last output only once', () => {
   const lines = reportLines({
     name: 'shop-rehearsal-a',
     purpose: 'up',
@@ -17,7 +17,7 @@ test('a report has the last output once', () => {
   expect(lines.at(-1)).toBe('The rehearsal shop-rehearsal-a FAILED: migrate: exit 1');
 });
 
-test('the report of a newer image names the images, because nobody has seen its plan', () => {
+test('a report lists the images when an image watch triggered the rehearsal', () => {
   const services = [{ name: 'db', image: 'db:17.4', state: 'done', goal: 'healthy' }];
   const lines = (purpose: string) =>
     reportLines({ name: 'a', purpose, volumes: [], notes: [], services } as unknown as Rehearsal);

@@ -1,4 +1,4 @@
-/** The plan and the report of a rehearsal, as lines. They are not escaped yet. */
+/** Formats a rehearsal's plan and report as unescaped lines. */
 
 import type { RehearsalPlan } from '../../api/rehearsals/rehearsal-routes.ts';
 import { outcomeWords, rehearsalLabel } from '../../api/rehearsals/rehearsal-text.ts';
@@ -80,9 +80,9 @@ export function progressLines(rehearsal: Rehearsal): string[] {
 
 export function reportLines(rehearsal: Rehearsal): string[] {
   const { name, purpose, services, notes, result } = rehearsal;
-  // Nobody has seen the plan of these.
+  // These rehearsals start automatically, so the user never saw a plan.
   const namesImages = (purpose === 'watch' || purpose === 'follow') && services.length > 0;
-  // The result quotes the log too, for those who see only that.
+  // Avoid `result.text` here, since it repeats the log for readers who see only the result.
   const failed = services.flatMap((one) => (one.state === 'failed' ? `${one.name}: ${one.text}` : []));
   const what = `The ${rehearsalLabel(rehearsal)} ${name}`;
   return [

@@ -25,7 +25,7 @@ test.each([
   ['10.0.0.99/24', 'must be a single IPv4 address'],
   ['010.0.0.99', 'must be a single IPv4 address'],
   ['10.0.0.99 --interface a"}', 'must be a network interface'],
-])('even --force does not add %s', async (words, reason) => {
+])('rejects %s even with --force', async (words, reason) => {
   await seed('c-1');
   expect(await skep(`address add --force ${words}`)).toMatchObject({
     code: 2,
@@ -33,7 +33,7 @@ test.each([
   });
 });
 
-test('the address of another machine is refused', async () => {
+test('rejects an address in use by another machine', async () => {
   await seed('c-1');
   const adding = skep(`address add ${address}`);
   const { cell } = await until(() => fixture.api.opened[0]);
@@ -42,7 +42,7 @@ test('the address of another machine is refused', async () => {
   expect((await skep('address ls -o name')).out).toBe('');
 });
 
-test('two holders fail the command and show in the status, until the address is removed', {
+test('reports an address active on two hosts as a failure until it is removed', {
   timeout: 60_000,
 }, async () => {
   await seed('c-1', 'c-2');

@@ -1,4 +1,4 @@
-/** `skep address`: public addresses that move between the edge hosts. */
+/** `skep address`: manages floating IPs that fail over between edge hosts. */
 
 import type { AddressView } from '../../api/routes/address-routes.ts';
 import { SkepError } from '../../base/core/errors.ts';
@@ -14,7 +14,7 @@ import { confirm } from '../prompt.ts';
 
 const waitMs = 20_000;
 const pollMs = 500;
-/** Hosts that do not hear each other need some seconds until all of them hold the address. */
+/** If hosts cannot reach each other, it takes a few seconds for all of them to claim the address. */
 const steadyPolls = 6;
 
 const manual = `

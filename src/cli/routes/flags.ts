@@ -203,7 +203,7 @@ function loginOf({ forwardAuth, forwardAuthHeader: headers }: RouteFlags) {
 
 const orNull = <T>(value: T | false): T | null => (value === false ? null : value);
 
-/** It may ask for passwords. */
+/** May prompt for passwords. */
 export const routeFieldsOf = async (cli: Cli, flags: RouteFlags) => ({
   port: flags.port,
   https: flags.https,

@@ -1,4 +1,4 @@
-/** `skep route front`: HAProxy stands in front of an old proxy while its sites move to Skep. */
+/** `skep route front`: puts HAProxy in front of an existing proxy while its sites migrate to Skep. */
 
 import type { EdgeView } from '../../api/routes/edge-routes.ts';
 import { hostsText } from '../../api/routes/route-text.ts';
@@ -59,7 +59,7 @@ async function changeFront(cli: Cli, { off = false, proxyProtocol = false }: Fro
     );
   const front = off ? null : { ...(proxyProtocol && { proxyProtocol }) };
   warnAll(cli, (await client.call('setEdge', { body: { front } }, { signal })).notes);
-  // After --off the old proxy may keep the ports, and the question has said so.
+  // After --off, the old proxy may keep the ports, as the prompt warned.
   const settled = await settleEdge(cli, (routes) =>
     off ? { revokes: before.front !== undefined } : { routes },
   );

@@ -1,12 +1,12 @@
-/** Routes close when their login service goes. */
+/** Warns that routes deny all requests once their forward auth service stops. */
 
 import { lostLoginTexts } from '../../api/routes/route-text.ts';
 import type { Cli } from '../cli.ts';
 import { warnAll } from './outcome.ts';
 
 /**
- * It is only a hint, so a server that does not answer fails no command.
- * @param guids the LRPs that stop or are removed
+ * Best effort: server errors do not fail the command.
+ * @param guids the LRPs being stopped or removed
  */
 export async function tellLostLogins(cli: Cli, guids: readonly string[]): Promise<void> {
   const { rows } = await cli.client.call('listRoutes', { query: {} }, cli).catch(() => ({ rows: [] }));

@@ -21,7 +21,7 @@ export const withRouteOption = (command: Command): Command =>
       parseWhole('--route-port', text, 1, 65_535),
     );
 
-/** Call it before anything is changed. Returns the names as the cluster spells them. */
+/** Validates the routes and returns their canonical names. Call before making any changes. */
 export async function checkRoutes(
   { client, signal }: Cli,
   guid: string,
@@ -52,8 +52,8 @@ export async function addRoutes(
 }
 
 /**
- * Adds the routes when the LRP is as it should be, and says so if it does not get there.
- * @param work returns an exit status
+ * Adds the routes if `work` succeeds. Otherwise warns that they were not added.
+ * @param work resolves to an exit status
  */
 export async function thenAddRoutes(
   cli: Cli,
@@ -72,7 +72,7 @@ export async function thenAddRoutes(
   return code;
 }
 
-/** Waits until the routes, and the ports and rights of the LRP, are in force. Returns the exit status. */
+/** Waits for the routes and the LRP's ports and access rules to take effect. Returns the exit status. */
 export async function tellReached(
   cli: Cli,
   guid: string,
@@ -91,7 +91,7 @@ const warnMissing = (cli: Cli, guid: string, names: readonly string[]): void =>
     names.map((name) => `The route was not added. To add it later: skep route add ${name} ${guid}`),
   );
 
-/** The port for the routes of a new LRP. Undefined: only its first instance will show what the image names. */
+/** Returns the route port for a new LRP, or undefined if the image's ports are unknown until an instance runs. */
 export function portOfNew(
   declared: readonly number[],
   routePort: number | undefined,

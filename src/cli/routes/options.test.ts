@@ -1,4 +1,4 @@
-/** HTTP/2, trusted proxies, rewrites and login services: from the flags to the list of an edge host. */
+/** Tests HTTP/2, trusted proxies, rewrites and forward auth, from the flags through to an edge host's route list. */
 import { afterEach, beforeEach, expect, test } from 'vitest';
 import { z } from 'zod';
 import { type ApiServer, startApiServer } from '../../../test/kit/api-server.ts';
@@ -27,7 +27,7 @@ const seed = (records: ClusterRecords) =>
 const cellThatKnows = (words: string[]) => buildCell(edge, { ...cellWords(words), address: '10.0.0.1' });
 const olderCell = cellThatKnows(wordsOf('cells').filter((word) => word !== 'route-options'));
 
-/** `~` stands for a space within a word. */
+/** `~` stands for a space within an argument. */
 async function skep(line: string): Promise<string> {
   const words = line.split(' ').map((word) => word.replaceAll('~', ' '));
   const run = runCli(words, { server: api.socketPath });
@@ -51,7 +51,7 @@ beforeEach(async () => {
 });
 afterEach(() => api.close());
 
-test('the options reach the edge host, show in the list, and can be taken back', async () => {
+test('options reach the edge host, appear in the list and can be removed', async () => {
   const flags = [
     'http2',
     'trusted-proxy 10.0.0.0/8,2001:db8::/32',
@@ -100,19 +100,19 @@ test.each([
   ['a.test web --forward-auth-header Remote-User', 'has no forward auth service'],
   ['a.test web --forward-auth auth/ --forward-auth-header Content-Length', 'forward auth cannot set'],
   [':5432 web --forward-auth auth/', 'a TCP route, which does not support forward auth'],
-])('route add %s is refused', async (line, reason) => {
+])('rejects route add %s', async (line, reason) => {
   expect(await skep(`route add ${line}`)).toContain(reason);
   expect(served()).toEqual([]);
 });
 
-test('why names a login service that cannot answer', async () => {
+test('why reports an unavailable forward auth service', async () => {
   await skep('route add a.test web --https off --forward-auth auth/check');
   expect(await skep('why http://a.test/')).toContain(
     'all requests are denied: forward auth service auth has no ready instance on port 9091',
   );
 });
 
-test('an edge host of an older release serves no route without its login', async () => {
+test('an edge host on an older release never serves a route without its forward auth', async () => {
   await skep('route add a.test web --https off --forward-auth auth/check');
   await seed({ cells: [olderCell] });
   expect(await skep('route add b.test web --forward-auth auth/')).toContain(
@@ -128,7 +128,7 @@ test('an edge host of an older release serves no route without its login', async
 });
 
 test.each(['rm auth -y -d', 'stop auth -d', 'scale auth 0 -d'])(
-  'skep %s names the routes that it closes',
+  'skep %s warns about routes that lose forward auth',
   async (line) => {
     await skep('route add a.test web --https off --forward-auth auth/check');
     expect(await skep(line.replace('auth', 'two'))).not.toContain('forward auth');
@@ -138,12 +138,12 @@ test.each(['rm auth -y -d', 'stop auth -d', 'scale auth 0 -d'])(
   },
 );
 
-test('a login service keeps the port that a route asks', async () => {
+test('update reports dropping a port used for forward auth', async () => {
   await skep('route add a.test web --https off --forward-auth auth/check');
   expect(await skep('update auth -p 81 -y -d')).toContain('auth would no longer expose port 9091');
 });
 
-test('it says when an address list keeps nobody out, and when a certificate cannot come', async () => {
+test('warns about an ineffective allowlist and a wildcard without a DNS provider', async () => {
   const add = 'web --https off --allow-from 10.0.0.0/8 --trusted-proxy';
   expect(await skep(`route add a.test ${add} 0.0.0.0/0`)).toContain(
     'Every client is treated as a trusted proxy',

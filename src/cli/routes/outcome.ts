@@ -1,4 +1,4 @@
-/** Waits for the edge hosts after a change, and says what clients get now. */
+/** Waits for the edge hosts after a change and reports the result. */
 
 import { certificateText } from '../../api/routes/certificate-view.ts';
 import type { RouteList } from '../../api/routes/edge-routes.ts';
@@ -11,13 +11,13 @@ export function warnAll(cli: Cli, lines: readonly string[]): void {
   for (const line of lines) cli.warn(line);
 }
 
-/** Faults that do not concern the change are warnings. Returns the exit status. */
+/** Reports problems unrelated to the change as warnings. Returns the exit status. */
 export function tellEdge(cli: Cli, { edge, lacks }: SettledEdge): number {
   if (lacks.length === 0) warnAll(cli, edgeProblems(edge));
   return tellLacks(cli, lacks, 'skep routes');
 }
 
-/** @param revokes the route was there before */
+/** @param revokes the route already existed, so the change may revoke access */
 export async function tellRoute(
   cli: Cli,
   name: string,

@@ -1,4 +1,4 @@
-/** The users of a route. Only hashes leave this machine. */
+/** Reads a route's basic auth users. Only password hashes leave this machine. */
 import { createHash, randomBytes } from 'node:crypto';
 import { refuseHash } from '../../api/routes/route-change.ts';
 import { SkepError } from '../../base/core/errors.ts';
@@ -18,7 +18,7 @@ const userName = /^[\w.@-]{1,64}$/;
 const refusal = (message: string, hint: string): SkepError =>
   new SkepError('InvalidRequest', message, { hint });
 
-/** Null: nobody needs a password. Undefined: no change. */
+/** Returns null to disable password protection, or undefined to leave it unchanged. */
 export async function usersOf(cli: Cli, { user = [], passwordStdin, htpasswd, password }: PasswordFlags) {
   if (password === false) return null;
   if (passwordStdin === true && user.length !== 1)
@@ -60,11 +60,11 @@ function parseHtpasswd(file: string, text: string): { name: string; hash: string
   return users;
 }
 
-/** The fewest that crypt(3) allows, because HAProxy computes the hash for each request. */
+/** The minimum that crypt(3) allows, because HAProxy computes the hash on every request. */
 const rounds = 1_000;
 const alphabet = './0123456789ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz';
 
-/** The `$6$` of crypt(3). */
+/** Implements SHA-512 crypt, the `$6$` scheme of crypt(3). */
 export function shaCrypt(password: string, saltText: string): string {
   const sha = (...parts: Buffer[]): Buffer => createHash('sha512').update(Buffer.concat(parts)).digest();
   const [key, salt, none] = [Buffer.from(password), Buffer.from(saltText), Buffer.alloc(0)];

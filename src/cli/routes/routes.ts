@@ -86,7 +86,7 @@ async function list(cli: Cli, name: string | undefined, { lrp: guid, app }: Flag
   }
   for (const line of ['', ...edgeLines(edge)]) cli.note(line);
   warnAll(cli, edgeProblems(edge));
-  // Without metrics, all routes have the problem of the edge hosts.
+  // Skip routes without metrics, which would all repeat the edge hosts' problem.
   warnAll(
     cli,
     rows.flatMap((route) =>

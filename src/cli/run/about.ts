@@ -1,4 +1,4 @@
-/** What `skep` says about its own commands: the help, the manual page, and the words that complete a line. */
+/** Prints help, the man page and shell completions. */
 import { type Command } from '../command.ts';
 import { firstWords, laterWords } from '../completion/candidates.ts';
 import { filesAnswer } from '../completion/scripts.ts';
@@ -39,7 +39,7 @@ export async function help(host: Host, typed: readonly string[]): Promise<void> 
   printHelp(command, host.io.stdout, false);
 }
 
-/** @param typed the words behind `skep`. The last one is the beginning of the word at the cursor */
+/** @param typed the arguments after `skep`; the last is the partial word at the cursor */
 export async function complete(io: Io, typed: readonly string[]): Promise<void> {
   const lines = await candidates(io, typed.slice(typed[0] === 'help' ? 1 : 0, -1), typed.at(-1) ?? '');
   io.stdout.write(lines.map((line) => `${line}\n`).join(''));
@@ -53,7 +53,7 @@ async function candidates(io: Io, before: readonly string[], last: string): Prom
     return await laterWords(host, await buildProgram(host, verbs, [verb]), words, last);
   const flag = before.at(-1) ?? '';
   if (['-f', '--file', '--env-file'].includes(flag)) return [filesAnswer];
-  // Every command knows the values of such a flag.
+  // Any command can complete a global flag's values, so use `ps`.
   if (valuedGlobals.some((one) => one === flag)) return await candidates(io, ['ps', flag], last);
   return firstWords(verbs, last);
 }

@@ -1,9 +1,9 @@
-/** All commands of `skep`: those that talk to a cluster, those that care for it, and its programs. */
+/** All `skep` commands: cluster commands, maintenance commands and programs. */
 import { clusterVerbs, type Verb } from '../verbs.ts';
 
 const programs = 'Programs:';
 const care = 'Maintenance:';
-/** In the order of the help. */
+/** In the order shown in the help. */
 export const verbs: readonly Verb[] = [
   ...clusterVerbs,
   {

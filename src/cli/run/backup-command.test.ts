@@ -1,4 +1,4 @@
-/** `skep backup save` to a server that takes connections and answers none, as a frozen one does. */
+/** Tests `skep backup save` against a frozen server that accepts connections but never responds. */
 import { mkdtempSync, readdirSync, rmSync } from 'node:fs';
 import { type AddressInfo, createServer, type Server, type Socket } from 'node:net';
 import { tmpdir } from 'node:os';
@@ -30,7 +30,7 @@ afterEach(async () => {
 test.each([
   ['among those of the server', () => []],
   ['into a file here', () => [join(folder, 'new.skep-backup')]],
-])('%s: it ends within seconds, says why, and leaves no file', async (_where, file) => {
+])('saving %s fails within seconds with a reason and leaves no file', async (_where, file) => {
   const clock = virtualClock();
   const server = `127.0.0.1:${(frozen.address() as AddressInfo).port}`;
   const run = runCli(['backup', 'save', ...file()], { server, clock });

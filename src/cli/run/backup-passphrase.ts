@@ -52,13 +52,13 @@ async function set(cli: Cli, flags: PassphraseFlags): Promise<number | undefined
   return await backUpNow(cli, {});
 }
 
-/** An older server does not know the route. */
+/** Errors are ignored, since older servers lack this endpoint. */
 async function targetIfAny({ client, signal }: Cli): Promise<string | undefined> {
   const view = await client.call('getClusterBackup', {}, { signal }).catch(() => undefined);
   return view?.backup?.target;
 }
 
-/** One that the operator has chosen earlier. */
+/** Reads an existing passphrase from a file or a prompt. */
 export async function knownPassphrase(
   cli: Cli,
   flags: PassphraseFlags,

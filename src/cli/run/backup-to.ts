@@ -30,7 +30,7 @@ import { knownPassphrase, newPassphrase } from './backup-passphrase.ts';
 import { backupTexts } from './backup-texts.ts';
 import { sftpFiles } from './sftp-login.ts';
 
-/** The server and every cell try the target, and each repository takes seconds to create. */
+/** The server and every cell test the target, and each repository takes seconds to create. */
 const deadlineMs = 10 * 60_000;
 
 interface Flags extends KeyFlags, RoutineFlags, PassphraseFlags {
@@ -67,7 +67,7 @@ async function setTarget(cli: Cli, text: string, flags: Flags): Promise<number |
   const place = { target, ...keysOf(cli, target, files, isOther) };
   const { plan, entered } = await requestPlan(cli, place, flags);
   const { schedule, keep, takeOver, pauseLimit: pauseLimitMs } = flags;
-  // Standard output has either data or text.
+  // Keep text off stdout when it carries structured output.
   const tell = (lines: readonly string[]): void => {
     for (const line of lines) (isData(cli) ? cli.warn : cli.print)(line);
   };
@@ -149,7 +149,7 @@ async function prepareCredentialFiles(
   return await sftpFiles(cli, target, flags, folder);
 }
 
-/** Undefined: the cluster has the key of this target, and nothing needs a proof. */
+/** Returns undefined if the cluster already has the target's key and no verification is needed. */
 function passphraseFor(
   cli: Cli,
   { holds, hasPassphrase }: BackupPlan,

@@ -2,7 +2,7 @@ import { execFileSync } from 'node:child_process';
 import { expect, test } from 'vitest';
 import { archiveOf } from './bundle.ts';
 
-test('tar reads the archive, and its files are only for their owner', async () => {
+test('creates an archive that tar can read, with owner-only permissions', async () => {
   const files = [
     { name: 'report/empty.txt', content: Buffer.alloc(0) },
     { name: 'report/log.txt', content: Buffer.from('x'.repeat(100_000)) },

@@ -1,6 +1,6 @@
 /**
- * `skep doctor --bundle`: an archive for somebody who looks for a fault. If a part cannot be read, the archive says
- * so. It holds no definition of an LRP or task, and every value of every environment is removed from all texts.
+ * `skep doctor --bundle`: creates a support archive and notes any parts that could not be read. It contains no LRP or
+ * task definitions, and all environment variable values are redacted.
  */
 
 import { open } from 'node:fs/promises';
@@ -24,7 +24,7 @@ const tailBytes = 512 * 1024;
 const journalLines = '3000';
 const eventsMax = 2_000;
 const programDeadlineMs = 10_000;
-/** To look for more different values than this in every log would take minutes. */
+/** Redacting more distinct values than this from every log would take minutes. */
 const valuesMax = 20_000;
 
 /**
@@ -67,7 +67,10 @@ export async function archiveOf(
   return gzipSync(await packed);
 }
 
-/** Every value of every environment. Undefined when not all are known: then the bundle leaves out free text. */
+/**
+ * Collects all environment variable values. Returns undefined if some are unknown, in which case the bundle omits free
+ * text.
+ */
 async function environmentValues({ client, signal }: Cli): Promise<readonly string[] | undefined> {
   const values = new Set<string>();
   try {
@@ -92,13 +95,13 @@ async function environmentValues({ client, signal }: Cli): Promise<readonly stri
       after = page.next;
     }
   } catch {
-    // No server answers. That is the usual reason to make a bundle, and `examine` has reported it.
+    // No server is responding. That is a common reason to create a bundle, and `examine` has already reported it.
     signal.throwIfAborted();
     return await localValues();
   }
 }
 
-/** The values in this host's containers, from its engine, because the agent's log could repeat those. */
+/** Reads the environment values of this host's containers from the engine, since the agent's log could contain them. */
 async function localValues(): Promise<readonly string[] | undefined> {
   try {
     const ids = (await run('docker', ['ps', '-aq', '--filter', 'label=skep.cluster']))
@@ -113,7 +116,7 @@ async function localValues(): Promise<readonly string[] | undefined> {
     );
     return values.size > valuesMax ? undefined : [...values];
   } catch {
-    // The bundle then leaves out free text, and says so.
+    // The bundle then omits free text and notes the omission.
     return undefined;
   }
 }
@@ -158,7 +161,7 @@ and anything labelled as a password, secret, token or key were replaced with [re
 ${left}`;
 }
 
-/** The text of this part, or why it is missing. */
+/** Returns the text, or a placeholder with the error. */
 async function attempt(work: () => Promise<string>): Promise<string> {
   try {
     return await work();
@@ -184,7 +187,7 @@ async function events({ client, signal }: Cli): Promise<unknown> {
   return (await client.call('listEvents', { query: { limit: eventsMax } }, { signal })).rows;
 }
 
-/** The end of a file, from the beginning of a line. */
+/** Reads the end of a file, starting at a line boundary. */
 async function tail(path: string): Promise<string> {
   const file = await open(path, 'r');
   try {

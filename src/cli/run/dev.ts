@@ -1,4 +1,4 @@
-/** The cluster of `skep dev`: starts agents as child processes, waits until they answer, and cleans up at the end. */
+/** Runs the `skep dev` cluster: starts agents as child processes, waits until they are ready and cleans up on exit. */
 
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -25,7 +25,7 @@ export interface DevOptions {
 const readyWithinMs = 60_000;
 const stopGraceMs = 15_000;
 
-/** Runs until SIGINT or SIGTERM; the exit status. */
+/** Runs until SIGINT, SIGTERM or SIGHUP, then returns the exit status. */
 export async function runDev(options: DevOptions): Promise<number> {
   const stop = new AbortController();
   for (const name of ['SIGINT', 'SIGTERM', 'SIGHUP'] as const) process.on(name, () => askToStop(stop));
@@ -57,7 +57,7 @@ export async function runDev(options: DevOptions): Promise<number> {
   }
 }
 
-/** If a second Ctrl-C ended the process, agents and containers would stay behind. So it only prints a message. */
+/** A second Ctrl-C only prints a message, since exiting would leave agents and containers behind. */
 function askToStop(stop: AbortController): void {
   if (stop.signal.aborted) say(`Still stopping. This takes at most ${stopGraceMs / 1_000} s.`);
   stop.abort();
@@ -67,7 +67,7 @@ function say(line: string): void {
   process.stderr.write(`${line}\n`);
 }
 
-/** Resolves with the cluster's id when every cell is present and a server leads. */
+/** Resolves with the cluster ID once every cell is connected and a leader is elected. */
 async function untilReady(cluster: LocalCluster, signal: AbortSignal): Promise<string> {
   const deadline = systemClock.monotonic() + readyWithinMs;
   let reason = 'no response yet';
@@ -89,8 +89,8 @@ async function untilReady(cluster: LocalCluster, signal: AbortSignal): Promise<s
 }
 
 /**
- * What is still missing; undefined when nothing is. All servers must vote, because somebody may kill the leader as
- * soon as this says "Ready".
+ * Returns what the cluster is still waiting for, if anything. All servers must be voters, because the user may kill the
+ * leader right after "Ready".
  */
 function missingOf(cluster: LocalCluster, { leader, cells, servers, problems }: Status): string | undefined {
   const wanted = cluster.agents.filter((agent) => agent.isServer).length;
@@ -115,7 +115,7 @@ async function statusOf(agent: LocalAgent, signal: AbortSignal) {
   }
 }
 
-/** If an agent ended by itself, that is the reason to report. */
+/** Throws if an agent exited unexpectedly, since that is the real cause. */
 function throwIfEnded(cluster: LocalCluster): void {
   for (const agent of cluster.agents) {
     const child = agent.process;
@@ -136,12 +136,12 @@ function announce(cluster: LocalCluster, options: DevOptions): void {
   say('Ctrl-C stops the cluster and removes its containers.');
 }
 
-/** How to call this program: a checkout is not in PATH. */
+/** The command for running this program, since a checkout is not on the PATH. */
 function commandOf(main: string): string {
   return main.endsWith('/src/cli/main.ts') ? join(dirname(main), '../../bin/skep') : 'skep';
 }
 
-/** Waits for the signal. Reports an agent that ends before; throws when it was the last one. */
+/** Waits for the signal. Reports agents that exit early, and throws once all have exited. */
 async function untilEnd(cluster: LocalCluster, signal: AbortSignal): Promise<void> {
   const { promise, resolve, reject } = Promise.withResolvers<void>();
   signal.addEventListener('abort', () => resolve(), { once: true });

@@ -1,6 +1,6 @@
 /**
- * `skep doctor`: checks hosts and cluster. Each finding has a verdict, a value and, if something is wrong, what to
- * type.
+ * `skep doctor`: checks the hosts and the cluster. Each finding has a verdict, a value and, for problems, a suggested
+ * fix.
  */
 
 import { resolve } from 'node:path';
@@ -84,7 +84,7 @@ const colours: Readonly<Record<CheckLevel, Colour>> = {
 
 function printGroups(cli: Cli, { groups }: Examination, counts: Counts): void {
   for (const { name, checks } of groups) {
-    // There may be a thousand cells. For each cell it shows only problems, and the number of checks that are ok.
+    // There may be a thousand cells, so show only their problems and a count of passed checks.
     const shown = name.startsWith('cell ') ? checks.filter(({ verdict }) => verdict !== 'ok') : checks;
     const hidden = checks.length - shown.length;
     const note = hidden === 0 ? '' : `  ${hidden} ok`;

@@ -1,6 +1,6 @@
 /**
- * Finds what `skep doctor` reports: about this host (even if its agent is down), about each server as it answers
- * itself, and about the cluster as one server sees it. If something does not answer, that is a finding, not an error.
+ * Collects `skep doctor` findings for this host (even if its agent is down), each server (queried directly) and the
+ * cluster (as one server sees it). An unresponsive component is a finding, not an error.
  */
 
 import { existsSync, readFileSync } from 'node:fs';
@@ -38,7 +38,7 @@ export interface CheckGroup {
 export interface Examination {
   readonly at: number;
   readonly groups: readonly CheckGroup[];
-  /** The status from one server; undefined when none answers. */
+  /** The status from one server, or undefined if none responds. */
   readonly status: Status | undefined;
   readonly cells: readonly CellView[];
   readonly config: AgentConfig | undefined;
@@ -47,7 +47,7 @@ export interface Examination {
 const doctorDeadlineMs = 20_000;
 const statusDeadlineMs = 5_000;
 
-/** @param configPath settings of this host's agent; undefined: the usual file */
+/** @param configPath the local agent's configuration file, or undefined for the default */
 export async function examine(given: Cli, configPath: string | undefined): Promise<Examination> {
   const { config, problem } = configOf(configPath);
   const cli = toOwnAgent(given, config);
@@ -71,7 +71,7 @@ export async function examine(given: Cli, configPath: string | undefined): Promi
   for (const { cellId, checks } of await askCellDoctors({ client, clock: io.clock, signal }, ids)) {
     const server = groups.find(({ name }) => name === `server ${cellId}` && answered.has(name));
     if (server !== undefined) {
-      // Only the cell of a host knows about its services.
+      // Only the host's cell reports the service networking checks.
       const network = checks.filter(({ id }) => id.startsWith('network.'));
       groups[groups.indexOf(server)] = { ...server, checks: [...server.checks, ...network] };
       continue;
@@ -112,7 +112,10 @@ function configOf(path: string | undefined): { config?: AgentConfig; problem: st
   }
 }
 
-/** An agent that is not root has its socket elsewhere. A server or a context that the user names comes first. */
+/**
+ * Uses the local agent's socket, which is elsewhere for a non-root agent. An explicit server or context takes
+ * precedence.
+ */
 function toOwnAgent(cli: Cli, config: AgentConfig | undefined): Cli {
   const { flags, context, io } = cli;
   const isNamed = Boolean(flags.server ?? context ?? io.env['SKEP_SERVER']);
@@ -126,7 +129,7 @@ function toOwnAgent(cli: Cli, config: AgentConfig | undefined): Cli {
   };
 }
 
-/** The certificate of this command; none on the local socket. */
+/** Checks the context's client certificate. The local socket uses none. */
 function ownContext({ context, io }: Cli): Check[] {
   if (context === undefined) return [];
   const { certificate, renewAt } = context.context;
@@ -139,9 +142,9 @@ interface ClusterAnswer {
   readonly cells: readonly CellView[];
   readonly offsetMs: number;
   readonly errorMs: number;
-  /** Why no server answers. */
+  /** Why no server responded. */
   readonly failure: string;
-  /** The agent of this host answered that it is no server. */
+  /** The local agent responded but is not a server. */
   readonly isCellOnly: boolean;
 }
 
@@ -165,7 +168,7 @@ async function askCluster({ client, context, io, signal }: Cli): Promise<Cluster
     return { status, cells, offsetMs, errorMs: (answered - asked) / 2, failure: '', isCellOnly: false };
   } catch (error) {
     signal.throwIfAborted();
-    // The cluster works, and refuses this user. That is no fault of this host.
+    // The cluster is up but denies this user, which is not a problem with this host.
     if (context !== undefined && error instanceof SkepError && error.code === 'Unauthorized') throw error;
     const isCellOnly = error instanceof SkepError && error.field === cellOnlyField;
     const hint = isCellOnly ? `; ${error.hint}` : '';
@@ -216,7 +219,10 @@ async function serverGroup(
   }
 }
 
-/** A user of the local socket is known only to this server. The others know this host, if we may read its key. */
+/**
+ * Only this server can authenticate a local socket user. For other servers, use the host's certificate if its key is
+ * readable.
+ */
 function wayTo(cli: Cli, config: AgentConfig | undefined, apiAddress: string, isAsked: boolean): Address {
   const way = anotherServer(cli.address, apiAddress);
   if (!('socketPath' in way)) return way;
@@ -230,7 +236,7 @@ interface HostQuestion {
   readonly config: AgentConfig | undefined;
   /** Why the settings cannot be used. */
   readonly problem: string;
-  /** Why the API does not answer. */
+  /** Why the API did not respond. */
   readonly failure: string;
   readonly isCellOnly: boolean;
 }
@@ -274,7 +280,7 @@ function agentPid({ dataDir }: AgentConfig): number | undefined {
     const pid = Number(readFileSync(join(dataDir, 'agent.pid'), 'utf8').trim());
     return existsSync(`/proc/${pid}/limits`) ? pid : undefined;
   } catch {
-    // No agent runs here, or we may not see it. The checks then use the limits of this process.
+    // No agent is running or visible, so the checks use this process's limits.
     return undefined;
   }
 }

@@ -2,7 +2,7 @@ import { setImmediate } from 'node:timers/promises';
 import { expect, test } from 'vitest';
 import { holdWarnings } from './held-warnings.ts';
 
-test('a warning of Node waits until the screen has been given back, and the next is printed as ever', async () => {
+test('holds Node warnings until released, then prints new ones normally', async () => {
   const printed: string[] = [];
   const print = ({ message }: Error): void => void printed.push(message);
   process.on('warning', print);

@@ -1,12 +1,9 @@
-/**
- * Node prints warnings to standard error, and so across the terminal UI. This keeps them back until the UI has
- * closed.
- */
+/** Holds Node's warnings until the terminal UI closes, since printing them would corrupt the screen. */
 
 const heldMax = 20;
 
 export interface HeldWarnings {
-  /** Lets Node print again. Returns the first warnings that it kept back. */
+  /** Restores normal printing and returns up to `heldMax` held warnings. */
   release(): readonly string[];
 }
 

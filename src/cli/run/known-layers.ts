@@ -1,4 +1,4 @@
-/** The hashes and sizes of the layers that this user has sent. Without the file, a push only reads more. */
+/** Caches the hashes and sizes of layers this user has pushed. Without the cache, a push just reads more data. */
 import { mkdir, readFile, writeFile } from 'node:fs/promises';
 import { homedir } from 'node:os';
 import { dirname, join } from 'node:path';
@@ -31,6 +31,6 @@ export async function keepKnownLayers(known: KnownLayers): Promise<void> {
     await mkdir(dirname(path()), { recursive: true, mode: 0o700 });
     await writeFile(path(), JSON.stringify([...known].slice(-keptMax)));
   } catch {
-    // A job of a CI may have no home.
+    // A CI job may have no home directory.
   }
 }

@@ -13,8 +13,7 @@ import { buildProgram, checkVerb, sortWords } from './program.ts';
 
 /**
  * Returns the exit status.
- *
- * @param earlier what the command that has handed over to this one had before its verb
+ * @param earlier the project flags of the command that delegated to this one
  */
 export async function runLine(
   argv: readonly string[],

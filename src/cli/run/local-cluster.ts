@@ -15,7 +15,7 @@ import type { AgentConfigInput } from '../../daemon/core/agent-config.ts';
 import { withPort } from '../../model/address.ts';
 
 export interface LocalClusterOptions {
-  /** Holds a directory for each agent. The caller creates and removes it. */
+  /** The parent of each agent's directory. The caller creates and removes it. */
   readonly folder: string;
   readonly cells: number;
   readonly servers: number;
@@ -80,7 +80,7 @@ export function createLocalCluster(options: LocalClusterOptions): LocalCluster {
       await Promise.all(agents.map((agent) => stopAgent(agent, kill, options.clock, graceMs)));
       for (const agent of agents) {
         killEtcd(agent);
-        // They may lie outside the directory, which the caller removes.
+        // Secrets may be stored outside the directory that the caller removes.
         const secrets = secretDirectory({ socket: agent.socket, dataDir: join(agent.folder, 'data') });
         for (const owner of secrets.owners()) secrets.remove(owner);
       }
@@ -106,7 +106,7 @@ function layOut(options: LocalClusterOptions, index: number): LocalAgent {
   };
 }
 
-/** The cells share the memory of one machine, so each offers only its part. */
+/** The cells share one machine's memory, so each advertises only its share. */
 function settingsOf(agent: LocalAgent, first: LocalAgent, options: LocalClusterOptions): AgentConfigInput {
   const shareMb = Math.max(256, Math.floor(((totalmem() / 2 ** 20) * 0.8) / options.cells));
   return {
@@ -117,7 +117,7 @@ function settingsOf(agent: LocalAgent, first: LocalAgent, options: LocalClusterO
     ports: options.ports,
     server: agent.isServer,
     join: agent === first ? [] : [first.api],
-    // This is loopback on one machine: everybody who can connect may do everything anyway.
+    // Loopback only: anyone who can connect has full access anyway.
     insecure: true,
     ...options.settings,
     cell: { memoryMb: shareMb, ...options.settings?.cell },
@@ -131,14 +131,13 @@ function startAgent(agent: LocalAgent, program: readonly string[]): void {
   try {
     agent.process = spawn(command, [...args, 'agent', '--config', agent.configPath], {
       stdio: ['ignore', log, log],
-      // packaging/skep.service says why.
+      // See packaging/skep.service for these settings.
       env: {
         ...process.env,
         MALLOC_ARENA_MAX: '2',
         NODE_OPTIONS: `--max-semi-space-size=4 ${process.env['NODE_OPTIONS'] ?? ''}`,
       },
-      // In a process group of its own. So Ctrl-C in the terminal reaches only the parent, which stops the agents in
-      // order.
+      // Use a separate process group, so Ctrl-C reaches only the parent, which stops the agents cleanly.
       detached: true,
     });
   } finally {

@@ -3,7 +3,7 @@ import { engineStatus } from '../../agent/docker/docker-errors.ts';
 import type { LocalEngine } from '../local-engine.ts';
 import { userEngine } from './user-engine.ts';
 
-/** The engine kills a container when its own time to stop is over. */
+/** Generous, since the engine kills a container after its own stop timeout. */
 const stopDeadlineMs = 900_000;
 
 function unlessDone(error: unknown): void {
@@ -16,7 +16,7 @@ export async function localEngine(signal: AbortSignal): Promise<LocalEngine> {
     get: (path) => engine.getJson({ what: `read ${path.split('?')[0]}`, signal }, path),
     updateService: ({ ID, Version }, spec) =>
       engine.call({ what: `update service ${spec.Name}`, signal }, async (docker, abortSignal) => {
-        // Sent separately. Otherwise docker-modem also puts the variables into the URL.
+        // Pass the query and body separately, or docker-modem also puts environment variables in the URL.
         await docker.getService(ID).update({ _query: { version: Version.Index }, _body: spec, abortSignal });
       }),
     stop: (id, isForGood) =>

@@ -1,4 +1,4 @@
-/** Opens what `skep image push` and `skep image load` send. */
+/** Opens the image source for `skep image push` and `skep image load`. */
 import { open, stat } from 'node:fs/promises';
 import { addAbortSignal, type Readable } from 'node:stream';
 import { readArchive } from '../../agent/docker/image-archive.ts';
@@ -16,7 +16,7 @@ export const openImages: Io['openImages'] = async (from, signal) => {
   if ('image' in from) return await fromEngine(from.image, folder, signal);
   const isInput = from.file === '-';
   const stream = isInput ? process.stdin : await openFile(from.file);
-  // The reader gets the error too, but may not have begun.
+  // Avoid an unhandled error before the reader starts. The reader still receives it.
   addAbortSignal(signal, stream).on('error', () => undefined);
   try {
     return await readArchive(stream, isInput ? 'standard input' : from.file, folder);

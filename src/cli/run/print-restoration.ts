@@ -1,4 +1,4 @@
-/** Prints what a restore did, and what the operator must type next. */
+/** Prints the result of a restore and the next steps. */
 
 import { plural } from '../../base/core/text.ts';
 import type { AgentConfig } from '../../daemon/core/agent-config.ts';
@@ -16,10 +16,10 @@ interface RejoinOptions {
   readonly others: readonly string[];
 }
 
-/** The commands, in the order in which to type them. */
+/** Lists the commands to run, in order. */
 export function rejoinLines({ config, others }: RejoinOptions): string[] {
   const own = withPort(config.address, config.ports.api);
-  // In YAML a bracket would begin a list.
+  // Quote IPv6 addresses, since a bracket starts a list in YAML.
   const api = own.startsWith('[') ? `'${own}'` : own;
   const start = [
     '',

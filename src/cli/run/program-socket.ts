@@ -1,11 +1,11 @@
-/** A connection that is the standard input and output of a program. */
+/** A socket backed by a program's stdin and stdout. */
 import { type ChildProcessWithoutNullStreams, spawn } from 'node:child_process';
 import type { Socket } from 'node:net';
 import { Duplex } from 'node:stream';
 
 const stderrMaxChars = 4_096;
 
-/** It has what Node's HTTP agent needs of a socket. When the program fails, its error is `failure(stderr)`. */
+/** Implements the socket methods that Node's HTTP agent needs. If the program fails, the error is `failure(stderr)`. */
 export class ProgramSocket extends Duplex {
   readonly #child: ChildProcessWithoutNullStreams;
 
@@ -17,7 +17,7 @@ export class ProgramSocket extends Duplex {
       stderr = (stderr + text).slice(-stderrMaxChars);
     });
     child.stdout.on('data', (chunk: Buffer) => this.push(chunk) || child.stdout.pause());
-    // Its status says why it reads no more.
+    // Ignore write errors. The exit status reports the cause.
     child.stdin.on('error', () => undefined);
     child.on('error', (error) => this.destroy(error));
     child.on('close', (status) => (status === 0 ? this.push(null) : this.destroy(failure(stderr))));
@@ -43,12 +43,12 @@ export class ProgramSocket extends Duplex {
     for (const handle of [this.#child, ...this.#pipes()]) handle.ref();
   }
 
-  /** An unused connection does not keep this process alive. The program then sees the end of its input. */
+  /** An idle connection must not keep this process alive. On exit, the program sees EOF on stdin. */
   unref(): void {
     for (const handle of [this.#child, ...this.#pipes()]) handle.unref();
   }
 
-  /** It stays open while it is unused: each new one may be a new login over SSH. */
+  /** No idle timeout, since each new connection may require an SSH login. */
   setTimeout(): void {}
 
   setKeepAlive(): void {}

@@ -1,4 +1,4 @@
-/** From the typed words to the command that reads them. Only the module of that command is loaded. */
+/** Routes the arguments to a command, loading only that command's module. */
 
 import { SkepError } from '../../base/core/errors.ts';
 import { didYouMean } from '../../base/core/words.ts';
@@ -23,7 +23,7 @@ export function checkVerb(verbs: readonly Verb[], verb: string | undefined): voi
   throw new SkepError('InvalidRequest', `unknown command "${verb}"`, { hint });
 }
 
-/** `skep` with these of its commands. None of them ends the process, or prints without `io`. */
+/** Builds `skep` with the `wanted` commands. They never exit the process and print only through `io`. */
 export async function buildProgram(
   host: Host,
   verbs: readonly Verb[],
@@ -47,13 +47,13 @@ export async function buildProgram(
       .exitOverride((error) => {
         throw wrongUse(command, error);
       })
-      // `main` prints a wrong use like every other error.
+      // `main` prints usage errors like any other error.
       .configureOutput({ writeOut: (text) => void io.stdout.write(text), outputError: () => undefined });
   }
   return program.action(() => program.outputHelp());
 }
 
-/** Flags of every command may stand before the verb, too. This moves them behind it, and takes Compose's out. */
+/** Moves leading global flags after the command name and extracts Compose flags. */
 export function sortWords(
   verbs: readonly Verb[],
   argv: readonly string[],
@@ -84,11 +84,11 @@ export function sortWords(
 
 function isNested(verbs: readonly Verb[], verb = '', next = '-'): boolean {
   const commands = verbs.find(({ name }) => name === verb)?.commands;
-  // Behind `console` there may be a name instead.
+  // `console` may be followed by a name instead of a subcommand.
   return commands !== undefined && (verb === 'console' ? commands.includes(next) : !next.startsWith('-'));
 }
 
-/** `hosts` is `host ls`, and so is `hosts ls`. */
+/** Expands both `hosts` and `hosts ls` to `host ls`. */
 function expandAlias(verbs: readonly Verb[], typed: readonly string[]): readonly string[] {
   const [first = '', ...rest] = typed;
   const own = otherNames(verbs).get(first)?.split(' ');

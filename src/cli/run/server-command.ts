@@ -1,4 +1,6 @@
-/** `skep server`: its commands, and `recover`, which works on the server's own host while the agent is stopped. */
+/**
+ * Registers the `skep server` subcommands, including `recover`, which runs on the server while its agent is stopped.
+ */
 
 import { plural } from '../../base/core/text.ts';
 import { loadHostConfig } from '../../daemon/agent-config-file.ts';

@@ -1,4 +1,4 @@
-/** Makes the SSH key for a target on SFTP, and has the operator confirm the key of its server. */
+/** Generates the SSH key for an SFTP target and prompts the operator to verify the server's host key. */
 import { hash } from 'node:crypto';
 import { join } from 'node:path';
 import { SkepError } from '../../base/core/errors.ts';
@@ -11,7 +11,7 @@ import type { KeyFlags } from '../volumes/backup-flags.ts';
 
 type Sftp = Extract<BackupTarget, { kind: 'sftp' }>;
 
-/** The files for `--ssh-key` and `--host-key`. Those that the flags do not name are made in `folder`, and used again. */
+/** Returns the files for `--ssh-key` and `--host-key`. Files not given are created in `folder` and reused later. */
 export async function sftpFiles(
   cli: Cli,
   target: Sftp,
@@ -43,7 +43,7 @@ function fingerprintOf(line: string): string {
   return `SHA256:${hash('sha256', Buffer.from(key, 'base64'), 'base64').replace(/=+$/, '')} (${type})`;
 }
 
-/** `--yes` does not confirm it: nobody would have compared anything. */
+/** `--yes` does not skip this prompt, since the user must actually compare the fingerprints. */
 async function confirmedHostKey(cli: Cli, { host, port }: Sftp, folder: string): Promise<string> {
   const file = join(folder, `skep-backup-${host}-${port}.pub`);
   if (cli.io.exists(file)) return file;

@@ -1,9 +1,9 @@
-/** The terminal UI shows the whole cluster, so it would wait for ever for a user of one application. */
+/** The terminal UI shows the whole cluster, so it would hang for an application-scoped user. */
 import { closedTo } from '../../api/access.ts';
 import { certificateFacts } from '../../base/node/x509-facts.ts';
 import type { NamedContext } from '../core/context.ts';
 
-/** It asks no server, because the UI must open while they are away. */
+/** Checks the certificate locally, because the UI must open even when the servers are down. */
 export function refuseLimited(named: NamedContext | undefined): void {
   const identity = named && certificateFacts(named.context.certificate).identity;
   if (identity?.application !== undefined) throw closedTo(identity);

@@ -1,4 +1,4 @@
-/** Certificates of a UI that is open for long: renewed in their time, problems told when the screen is given back. */
+/** A long-running UI renews its certificates on time and reports failures after it closes. */
 import { expect, test } from 'vitest';
 import { virtualClock } from '../../../test/kit/virtual-clock.ts';
 import type { Context } from '../core/context.ts';
@@ -35,7 +35,7 @@ function fixture(renewAt: number) {
   return { clock, asked, said, clients };
 }
 
-test('is renewed when it is due, again after a failure, which is told at the end of the screen', async () => {
+test('retries a failed renewal and reports the error when the UI closes', async () => {
   const { clock, asked, said, clients } = fixture(3_600_000);
   await clock.advance(3_000_000);
   expect(asked).toEqual([]);

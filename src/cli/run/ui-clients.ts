@@ -1,6 +1,6 @@
 /**
- * The clients of the terminal UI. Their certificates renew themselves, because the UI may stay open for longer than a
- * certificate is valid. Problems are printed after the UI has closed.
+ * API clients for the terminal UI. Certificates renew automatically, because the UI may outlive them. Problems are
+ * printed after the UI closes.
  */
 
 import type { Timer } from '../../base/clock.ts';
@@ -11,7 +11,7 @@ import { type ContextRenewal, contextRenewal } from '../context-renewal.ts';
 import type { NamedContext } from '../core/context.ts';
 import type { Io } from '../io.ts';
 
-/** The first check is soon after the screen appears. Mostly a check only looks at the clock. */
+/** The first check runs shortly after startup. Most checks only compare the time. */
 const firstMs = 5_000;
 const everyMs = 10 * 60_000;
 
@@ -21,7 +21,7 @@ export class UiClients {
   readonly #io: UiIo;
   readonly #signal: AbortSignal;
   readonly #renewals = new Map<string, ContextRenewal>();
-  /** By context: why the last renewal failed. */
+  /** The last renewal error for each context. */
   readonly #notes = new Map<string, string>();
   #timer: Timer;
 

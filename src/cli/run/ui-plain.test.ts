@@ -39,14 +39,14 @@ async function printed(view: string, watch = false): Promise<readonly string[]> 
   return text.trimEnd().split('\n');
 }
 
-test('a list is its totals and a line for each row, however many there are', async () => {
+test('prints a list as its totals followed by every row', async () => {
   const lines = await printed('instances');
   expect(lines).toHaveLength(12_001);
   expect(lines[0]).toMatch(/^12,000 instances: .*RUNNING/);
   expect(lines).toContainEqual(expect.stringMatching(/^payments-worker\/18: CRASHED, ready no/));
 });
 
-test('a filter and a name are taken as after the colon', async () => {
+test('accepts the same view and filter syntax as the : prompt', async () => {
   const lines = await printed('lrps /search-indexer');
   expect(lines[0]).toMatch(/^1 of 60 LRPs/);
   expect(lines[1]).toMatch(/^search-indexer-with-a-rather-long-name: degraded/);
@@ -61,13 +61,13 @@ test.each([
   'describe payments-worker',
   'why payments-worker/36',
   'tree',
-])('%s: nothing of it could move a cursor or is a border', async (view) => {
+])('%s contains no control characters or borders', async (view) => {
   const lines = await printed(view === 'instance' ? 'instances payments-worker/18' : view);
   expect(lines.length).toBeGreaterThan(2);
   expect(lines.join('')).not.toMatch(/\p{Cc}|\p{Bidi_Control}|[│─┌┐└┘]/u);
 });
 
-test('hostile names are printed as what they are', async () => {
+test('escapes control characters in names', async () => {
   const lines = await printed('lrps');
   expect(lines.some((line) => line.startsWith('bee🐝^[[31m:'))).toBe(true);
 });
@@ -77,14 +77,14 @@ test.each([
   ['scale web 3', /skep scale web 3/],
   ['celsl', /did you mean|lists/],
   ['shell web/0', /available views/],
-])('"%s" is refused, with what to use instead', async (view, hint) => {
+])('rejects "%s" and suggests an alternative', async (view, hint) => {
   await expect(printed(view)).rejects.toMatchObject({
     code: 'InvalidRequest',
     hint: expect.stringMatching(hint),
   });
 });
 
-test('only lists are watched', async () => {
+test('--watch requires a list view', async () => {
   await expect(printed('pulses', true)).rejects.toMatchObject({
     message: expect.stringMatching(/requires a list view/),
   });

@@ -33,12 +33,12 @@ export interface PlainOptions {
   readonly yaml: Yaml;
 }
 
-/** So large that nothing is cut off. */
+/** Large enough that nothing is truncated. */
 const size = { columns: 200, rows: 10_000 };
 const settings = { readOnly: false, theme: 'mono', times: 'age', wide: true, hidesPane: true } as const;
-/** Nobody listens to more changes than this at one time. */
+/** More changes at once would overwhelm a screen reader user. */
 const changesMax = 20;
-/** A page may want more data after it has got some. This is how often it may ask. */
+/** A page may request more data after receiving some. This limits the number of rounds. */
 const roundsMax = 3;
 
 /**
@@ -63,7 +63,7 @@ export async function runPlain(options: PlainOptions): Promise<number> {
   return 0;
 }
 
-/** What a command does once the cluster has said what its names mean. */
+/** Resolves a command's names through the cluster and returns its resulting effects. */
 async function withNames(
   { client, signal }: Cli,
   effects: readonly Effect[],
@@ -150,7 +150,7 @@ async function askView({ client, signal }: Cli, query: ViewQuery): Promise<ViewR
   return message;
 }
 
-/** The lines of a page with all its data, except measurements, which never end. */
+/** Renders a page with all its data except metrics, which stream indefinitely. */
 async function linesOf(cli: Cli, start: Page): Promise<readonly string[]> {
   const { client, signal, io } = cli;
   const status = await client.call('status', {}, { signal });
@@ -173,7 +173,7 @@ async function linesOf(cli: Cli, start: Page): Promise<readonly string[]> {
   return page.lines(context);
 }
 
-/** @param isMain the data that the page is about: without these there is no page. Other data may be missing. */
+/** @param isMain the page cannot render without this data, so errors are rethrown */
 async function dataOrBroken(cli: Cli, want: Want, isMain: boolean): Promise<Data | undefined> {
   try {
     return await dataOf(cli, want);
@@ -189,7 +189,7 @@ async function dataOf(cli: Cli, want: Want): Promise<Data | undefined> {
     case 'view':
       return { kind: 'view', message: await askView(cli, want.query) };
     case 'poll':
-      // The page made this input with the type of the route: see `poll` in core/page.ts.
+      // Safe cast: `poll` in core/page.ts builds this input with the route's type.
       return {
         kind: 'answer',
         value: await client.call(want.route, want.input as RouteInput<RouteName>, { signal }),
@@ -203,7 +203,7 @@ async function dataOf(cli: Cli, want: Want): Promise<Data | undefined> {
   }
 }
 
-/** Runs until Ctrl-C. Changes to another server when one fails, as the UI does, and says so. */
+/** Runs until Ctrl-C. Fails over to another server like the UI, and reports the switch. */
 async function watchList(cli: Cli, { kind, query }: List): Promise<number> {
   const { io, signal } = cli;
   const rng = seededRng(io.clock.now());

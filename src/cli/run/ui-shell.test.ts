@@ -1,4 +1,4 @@
-/** What the terminal UI believes of the commands of `skep`, against the commands themselves. */
+/** Checks the terminal UI's command table against the actual commands. */
 
 import { expect, test } from 'vitest';
 import { isReading } from '../../tui/core/app/shell-language.ts';
@@ -9,7 +9,7 @@ import { shellLanguage } from './ui-shell.ts';
 
 const io: Partial<Io> = { version: '0' };
 
-test.each(verbs)('$name has the commands that the table says', async ({ load, commands = [], reads }) => {
+test.each(verbs)('$name has the subcommands listed in the table', async ({ load, commands = [], reads }) => {
   const make = await load();
   const command = make({ io: io as Io, setExit: () => undefined });
   const names = command.commands.map((each) => each.name()).filter((name) => name !== 'help');
@@ -17,7 +17,7 @@ test.each(verbs)('$name has the commands that the table says', async ({ load, co
   if (typeof reads === 'object') expect(names).toEqual(expect.arrayContaining([...reads]));
 });
 
-test('flags are known a moment after they were first asked for', async () => {
+test('loads flags asynchronously on first request', async () => {
   const { flagsOf } = shellLanguage(io as Io, verbs);
   expect(flagsOf(['scale'])).toBeUndefined();
   await expect.poll(() => flagsOf(['scale'])).toContain('--detach');
@@ -25,7 +25,7 @@ test('flags are known a moment after they were first asked for', async () => {
   await expect.poll(() => flagsOf(['backup', 'nothing'])).toEqual([]);
 });
 
-test('a plural only reads, and takes no verb that changes something', () => {
+test('a plural alias is read-only and cannot run a mutating subcommand', () => {
   expect(isReading(shellLanguage(io as Io, verbs), ['users'])).toBe(true);
   expect(sortWords(verbs, ['users', 'revoke', 'ann']).words).toEqual(['user', 'ls', 'revoke', 'ann']);
 });

@@ -1,4 +1,4 @@
-/** What the terminal UI knows of the commands of `skep`, and how it runs them: each on a terminal of its own. */
+/** Describes the `skep` commands to the terminal UI and runs each in its own pseudo-terminal. */
 
 import { silentLog } from '../../base/log.ts';
 import type { ShellLanguage } from '../../tui/core/app/shell-language.ts';
@@ -11,7 +11,7 @@ import { subcommandOf } from '../usage.ts';
 import { otherNames, type Verb } from '../verbs.ts';
 import { buildProgram, sortWords } from './program.ts';
 
-/** Flags are read from the help of a command, whose module is loaded when somebody types its name. */
+/** A command's flags are loaded lazily when the user types its name. */
 export function shellLanguage(io: Io, verbs: readonly Verb[]): ShellLanguage {
   const known = new Map<string, readonly string[] | undefined>();
   return {
@@ -23,7 +23,7 @@ export function shellLanguage(io: Io, verbs: readonly Verb[]): ShellLanguage {
         known.set(name, undefined);
         readFlags(io, verbs, sortWords(verbs, words).words).then(
           (flags) => known.set(name, flags),
-          // Nobody can complete what cannot be loaded, and whoever runs it is told why.
+          // If loading fails, skip completion. Running the command reports the error.
           () => undefined,
         );
       }
@@ -32,7 +32,7 @@ export function shellLanguage(io: Io, verbs: readonly Verb[]): ShellLanguage {
   };
 }
 
-/** Every first word. */
+/** All top-level command names, including aliases. */
 const withOtherNames = (verbs: readonly Verb[]) => [
   ...verbs,
   ...[...otherNames(verbs)].map(([name, words]) => ({
@@ -54,7 +54,7 @@ async function readFlags(
   );
 }
 
-/** Variables with which `skep` in a shell reaches the cluster that this command reaches. */
+/** Environment variables that point a child `skep` at the same cluster. */
 export function clusterEnv({ flags }: Cli): Readonly<Record<string, string>> {
   const { server, context } = flags;
   if (context === undefined) return server === undefined ? {} : { SKEP_SERVER: server };
@@ -63,7 +63,7 @@ export function clusterEnv({ flags }: Cli): Readonly<Record<string, string>> {
   return { SKEP_CONTEXT: context, SKEP_SERVER: address ?? '' };
 }
 
-/** @param env what differs from our own environment */
+/** @param env overrides for the current environment */
 export const programs =
   (io: Io, env: Readonly<Record<string, string>> = {}): RunProgram =>
   async (args, { size, signal }) => {

@@ -1,4 +1,4 @@
-/** Puts the terminal UI together: terminal, pages, panes, files, clients. It is loaded only when the UI opens. */
+/** Wires up the terminal UI: terminal, pages, panes, files and clients. Loaded only when the UI opens. */
 
 import { hostname } from 'node:os';
 import { seededRng } from '../../base/core/rng.ts';
@@ -45,7 +45,7 @@ export interface UiOptions {
   readonly problems: readonly string[];
 }
 
-/** Resolves with the exit status. Without a terminal it throws `InvalidRequest`, which says what to use instead. */
+/** Resolves with the exit status. Without a terminal, throws `InvalidRequest` suggesting an alternative. */
 export async function runUi(options: UiOptions): Promise<number> {
   const { cli, files, keymap, yaml } = options;
   const { io } = cli;
@@ -63,9 +63,9 @@ export async function runUi(options: UiOptions): Promise<number> {
     wide,
   };
   const pages = allPages({ yaml, linear: lazyLinear() });
-  // Not a secret. It only spreads the retries of many terminals.
+  // Not security sensitive: this only adds jitter to retries across terminals.
   const rng = seededRng(io.clock.now() ^ process.pid);
-  // The client of the command would print to standard error, across the screen, when an answer may be old.
+  // The command's own client would print stale-data warnings over the UI.
   const clients = new UiClients(io, cli.signal);
   const named = cli.context;
   const first = clients.client(cli.address, named);
@@ -119,7 +119,9 @@ export async function runUi(options: UiOptions): Promise<number> {
   });
 }
 
-/** ssh may ask only now, before the UI has the screen. The UI shows a failure, as it does for a server that is down. */
+/**
+ * Logs in before the UI takes over the screen, while ssh can still prompt. The UI shows a failure like a server outage.
+ */
 async function logInFirst({ address, signal }: Cli): Promise<void> {
   if ('tls' in address) await address.tunnel?.ready(signal).catch(() => signal.throwIfAborted());
 }
@@ -176,7 +178,7 @@ function lazyCharts(): Charts {
   };
 }
 
-/** Makes each theme only once, because every frame asks for it. The terminal may turn out to be able to show less. */
+/** Caches themes, since every frame needs one. Rebuilds a theme if the detected terminal features change. */
 function themes(terminal: Terminal): (name: string) => Theme {
   const made = new Map<string, Theme>();
   return (name) => {

@@ -14,13 +14,13 @@ const hint = "check that 'docker info' works. 'docker context ls' shows which en
 
 let shared: Engine | undefined;
 
-/** One for the whole command, so that it keeps its connections. */
+/** Shared across the command, so connections are reused. */
 export async function userEngine(signal: AbortSignal): Promise<Engine> {
   shared ??= connectEngine({ address: await findUserEngine(signal), clock: systemClock, log: silentLog });
   return shared;
 }
 
-/** Only `docker` knows what DOCKER_HOST, DOCKER_CONTEXT and its own files mean together. */
+/** Delegates to `docker`, which alone knows how DOCKER_HOST, DOCKER_CONTEXT and its config files interact. */
 async function findUserEngine(signal: AbortSignal): Promise<EngineAddress> {
   const context = await askDocker(['context', 'inspect', '--format={{.Endpoints.docker.Host}}'], signal);
   const host = context.stdout.trim();
@@ -54,13 +54,13 @@ function throughDocker(host: string): EngineAddress {
   };
 }
 
-/** The last line, without the command line of ssh that Docker puts before it. */
+/** Returns the last line, without the ssh command that Docker prepends. */
 function reasonIn(stderr: string): string {
   const last = stderr.trim().split('\n').at(-1) ?? '';
   return cleanLine(last.replace(/^.*\bstderr=(?=\S)/, ''), 400) || 'unknown error';
 }
 
-/** Both texts are empty when `docker` is not installed. */
+/** stdout and stderr are empty if `docker` is not installed. */
 function askDocker(args: readonly string[], signal: AbortSignal): Promise<ProgramOutput> {
   return runShortProgram('docker', args, { deadlineMs: askMaxMs, signal }).catch((error: unknown) => {
     signal.throwIfAborted();

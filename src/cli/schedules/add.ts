@@ -120,7 +120,7 @@ export function scheduleAddCommand(host: Host): Command {
 const refusal = (message: string, hint: string): SkepError =>
   new SkepError('InvalidRequest', message, { hint });
 
-/** Without quotes, the shell makes five words of it, and file names of its stars. */
+/** Detects an unquoted cron expression, which the shell splits into arguments and glob-expands. */
 function refuseSplitCron(cron: string): void {
   if (/^[\d*,/-]+$/.test(cron))
     throw refusal(

@@ -1,4 +1,4 @@
-/** Warns of the jobs inside instances that a command is about to stop. */
+/** Warns about jobs running inside instances that a command is about to stop. */
 
 import { endedJobText } from '../../api/schedules/schedule-text.ts';
 import { allPages } from '../../client/pages.ts';

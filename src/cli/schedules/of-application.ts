@@ -1,4 +1,4 @@
-/** What `skep down` does to schedules. */
+/** Reports how `skep down` affects schedules. */
 import { serviceOf } from '../../model/schedule.ts';
 import type { Cli } from '../cli.ts';
 
@@ -7,7 +7,7 @@ export async function tellLostSchedules(
   application: string,
   guids: readonly string[],
 ): Promise<void> {
-  // An older server has none.
+  // Older servers do not support schedules.
   const { rows } = await cli.client.call('listSchedules', {}, cli).catch(() => ({ rows: [] }));
   const own = rows.filter((one) => one.application === application);
   const left = rows.filter(

@@ -1,4 +1,4 @@
-/** `skep schedule`, in this process. */
+/** In-process tests of `skep schedule`. */
 import { expect, test } from 'vitest';
 import { buildDesired } from '../../../test/kit/builders.ts';
 import { cliFixture } from '../../../test/kit/cli/cli-fixture.ts';
@@ -14,7 +14,7 @@ async function withWeb(): Promise<void> {
   await fixture.api.seed({ puts: [put(desiredKey(web.guid), web)] });
 }
 
-test('add takes the flags of task run, and set changes only what it names', async () => {
+test('add accepts the flags of task run, and set changes only the given settings', async () => {
   const added = await skep(
     'add night hourly app:1 -e A=1 -m 1G --time-zone Asia/Tokyo --time-limit 1h --overlap -- job -x',
   );
@@ -32,7 +32,7 @@ test('add takes the flags of task run, and set changes only what it names', asyn
   expect([stored()?.timeLimitMs, stored()?.overlap]).toEqual([undefined, undefined]);
 });
 
-test('a run by hand is listed, and a removal names it', async () => {
+test('lists a manual run and mentions it when removing the schedule', async () => {
   await withWeb();
   await skep('add night daily --like web -- report');
   await skep('set night -- report --full');
@@ -54,7 +54,7 @@ test.each([
   ['add night daily --in web -e A=1 -- x', '--user is the only container option'],
   ['add night daily app:1 --start-within 1s', '--start-within'],
   ['set nigth --overlap', 'schedule "nigth" not found'],
-])('%s is refused', async (line, words) => {
+])('rejects %s', async (line, words) => {
   await withWeb();
   const { code, err } = await skep(line);
   expect([code === 0, err, stored()]).toEqual([false, expect.stringContaining(words), undefined]);

@@ -1,4 +1,4 @@
-/** `skep secret` and `skep file`: content that the cluster keeps in versions and gives to containers. */
+/** `skep secret` and `skep file`: versioned content that the cluster stores and provides to containers. */
 
 import { behindLines, inUse, usersOfVersion, userText, versionText } from '../../api/secrets/secret-text.ts';
 import { SkepError } from '../../base/core/errors.ts';
@@ -90,7 +90,7 @@ function setCommand(host: Host, kind: SecretKind): Command {
     .argument('<name>', 'name (letters, digits, ".", "_" and "-")')
     .option('--from-file <file>', 'read this file instead of standard input')
     .option('--allow-empty', 'allow an empty value')
-    // The usual refusal would repeat the value.
+    // The default error for extra arguments would echo the value.
     .allowExcessArguments()
     .plannable()
     .action((name: string, flags: SetFlags) =>
@@ -116,7 +116,7 @@ function refuseWords(kind: SecretKind, [name = '', ...more]: readonly string[]):
 
 async function set(cli: Cli, id: SecretId, flags: SetFlags): Promise<number> {
   const value = await readValue(cli, id, flags.fromFile);
-  // The command before the pipe has probably failed.
+  // Empty input usually means that the previous command in the pipeline failed.
   if (value.length === 0 && flags.allowEmpty !== true) {
     throw new SkepError('InvalidRequest', `the value of ${secretText(id)} is empty: nothing was changed`, {
       hint: `${howToSet(id)}. To store an empty value, add --allow-empty`,

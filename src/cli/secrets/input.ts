@@ -1,4 +1,4 @@
-/** Reads the value of a secret or file from standard input or a file, byte for byte. On a terminal it asks. */
+/** Reads a secret or file value verbatim from stdin or a file. On a terminal, prompts for a secret. */
 import { createReadStream } from 'node:fs';
 import { buffer } from 'node:stream/consumers';
 import { messageOf, SkepError } from '../../base/core/errors.ts';
@@ -25,7 +25,7 @@ export async function readValue(cli: Cli, id: SecretId, path: string | undefined
   }
 }
 
-/** Reads one byte more than the limit at most, because a device may have no end. */
+/** Reads at most one byte past the limit, since a device may never reach EOF. */
 async function readPath({ signal }: Cli, path: string): Promise<Buffer> {
   try {
     return await buffer(createReadStream(path, { end: secretMaxBytes, signal }));

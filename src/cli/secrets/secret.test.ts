@@ -25,7 +25,7 @@ test.each(['\uFEFFa = 1\r\nb = 2\r\n', ' no end ', 'a\0b\n\n'])('%j is kept byte
   expect((await skep('file cat db')).out).toBe(text);
 });
 
-test('the same value makes no version, and a rollback makes one', async () => {
+test('creates a version for a rollback but not for an unchanged value', async () => {
   expect((await skep('secret set db', ['one\n'])).err).toContain('trailing newline');
   expect((await skep('secret set db', ['one\n'])).out).toContain('nothing was changed');
   await skep('secret set db', ['two']);
@@ -34,7 +34,7 @@ test('the same value makes no version, and a rollback makes one', async () => {
   expect((await skep('secret history db')).out).toMatch(/\n3 \(same as 1\) .*\n2 .*\n1 /);
 });
 
-test('the largest value fits into a request', async () => {
+test('accepts a value of the maximum size', async () => {
   await skep('secret set db', ['x'.repeat(512_000)]);
   expect(await stored(1)).toHaveLength(512_000);
 });
@@ -57,7 +57,7 @@ test.each([
   ['run web app --secret a:/x --file b:/x', 'secret a and file b both target /x', ''],
   ['run web app --secret a,env=A -e A=1', 'both target $A', ''],
   ['task run job app --secret db,signal=HUP', 'cannot set a signal', ''],
-])('%s is refused: %s', async (words, reason, input) => {
+])('rejects %s: %s', async (words, reason, input) => {
   const { code, err } = await skep(words, [input]);
   expect(code).not.toBe(0);
   expect(err).toContain(reason);
@@ -65,7 +65,7 @@ test.each([
   expect(fixture.api.replica.state.secrets.size).toBe(0);
 });
 
-test('on a terminal it asks twice and shows nothing', async () => {
+test('prompts twice on a terminal without echoing', async () => {
   const run = fixture.start(['secret', 'set', 'db'], { terminal: true });
   run.stdin.type('wrong\x15hunterä\x7f2\r');
   await expect.poll(() => run.err.text).toContain('Confirm value');
@@ -88,7 +88,7 @@ test.each([
   expect(fixture.api.replica.state.secrets.size).toBe(0);
 });
 
-test('updates, differences and rollbacks deal in versions', async () => {
+test('update, diff and rollback track secret versions', async () => {
   for (const name of ['db', 'key']) await skep(`secret set ${name}`, ['one']);
   const made = await skep('run -d -n 0 web app --secret db:/db,uid=70 --secret key,env=KEY');
   expect(made.err).toContain("'docker inspect' shows them");

@@ -1,4 +1,4 @@
-/** Stores a new version of a secret or file, and watches how it reaches the LRPs that use it. */
+/** Stores a new version of a secret or file and follows its rollout to the LRPs that use it. */
 import type { SecretUserView, SecretView } from '../../api/secrets/secret-routes.ts';
 import { behindLines } from '../../api/secrets/secret-text.ts';
 import type { ProcessGuid } from '../../model/ids.ts';
@@ -22,7 +22,7 @@ export const requestFor = ({ kind, name }: SecretId) => ({ params: { name }, que
 export const findSecret = ({ client, signal }: Cli, id: SecretId): Promise<SecretView> =>
   client.call('getSecret', requestFor(id), { signal });
 
-/** Returns the exit status: that of the first LRP that did not get it. */
+/** Returns the exit status of the first LRP that failed to update, or 0. */
 export async function store(
   cli: Cli,
   id: SecretId,
@@ -63,7 +63,7 @@ async function reach(cli: Cli, id: SecretId, guid: string): Promise<number> {
     isDone: (now, waitedMs) => now?.state !== 'due' || waitedMs >= beginMs,
   });
   if (user === undefined) return exitCodes.done;
-  // Standard output has its result already.
+  // The result is already on stdout, so send progress to stderr.
   const watching: Cli = { ...cli, format: 'table', print: cli.note };
   if (user.state === 'updating')
     return await watchUpdate(watching, guid as ProcessGuid, { id: user.update ?? '' });

@@ -3,7 +3,7 @@ import { startApiServer } from '../../../test/kit/api-server.ts';
 import { runCli } from '../../../test/kit/cli/cli-run.ts';
 import { fakeMembers } from '../../../test/kit/store/fake-members.ts';
 
-test('defrag takes the servers in turn, the leader last', async () => {
+test('defrag processes servers one at a time, leader last', async () => {
   const members = fakeMembers('host-a', 'host-b', 'host-c');
   const api = await startApiServer({ members, memberStatuses: () => members.statuses() });
   onTestFinished(() => api.close());
@@ -21,19 +21,19 @@ async function removing(name: string, members = fakeMembers('host-a', 'host-b', 
   return { code: await run.code, err: run.err.text };
 }
 
-test('a name that is no server is refused before anybody is asked, with those that are', async () => {
+test('remove rejects an unknown name before prompting and lists the servers', async () => {
   expect(await removing('host-x')).toEqual({
     code: 3,
     err: 'skep: server "host-x" not found\n  hint: did you mean "host-a"? current servers: host-a, host-b, host-c\n',
   });
 });
 
-test('about a server the operator is asked', async () => {
+test('remove requires confirmation', async () => {
   const { code, err } = await removing('host-b');
   expect({ code, err }).toMatchObject({ code: 2, err: expect.stringMatching(/Remove server host-b\?/) });
 });
 
-/** The etcd of the second host has never started, so its member has no name. */
+/** etcd never started on the second host, so its member has no name. */
 function afterFailedJoin() {
   const members = fakeMembers('h1');
   const joining = { id: '2', server: '', learner: true, peerUrls: ['https://10.0.0.2:7402'], clientUrls: [] };
@@ -43,14 +43,14 @@ function afterFailedJoin() {
   };
 }
 
-test('after a failed join, the hint names the member that joined, and not a healthy server', async () => {
+test('after a failed join, the hint suggests the joining member instead of a healthy server', async () => {
   const { code, err } = await removing('h2', afterFailedJoin());
   expect(code).toBe(3);
   expect(err).toContain('skep server rm https://10.0.0.2:7402');
   expect(err).not.toContain('did you mean');
 });
 
-test('after a failed join, the doctor names the port that the host needs', async () => {
+test('after a failed join, doctor points to the peer port', async () => {
   const members = afterFailedJoin();
   const api = await startApiServer({ members, memberStatuses: () => members.statuses() });
   onTestFinished(() => api.close());

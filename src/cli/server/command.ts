@@ -1,5 +1,5 @@
 /**
- * `skep server ls|add|remove|auto|defrag`: which hosts are servers. `recover` works without a cluster, so it is in
+ * `skep server ls|add|remove|auto|defrag`: manages servers. `recover` works without a cluster, so it is in
  * cli/run/server-command.ts.
  */
 
@@ -196,7 +196,7 @@ async function remove(cli: Cli, name: string, force: boolean): Promise<number> {
   return await followChange(cli, change);
 }
 
-/** Refuses a wrong name before it asks the operator anything. Throws `ResourceNotFound` with the right names. */
+/** Rejects an unknown name before prompting. Throws `ResourceNotFound` listing the valid names. */
 function requireServer(name: string, rows: readonly ServerRow[]): void {
   const servers = rows.map(({ server }) => server);
   if (servers.includes(name)) return;

@@ -1,6 +1,4 @@
-/**
- * `skep server defrag`: makes the servers give unused space in their stores back to their disks, one after the other.
- */
+/** `skep server defrag`: reclaims unused etcd disk space, one server at a time. */
 
 import type { Defragmented } from '../../api/auth/server-shapes.ts';
 import { formatBytes } from '../../base/core/text.ts';
@@ -50,7 +48,7 @@ async function defragment(cli: Cli, names: readonly string[]): Promise<undefined
   if (isData(cli)) await printData(cli, done);
 }
 
-/** Followers come first, so that the lead changes only once. */
+/** Followers come first, so leadership changes only once. */
 async function everyServer({ client, signal }: Cli): Promise<string[]> {
   const { rows } = await client.call('listServers', {}, { signal });
   return rows.toSorted((a, b) => Number(a.isLeader) - Number(b.isLeader)).map(({ server }) => server);

@@ -18,18 +18,18 @@ interface Progress {
   readonly isOver?: boolean;
   /** What the change waits for. */
   readonly why?: string | undefined;
-  /** The error of a server that has removed itself. */
+  /** The connection error from a server that removed itself. */
   readonly silence?: string;
 }
 
-/** Returns the exit status. A server that removes itself stops answering: that is reported, but is not a failure. */
+/** Returns the exit status. A server that removes itself stops responding, which is reported but is not a failure. */
 export async function followChange(cli: Cli, change: QuorumChange): Promise<number> {
   const { client, signal } = cli;
   const { kind, server, at } = change;
   cli.note(
     `${kind === 'add' ? 'Adding' : 'Removing'} ${server}. You can also track progress with 'skep server ls'.`,
   );
-  // The record may name the next change before the restarts are over.
+  // Remember the result, since the next change may overwrite it before the restarts finish.
   let result: Result | undefined;
   const ask = async (): Promise<Progress> => {
     try {
@@ -51,7 +51,7 @@ export async function followChange(cli: Cli, change: QuorumChange): Promise<numb
     what: 'the server membership change',
     howToWatch: 'skep server ls',
     timeoutMs: patienceMs,
-    // The change itself may take the majority away for a while.
+    // The change itself may cause a temporary loss of quorum.
     patienceMs,
     everyMs: lookEveryMs,
     ask,
@@ -69,7 +69,7 @@ async function answers({ client, signal }: Cli): Promise<boolean> {
     await client.call('version', {}, { signal });
     return true;
   } catch {
-    // Any error means that it does not answer.
+    // Treat any error as no response.
     signal.throwIfAborted();
     return false;
   }

@@ -1,14 +1,17 @@
-/** After the revocation of a server each etcd restarts in turn. Until then a command may find the store away. */
+/** Revoking a server triggers a rolling etcd restart, during which the store may be unavailable. */
 import type { ServerRow, Servers } from '../../api/auth/server-shapes.ts';
 
-/** A server that was silent for so long before a command is no effect of that command. */
+/** A server unresponsive for this long before a command was not taken down by that command. */
 export const deadAfterMs = 30_000;
 
-/** Nothing waits for these. Otherwise nobody could remove one dead server of several. */
+/**
+ * Servers that were already down are not waited for. Otherwise, removing one of several dead servers would be
+ * impossible.
+ */
 export const silentBefore = (rows: readonly ServerRow[], at: number): string[] =>
   rows.flatMap(({ server, silentSince = at }) => (silentSince < at ? server : []));
 
-/** Says which restarts are still to come. No etcd restarts while the majority cannot spare it. */
+/** Lists pending restarts. etcd does not restart if that would break quorum. */
 export function dueRestarts({ rows, survives }: Servers, dead: readonly string[]): string[] {
   if (dead.length > 0 && survives === 0) return [];
   return rows

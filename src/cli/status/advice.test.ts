@@ -1,4 +1,7 @@
-/** Runs each command that a problem advises, in the state that has the problem. The states are in test/kit/problems. */
+/**
+ * Runs each problem's suggested commands in a cluster state that has the problem. The scenarios are in
+ * test/kit/problems.
+ */
 
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -27,7 +30,7 @@ vi.setConfig({ testTimeout: 120_000 });
 
 const scenarios: Scenarios = { ...hostScenarios, ...workScenarios, ...volumeScenarios };
 
-/** What the operator chooses where a hint leaves it open. */
+/** Values for the placeholders in hints. */
 const chosen: Readonly<Record<string, string>> = {
   HOST: 'b',
   'HOST…': 'b',
@@ -51,31 +54,31 @@ const needRealHost = [
   'user revoke',
 ];
 
-/** In `systemctl edit skep`, skep is no command. */
+/** Extracts `skep` commands, ignoring other uses of the word such as `systemctl edit skep`. */
 const commandsIn = (text: string): string[][] =>
   [...text.matchAll(/(?:^|: |&& |then )skep ([a-z].*?)(?=$|[,;] |\. | +#| &&)/g)].map(([, words = '']) =>
     words.split(' '),
   );
 
-/** A command that needs a value from the operator stands only in a text. */
+/** Commands with placeholders appear only in the text. */
 const commandsOf = ({ ways, hint }: FoundProblem): (readonly string[])[] =>
   ways?.flatMap(({ command, text }) => (command ? [command] : commandsIn(text))) ?? commandsIn(hint);
 
-/** Also the notices, which the list of `skep status` leaves out. */
+/** Includes the notices that `skep status` omits from its problem list. */
 async function allProblemsOf({ context, replica: { state }, signal }: ApiServer): Promise<FoundProblem[]> {
   return findProblems(context, state, await serverHealth(context, state, signal), Date.now());
 }
 
-/** No brain and no cell plays along. So a command has passed when it ends well, writes a record, or asks a cell. */
+/** No brain or cell is running, so a command passes if it succeeds, writes a record or contacts a cell. */
 async function refusalOf(api: ApiServer, command: readonly string[]): Promise<string | undefined> {
   const before = api.bbs.store.revision;
-  // The hosts of these states do not exist, so no command may find ssh.
+  // The scenarios' hosts do not exist, so keep ssh off the PATH.
   const run = runCli([...command, '--yes'], { server: api.socketPath, env: { PATH: '/nonexistent' } });
   let code: number | undefined;
   void run.code.then((ended) => {
     code = ended;
   });
-  // `skep why` of a broken route answers with status 1.
+  // `skep why` exits 1 for a broken route.
   const hasAnswered = () => code === 0 || (code === 1 && command[0] === 'why' && run.err.text === '');
   const hasPassed = () => hasAnswered() || api.bbs.store.revision > before || api.opened.length > 0;
   await until(() => code !== undefined || hasPassed());
@@ -85,7 +88,7 @@ async function refusalOf(api: ApiServer, command: readonly string[]): Promise<st
   return refusal;
 }
 
-test('each kind of problem has a state', () => {
+test('every kind of problem has a scenario', () => {
   expect(Object.keys(scenarios).sort()).toEqual(Object.keys(problemKinds).sort());
 });
 
@@ -117,7 +120,7 @@ test.each(cases)('the advice for %s works as printed', async (code, scenario) =>
   }
 });
 
-test('a lost host is one problem, with what it broke and the ways out', async () => {
+test('groups a lost host with its effects and fixes as one problem', async () => {
   const api = await startScenario({ records: [...lostHome, lrp('web', [crashedOn('a')])] });
   const groups = problemGroups((await api.client.call('status', {}, api)).problemList ?? []);
   expect(groups.map(({ cause, effects }) => [cause, ...effects].map(({ subject }) => subject))).toEqual([

@@ -1,4 +1,4 @@
-/** `skep audit`: shows from the event log who asked for what, and from where. */
+/** `skep audit`: shows who made which requests, and from where, based on the event log. */
 
 import type { EventRow } from '../../client/feeds.ts';
 import { retried } from '../../client/retry.ts';

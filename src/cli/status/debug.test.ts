@@ -1,4 +1,4 @@
-/** `skep debug state`, in this process, against an API with a store in memory. */
+/** In-process tests of `skep debug state` against an API with an in-memory store. */
 import { mkdtempSync, readFileSync, rmSync, statSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -36,13 +36,13 @@ async function skep(args: readonly string[], options: CliOptions = {}) {
 const keysOf = (text: string): string[] => dumpPages(text).flatMap(({ rows }) => rows.map(({ key }) => key));
 const wanted = ['a', 'b', 'c'].map((guid) => desiredKey(guid as ProcessGuid));
 
-test('writes to a pipe, and says on standard error what it holds', async () => {
+test('writes to a pipe and prints a summary to stderr', async () => {
   const { code, out, err } = await skep([]);
   expect({ code, keys: keysOf(out) }).toEqual({ code: 0, keys: wanted });
   expect(err).toMatch(/^Wrote 3 records at revision \d+, including service environment/);
 });
 
-test('writes a new file for its owner alone, and never over one that there is', async () => {
+test('creates an owner-only file and never overwrites an existing one', async () => {
   const path = join(folder, 'dump.jsonl');
   expect(await skep([path])).toMatchObject({ code: 0, out: '' });
   expect(keysOf(readFileSync(path, 'utf8'))).toEqual(wanted);
@@ -53,7 +53,7 @@ test('writes a new file for its owner alone, and never over one that there is', 
   expect((await skep([join(folder, 'no/such/folder')])).err).toMatch(/ENOENT/);
 });
 
-test('prints no secrets on a terminal', async () => {
+test('refuses to print the dump to a terminal', async () => {
   const { code, out, err } = await skep([], { terminal: true });
   expect({ code, out }).toEqual({ code: 2, out: '' });
   expect(err).toMatch(/specify a file: skep debug state/);

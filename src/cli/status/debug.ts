@@ -1,4 +1,4 @@
-/** `skep debug state`: writes down one server's copy of the state, for a bug report or for the simulator. */
+/** `skep debug state`: dumps one server's copy of the state for a bug report or the simulator. */
 
 import { errnoOf } from '../../base/core/errno.ts';
 import { messageOf, SkepError } from '../../base/core/errors.ts';
@@ -59,7 +59,7 @@ async function state(cli: Cli, path: string | undefined): Promise<undefined> {
   return undefined;
 }
 
-/** Only the owner may read it, and it never replaces a file. */
+/** Creates an owner-only file. Fails if it already exists. */
 async function writeNewFile(path: string, lines: AsyncIterable<string>): Promise<void> {
   try {
     await writeDurably(path, lines, { isNew: true });
@@ -75,7 +75,7 @@ async function writeNewFile(path: string, lines: AsyncIterable<string>): Promise
   }
 }
 
-/** Page by page, so that a large cluster fits in memory. */
+/** Streams page by page to limit memory use on large clusters. */
 async function* pages(
   { client }: Cli,
   read: { records: number; revision: number },
@@ -92,7 +92,7 @@ async function* pages(
   }
 }
 
-/** A slow reader of the pipe delays the next page. */
+/** Applies backpressure, so a slow reader delays the next page. */
 function drained(io: Cli['io'], signal: AbortSignal): Promise<void> {
   return new Promise((resolve, reject) => {
     io.stdout.once('drain', resolve);

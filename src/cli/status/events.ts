@@ -107,7 +107,7 @@ const isMeant = ({ requestId, cellId, subject }: Row, { request, cell }: Flags):
   (request === undefined || requestId === request) &&
   (cell === undefined || cellId === cell || subject === cell);
 
-/** The oldest first. */
+/** Returns matching events, oldest first. */
 async function readEvents(
   cli: Cli,
   subject: string | undefined,
@@ -125,7 +125,7 @@ async function readEvents(
   const restMs = clock === undefined ? 0 : seconds === undefined ? 59_999 : 999;
   const period = { ...typed, until: typed.until === undefined ? undefined : typed.until + restMs };
   const { limit = period.since === undefined ? 200 : eventsMax } = flags;
-  // An older server ignores the period, so the limit must not cut its answer.
+  // Older servers ignore the period, so fetch everything and apply the limit after filtering.
   const asked =
     (period.since ?? period.until ?? flags.request ?? flags.cell ?? flags.app) === undefined
       ? { limit }
@@ -155,7 +155,7 @@ function formatEvent(cli: Cli, event: Row, flags: Flags): Line {
   return eventLine(event, flags.utc === true ? undefined : cli.io.offsetMinutes(event.at));
 }
 
-/** After a lost connection it continues with the event after the last one. */
+/** Resumes after the last event seen if the connection drops. */
 async function followEvents(
   cli: Cli,
   subject: string | undefined,

@@ -1,4 +1,4 @@
-/** What is wrong with one host, below the answers of `skep why` and `skep host show`. */
+/** Prints a host's problems below the output of `skep why` and `skep host show`. */
 import { groupsOfHost, problemGroups } from '../../api/status/problem-groups.ts';
 import { commandText } from '../../base/core/advice.ts';
 import { type Cli, isData } from '../cli.ts';

@@ -1,4 +1,4 @@
-/** `skep status`: shows how the cluster is, problems first. */
+/** `skep status`: shows cluster health, problems first. */
 
 import { isData, printData, runCli } from '../cli.ts';
 import { Command } from '../command.ts';

@@ -1,4 +1,4 @@
-/** `skep task`: runs images at most once. */
+/** `skep task`: runs one-off tasks, each at most once. */
 import { Command } from '../command.ts';
 import type { Host } from '../io.ts';
 import { taskLogsCommand } from './logs.ts';

@@ -1,4 +1,4 @@
-/** `skep task run -i`: connects this terminal to a task, which starts only then and ends with the connection. */
+/** `skep task run -i`: attaches this terminal to a task, which starts on attach and stops on disconnect. */
 import { SkepError } from '../../base/core/errors.ts';
 import type { Task } from '../../model/task.ts';
 import type { Cli } from '../cli.ts';
@@ -12,7 +12,7 @@ import { type End, watchTask } from './watch.ts';
 
 const cancelDeadlineMs = 3_000;
 
-/** Throws before a task exists that nobody could use. */
+/** Validates the flags first, to avoid creating an unusable task. */
 export function checkInteractive(cli: Cli, flags: { tty?: unknown; detach?: unknown; resultFile?: unknown }) {
   const refuse = (message: string, hint: string) =>
     new SkepError('InvalidRequest', message, { field: '-i', hint });
@@ -26,7 +26,7 @@ export function checkInteractive(cli: Cli, flags: { tty?: unknown; detach?: unkn
 export async function joinTask(cli: Cli, task: Task, timeoutMs: number): Promise<number> {
   const running = Promise.withResolvers<undefined>();
   const opened = new AbortController();
-  // It shows the progress of a pull, until the program writes to this terminal.
+  // Shows pull progress until the program takes over this terminal.
   const watcher = { ...cli, signal: AbortSignal.any([cli.signal, opened.signal]) };
   const onRunning = (): void => running.resolve(undefined);
   const options = { endsUnplaced: true, waitsForHolds: true, onRunning };
@@ -50,7 +50,7 @@ async function connect(cli: Cli, { guid, tty }: Task, onOpened: () => void): Pro
   const code = await joinConsole(cli, socket, {
     name: guid,
     stdin: true,
-    // The terminal becomes raw when the cell says so. Until then Ctrl-C ends the wait.
+    // Raw mode starts when the cell signals it. Until then, Ctrl-C cancels the wait.
     tty: false,
     detachable: false,
     forwardsSignals: false,
@@ -68,7 +68,10 @@ function tellUnstarted(cli: Cli, { guid }: Task, end: End): number {
   return end.kind === 'timeout' ? exitCodes.timedOut : exitCodes.failed;
 }
 
-/** Also after Ctrl-C. If it fails, the task has ended already, or its cell ends it for lack of a client. */
+/**
+ * Also runs after Ctrl-C. Errors are ignored: the task has either ended or will be stopped by its cell when no client
+ * attaches.
+ */
 async function cancel({ client }: Cli, { guid }: Task): Promise<void> {
   const limits = { signal: new AbortController().signal, deadlineMs: cancelDeadlineMs };
   await client.call('cancelTask', { params: { guid } }, limits).catch(() => undefined);

@@ -1,4 +1,4 @@
-/** `skep task run --like`, in this process. */
+/** In-process tests of `skep task run --like`. */
 
 import { expect, test } from 'vitest';
 import { buildDesired, buildTask } from '../../../test/kit/builders.ts';
@@ -43,7 +43,7 @@ async function like(...words: string[]): Promise<Task> {
   return tasks().find(({ guid }) => guid === out.trim()) as Task;
 }
 
-test('the task gets what the service has, without its ports, checks and terminal', async () => {
+test("inherits the service's configuration except ports, checks and TTY", async () => {
   const same = {
     domain: 'shop',
     env: [{ name: 'A', value: '1' }],
@@ -68,7 +68,7 @@ test.each([
   ['pg', undefined],
   ['Old-Name', undefined],
   ['box', 'box'],
-])('the names of the service mean the service, and not the task; host name: %s', async (hostname, kept) => {
+])("does not let the task shadow the service's names (hostname %s)", async (hostname, kept) => {
   const mail = { name: 'mail', address: '192.0.2.1' };
   const extraHosts = [{ name: 'pg', address: 'self' }, mail];
   await service({ extraHosts, hostname, service: { name: 'pg', aliases: ['old-name'] } });
@@ -76,7 +76,7 @@ test.each([
   expect([task.extraHosts, task.hostname]).toEqual([[mail], kept]);
 });
 
-test('a word before the flags or before -- is a name, and no command means that of the service', async () => {
+test("treats an argument before the flags or -- as the name, and defaults to the service's command", async () => {
   await service();
   expect(await like('one', '--like', 'db', '--', 'ls')).toMatchObject({
     guid: 'one',
@@ -95,7 +95,7 @@ test('a word before the flags or before -- is a name, and no command means that 
   });
 });
 
-test('flags replace single entries, and an entrypoint drops the command of the service', async () => {
+test("flags override individual entries, and --entrypoint drops the service's command", async () => {
   const env = ['A', 'B'].map((name) => ({ name, value: 'old' }));
   await service({ env, mounts: [data], secrets: [{ name: 'pw', version: 1, env: 'PW' }] });
   const flags = ['-e', 'B=new', '-e', 'PW=x', '-v', 'other:/data', '--entrypoint', 'sh', '--user', '0'];
@@ -105,7 +105,7 @@ test('flags replace single entries, and an entrypoint drops the command of the s
   expect([task.mounts, task.secrets]).toEqual([[{ ...data, volume: 'other' }], undefined]);
 });
 
-test('a second copy of a program that writes a volume is refused, because the first one runs or may start', async () => {
+test('refuses to run a second copy of a program that writes to a volume, even if the service is stopped', async () => {
   await service({ mounts: [data], instances: 0 }, []);
   expect((await skep(['task', 'run', '-d', '--like', 'db'])).code).toBe(4);
   await service({ mounts: [data], completes: 'must' }, []);
@@ -127,7 +127,7 @@ test.each([
     ['node', 'server.js'],
     ['node', 'server.js'],
   ],
-])('%j beside a service that runs %j on its volume needs a yes', async (args, own) => {
+])('requires confirmation to run %j on the volume of a service running %j', async (args, own) => {
   const action = { kind: 'run', args: own } as const;
   await service({ mounts: [data], action });
   const { code, err } = await skep(['task', 'run', '-d', '--like', 'db', '--', ...args]);
@@ -142,7 +142,7 @@ test.each([
   [['tini', '--', 'docker-entrypoint.sh', 'gosu', 'mysql', 'mysqld']],
   [['sh', '-ec', 'chown 70 /data && TZ=UTC exec postgres "$@"', '-']],
   [['/bin/sh', '-c', 'node server.js']],
-])('the inherited entrypoint %j needs a yes, whatever the command', async (entrypoint) => {
+])('requires confirmation for the inherited entrypoint %j regardless of the command', async (entrypoint) => {
   await service({ mounts: [data], entrypoint, action: { kind: 'run', args: [] } });
   const { code, err } = await skep(['task', 'run', '-d', '--like', 'db', '--', 'ls']);
   expect([code, tasks(), err]).toEqual([2, [], expect.stringMatching(/second copy.*--entrypoint/s)]);
@@ -156,7 +156,7 @@ test.each([
   [['gosu', 'postgres']],
   [['sh', '-c', 'pg_isready -U postgres; exec "$@"', '-']],
   [['sh', '-c']],
-])('the wrapper entrypoint %j needs no yes', async (entrypoint) => {
+])('does not require confirmation for the wrapper entrypoint %j', async (entrypoint) => {
   await service({ mounts: [data], entrypoint });
   const { code, err } = await skep(['task', 'run', '-d', '--like', 'db', '--', 'ls']);
   expect([code, err]).toEqual([0, expect.not.stringContaining('entrypoint')]);
@@ -168,7 +168,7 @@ test("a task warns if the entrypoint is the service's whole command", async () =
   expect([code, err]).toEqual([0, expect.stringContaining('--entrypoint')]);
 });
 
-test('other commands need no yes, nor does the server without the volume', async () => {
+test('does not require confirmation for other commands or a read-only volume', async () => {
   await service({ mounts: [data], action: { kind: 'run', args: ['node', 'server.js'] } });
   for (const args of [
     ['node', 'migrate.js'],
@@ -184,7 +184,7 @@ test('other commands need no yes, nor does the server without the volume', async
 test.each([
   ['restart', 'db', '--timeout', '1s'],
   ['cell', 'drain', 'c-0', '-d'],
-])('skep %s %s names the job inside an instance that it ends', async (...words) => {
+])('skep %s %s warns about a job running inside an affected instance', async (...words) => {
   await service();
   const inside = { instance: 'db/0', instanceGuid: 'i' as InstanceGuid };
   const task = buildTask({ state: 'RUNNING', cellId: 'c-0', schedule: 'dump', inside });
@@ -193,7 +193,7 @@ test.each([
   await eventually(() => expect(run.err.text).toContain('job dump is running inside db/0'));
 });
 
-test('a task whose image is missing says once that it runs, names the image, and misses no output', async () => {
+test('reports a missing image without repeated progress or a missing-output warning', async () => {
   await service();
   const running = start(['task', 'run', 'job', '--like', 'db', '--', 'ls']);
   await eventually(() => expect(tasks()).toHaveLength(1));
@@ -213,7 +213,7 @@ test('a task whose image is missing says once that it runs, names the image, and
   expect(err).not.toContain('is missing');
 });
 
-test('it gets the own volume of an instance, and the cell with its host directory', async () => {
+test("uses an instance's own volume and runs on the cell with its bind mount", async () => {
   const folder = { kind: 'host', source: '/srv', path: '/srv' } as const;
   await service({ instances: 3, mounts: [{ ...data, each: true }, folder] }, [1, 2]);
   const first = await like('--like', 'db', '--', 'ls');
@@ -222,21 +222,21 @@ test('it gets the own volume of an instance, and the cell with its host director
   expect((await like('--like', 'db/2', '--', 'ls')).mounts?.[0]).toEqual({ ...data, volume: 'data.2' });
 });
 
-test('during an update it gets the definition that the instance still runs', async () => {
+test('uses the definition that the instance still runs during an update', async () => {
   const old = await service();
   await fixture.api.seed({ puts: [put(definitionKey(db, 1), inlineDefinition(old, ''))] });
   await service({ generation: 2, image: 'postgres:18' });
   expect((await like('--like', 'db')).image).toBe(`postgres:17@${digest}`);
 });
 
-test('it says that the devices stay with the instance', async () => {
+test("warns that the task does not get the instance's devices", async () => {
   await service({ gpus: 1 });
   const { err } = await skep(['task', 'run', '-d', '--like', 'db']);
   expect(err).toMatch(/no access to GPUs or devices, because db is using them/);
   expect(tasks()[0]?.gpus).toBeUndefined();
 });
 
-test('a task and a schedule say that they do not get the data in a VOLUME of the image', async () => {
+test("tasks and schedules warn that they cannot access data in the image's VOLUME", async () => {
   await service({}, []);
   const imageData = { cellId: 'c-0', folders: [{ path: '/data', place: 'container' }] };
   await fixture.api.seed({ puts: [runningPut(db, 0, { cellId: 'c-0', imageData })] });
@@ -250,7 +250,7 @@ const change = (fields: object) =>
   fixture.api.seed({ puts: [put(taskKey('t' as TaskGuid), { ...(tasks()[0] as Task), ...fields })] });
 const refusal = (cause: object) => ({ placementError: { message: 'no', cells: 1, counts: {}, cause } });
 
-test('it waits while a backup holds the volume, and exits with the status of the command', async () => {
+test("waits while a backup holds the volume, then exits with the command's status", async () => {
   await service();
   const run = start(['task', 'run', 't', '--like', 'db', '--', 'false']);
   await eventually(() => expect(tasks()).toHaveLength(1));
@@ -260,7 +260,7 @@ test('it waits while a backup holds the volume, and exits with the status of the
   expect(await run.code).toBe(7);
 });
 
-test('-i leaves no task that waits for a cell, and refuses what it cannot do', async () => {
+test('-i cancels an unschedulable task and rejects incompatible flags', async () => {
   await service();
   expect((await skep(['task', 'run', '-it', '--like', 'db'])).err).toMatch(/not a terminal/);
   expect((await skep(['task', 'run', '-i', '-d', '--like', 'db'])).err).toMatch(/remove -d/);
@@ -283,7 +283,7 @@ test.each([
   [9, { text: '[password of the command]' }, whole, false],
   [9, { text: 'plain', isAfterGap: true }, whole, false],
   [9, { text: 'plain' }, { kind: 'error', code: 'NotRunning', message: 'its container has gone' }, false],
-])('it exits with %i after the line %j and %j; terminal: %s', async (code, frame, end, terminal) => {
+])('exits with %i after log frame %j and end frame %j (terminal: %s)', async (code, frame, end, terminal) => {
   await service();
   const run = start(['task', 'run', 't', '--like', 'db', '--', 'pg_dump'], { terminal });
   await eventually(() => expect(tasks()).toHaveLength(1));
@@ -301,7 +301,7 @@ const withSidecar = (own: Partial<SidecarInput>) => ({
 });
 
 test.each([{ capAdd: ['NET_ADMIN'] }, { capAdd: ['ALL'] }, { privileged: true }])(
-  'a task that would bypass a sidecar with %j needs a yes',
+  'requires confirmation to bypass a sidecar with %j',
   async (rights) => {
     await service(withSidecar(rights));
     const { code, err } = await skep('task run -d --like db -- curl'.split(' '));
@@ -311,7 +311,7 @@ test.each([{ capAdd: ['NET_ADMIN'] }, { capAdd: ['ALL'] }, { privileged: true }]
   },
 );
 
-test('a task says which sidecars it lacks, and none is like a sidecar', async () => {
+test('lists the omitted sidecars and rejects --like for a sidecar', async () => {
   await service(withSidecar({}));
   for (const name of ['shop_vpn', 'db:vpn'])
     expect((await skep(['task', 'run', '-d', '--like', name, '--', 'id'])).err).toMatch(
@@ -323,7 +323,7 @@ test('a task says which sidecars it lacks, and none is like a sidecar', async ()
   );
 });
 
-test('as in an update, --setup keeps the downloads of the service, and --download its commands', async () => {
+test("--setup keeps the service's downloads, and --download keeps its setup commands", async () => {
   const download = (from: string) => ({ kind: 'download', from, to: '/app' }) as const;
   const run = (path: string) => ({ kind: 'run', path, args: [] }) as const;
   await service({ setup: serial(download('http://a/1'), run('make')) });
@@ -335,21 +335,21 @@ test('as in an update, --setup keeps the downloads of the service, and --downloa
   );
 });
 
-test('a task gets network rules from flags, unless it has those of a service', async () => {
+test('accepts network rule flags only without --like', async () => {
   await service();
   const own = await like('own', 'job:1', '--egress', 'none', '--may-reach', 'shop');
   expect(own.service).toEqual({ egress: [], mayReach: ['shop'] });
   expect((await skep('task run -d --like db --egress none'.split(' '))).err).toContain('and network rules');
 });
 
-test('input from a pipe gets a warning without -i', async () => {
+test('warns about piped input without -i', async () => {
   await service();
   const args = 'task run -dq --like db -- psql'.split(' ');
   expect((await skep(args, { isPiped: true })).err).toMatch(/input is not passed.*-i/);
   expect((await skep(args)).err).toBe('');
 });
 
-test('skep cp names a task as the way to the volumes of a service that is stopped or has crashed', async () => {
+test('skep cp suggests a task for accessing the volumes of a stopped or crashed service', async () => {
   const hintOf = async () => (await skep(['cp', 'db:/data/x', '-'])).err;
   await service({ mounts: [data], instances: 0 }, []);
   expect(await hintOf()).toContain('skep task run -it --like db/0 --entrypoint sh');

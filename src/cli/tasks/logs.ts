@@ -1,4 +1,4 @@
-/** `skep task logs`: prints what a task writes. */
+/** `skep task logs`: prints a task's output. */
 
 import { SkepError } from '../../base/core/errors.ts';
 import { type Cli, runCli } from '../cli.ts';
@@ -62,7 +62,7 @@ export async function printTaskLog(cli: Cli, name: string, flags: LogFlags): Pro
   const origin = { name: guid, cellId: task.cellId ?? '(no host yet)', id: guid };
   const query = { target: guid, task: true, follow, previous: false };
   const isOpen = task.state === 'PENDING' || task.state === 'RUNNING';
-  // The output of a job inside an instance has no place at which the stored lines could be continued.
+  // Output from a job inside an instance has no position from which to continue after the stored lines.
   const isStored = instanceGuid !== undefined && !(isOpen && task.inside !== undefined);
   const about = { task: [guid], instanceGuid, cell: task.cellId };
   const stored = isStored ? await openStored(cli, printer, range, about) : nothingStored;
@@ -74,7 +74,7 @@ export async function printTaskLog(cli: Cli, name: string, flags: LogFlags): Pro
   return code;
 }
 
-/** Needs no records of the tasks. */
+/** Works even after the task records are deleted. */
 export async function printStoredTasks(cli: Cli, task: string[], flags: LogFlags): Promise<number> {
   const printer = new LogPrinter(cli, await printerOptionsOf(cli, flags));
   const stored = await openStored(cli, printer, asSearch(rangeOf(cli, flags)), { task });

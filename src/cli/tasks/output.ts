@@ -1,4 +1,4 @@
-/** Prints what a task writes while `skep task run` waits for its end. */
+/** Prints a task's output while `skep task run` waits for it to finish. */
 
 import { gapNote, type LogFrame } from '../../api/cells/stream-frames.ts';
 import { withDeadline } from '../../base/clock.ts';
@@ -10,15 +10,15 @@ import { escapeLines, escapeLogLine } from '../core/escape.ts';
 import type { OutStream } from '../io.ts';
 import { logReader } from '../logs/log-flags.ts';
 
-/** When a task is over, its log ends soon. But a lost cell never reports the end. */
+/** How long to wait for the log to end after the task does. A lost cell never reports the end. */
 const drainMs = 5_000;
 
-/** Escapes control characters on a terminal, which would obey them. Files and programs get the text unchanged. */
+/** Escapes control characters on a terminal. Files and pipes get the text unchanged. */
 export function passOn(stream: OutStream, text: string): void {
   stream.write(stream.isTTY === true ? escapeLines(text) : text);
 }
 
-/** What stands in a log for bytes that are no text, and for a secret or password. */
+/** Matches the log's placeholders for binary data and masked secrets. */
 const replaced = /\uFFFD|\[(secret [\w.-]+|variable [^\]\s]+|password of the command)\]/;
 
 export class TaskOutput {
@@ -32,14 +32,14 @@ export class TaskOutput {
   #isChanged = false;
   #hasGap = false;
 
-  /** @param advice how to get the exact output, if the command has a way */
+  /** @param advice how to get the exact output, if the command supports that */
   constructor(cli: Cli, guid: string, advice = '') {
     this.#advice = advice;
     this.#cli = cli;
     this.#guid = guid;
   }
 
-  /** A file or a program did not get what the task wrote to standard output, or not all of it. */
+  /** True if redirected stdout received altered or incomplete output. */
   get isDamaged(): boolean {
     return this.#isChanged || (this.#hasGap && this.#cli.io.stdout.isTTY !== true);
   }
@@ -52,9 +52,8 @@ export class TaskOutput {
   }
 
   /**
-   * Call this when the task is over. Resolves when everything is printed, or with a note that says what is missing.
-   *
-   * @param isStopped Skep has ended the task. It counts as over at once, but its command gets time to stop
+   * Call when the task has ended. Resolves once all output is printed, or after warning that some is missing.
+   * @param isStopped Skep stopped the task, so it is marked finished while its command still has a grace period
    */
   async finish(isStopped: boolean): Promise<void> {
     const waitMs = drainMs + (isStopped ? defaults.stopGraceMs : 0);
@@ -97,7 +96,7 @@ export class TaskOutput {
     stream.write(goesOn === true ? shown : shown + end);
   }
 
-  /** A dump that went through the log looks whole, but cannot be restored. */
+  /** Warns about altered output, since a dump that went through the log looks complete but cannot be restored. */
   #warnOfChange(text: string): void {
     if (this.#isChanged || !replaced.test(text)) return;
     this.#isChanged = true;

@@ -1,4 +1,4 @@
-/** `skep task run` starts a task, and `skep task wait` waits for its end. */
+/** `skep task run` starts a task, and `skep task wait` waits for it to finish. */
 
 import type { RouteOutput } from '../../api/endpoints.ts';
 import { likeSidecar } from '../../api/workloads/sidecar-text.ts';
@@ -141,7 +141,7 @@ interface Input {
   readonly flags: RunFlags;
 }
 
-/** With --like there is no image, and only a word before the flags or before `--` is a name. */
+/** With --like there is no image, and only an argument before the flags or before `--` is a name. */
 function inputOf(command: Command): Input {
   const flags = command.opts<RunFlags>();
   if (flags.like === undefined) {
@@ -224,7 +224,7 @@ async function create(cli: Cli, { name, source, args, flags }: Input): Promise<T
 async function run(cli: Cli, input: Input): Promise<number> {
   const { flags } = input;
   if (flags.interactive === true) checkInteractive(cli, flags);
-  // People expect it of --like, because Compose's `run` passes the input on.
+  // Users expect --like to forward stdin, as Compose's `run` does.
   else if (flags.like !== undefined && cli.io.hasPipedInput())
     cli.warn(
       'Warning: standard input is not passed to the task. Add -i to pass it, or </dev/null to silence this warning.',
@@ -232,14 +232,14 @@ async function run(cli: Cli, input: Input): Promise<number> {
   const task = await create(cli, input);
   if (flags.interactive === true) return await joinTask(cli, task, flags.timeout);
   if (cli.format === 'name') cli.print(task.guid);
-  // The task may be deleted before a client has read its output.
+  // Do not wait with --callback, since the task may be deleted before its output is read.
   if (flags.detach !== true && flags.callback === undefined) {
     const showsOutput = flags.resultFile === undefined && cli.format === 'table';
     const output = showsOutput ? new TaskOutput(cli, task.guid, 'For unmodified output, add -i.') : undefined;
     const isLike = flags.like !== undefined;
     const options = { endsUnplaced: true, waitsForHolds: isLike, waitsForEnd: isLike, output };
     const code = await awaitTask(cli, task.guid, flags.timeout, options);
-    // Without --like, scripts rely on the status of the command, as older releases gave it.
+    // Without --like, keep the command's own status, which scripts for older releases rely on.
     if (code !== exitCodes.done || !isLike || output?.isDamaged !== true) return code;
     cli.warn(
       'The command succeeded, but its output was altered or incomplete. To save or pipe the exact output, such as a database dump, add -i.',
@@ -254,7 +254,7 @@ async function run(cli: Cli, input: Input): Promise<number> {
 }
 
 interface AwaitOptions extends WatchOptions {
-  /** Prints the output of the task; undefined: do not print it. */
+  /** If set, prints the task's output. */
   readonly output?: TaskOutput | undefined;
 }
 

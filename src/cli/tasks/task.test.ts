@@ -1,4 +1,4 @@
-/** `skep task`, in this process. */
+/** In-process tests of `skep task`. */
 import { describe, expect, test } from 'vitest';
 import { buildTask } from '../../../test/kit/builders.ts';
 import { cliFixture } from '../../../test/kit/cli/cli-fixture.ts';
@@ -18,7 +18,7 @@ describe('tasks', () => {
     puts: [{ key: taskKey('t1' as TaskGuid), value: encode('task', buildTask({ guid: 't1', ...change })) }],
   });
 
-  test('run waits for the end and has its exit status and result', async () => {
+  test('run waits for the task, prints its result and returns its exit status', async () => {
     const run = start(['task', 'run', 't1', 'busybox', '--result-file', '/r', '--', 'sh', '-c', 'exit 3']);
     await eventually(() => expect(fixture.api.replica.state.tasks.size).toBe(1));
     expect(fixture.api.replica.state.tasks.get('t1' as TaskGuid)?.value).toMatchObject({ resultFile: '/r' });
@@ -37,7 +37,7 @@ describe('tasks', () => {
     expect(run.err.text).toMatch(/t1 failed: Exited with status 3/);
   });
 
-  test('run asks for no output of a container that never ran', async () => {
+  test('run does not request logs for a container that never ran', async () => {
     const run = start(['task', 'run', 't1', 'busybox']);
     await eventually(() => expect(fixture.api.replica.state.tasks.size).toBe(1));
     const failure = { failed: true, failureReason: 'failed to run container: no cgroup' };
@@ -46,13 +46,13 @@ describe('tasks', () => {
     expect(run.err.text).toMatch(/t1 failed: failed to run container: no cgroup\n$/);
   });
 
-  test('the end of a step is no news', () => {
+  test('does not report the end of a step', () => {
     const running = 't1 is running on c-1';
     const step = `${running}: set-up step (run make)`;
     expect([isNews(step, running), isNews(running, step), isNews(step, step)]).toEqual([true, false, false]);
   });
 
-  test('run can replace the program of the image', async () => {
+  test("run can override the image's entrypoint", async () => {
     const { code } = await skep([
       'task',
       'run',
@@ -69,7 +69,7 @@ describe('tasks', () => {
     expect([code, task?.entrypoint, task?.action.args]).toEqual([0, ['/bin/sh'], ['-c', 'ls']]);
   });
 
-  test('run passes on what the task writes, and each stream to its own', async () => {
+  test("run forwards the task's stdout and stderr separately", async () => {
     const run = start(['task', 'run', 't1', 'busybox', '--', 'sh', '-c', 'echo hi; echo oh >&2; exit 3']);
     await eventually(() => expect(fixture.api.replica.state.tasks.size).toBe(1));
     await fixture.api.seed(put({ state: 'RUNNING', cellId: 'c-1', attempt: 'a1' }));
@@ -104,7 +104,7 @@ describe('tasks', () => {
   test.each([
     [false, 'cut in two\r\n\u001b[31mno end'],
     [true, 'cut in two\n\u001b[31mno end\u001b[0m\n'],
-  ])('lines end as they were written, but on a terminal (%s) each ends', async (terminal, shown) => {
+  ])('preserves line endings, except on a terminal (%s)', async (terminal, shown) => {
     const run = start(['task', 'run', 't1', 'busybox'], { terminal, env: { TERM: 'xterm' } });
     await eventually(() => expect(fixture.api.replica.state.tasks.size).toBe(1));
     await fixture.api.seed(put({ state: 'COMPLETED', cellId: 'c-1', attempt: 'a1' }));
@@ -124,14 +124,14 @@ describe('tasks', () => {
   test.each([
     [false, 'a\tb\u001b[2J\n\n  c'],
     [true, 'a    b^[[2J\n\n  c\n'],
-  ])('the result is unchanged, but on a terminal (%s) escaped', async (terminal, shown) => {
+  ])('prints the result unchanged, or escaped on a terminal (%s)', async (terminal, shown) => {
     const run = start(['task', 'run', 't1', 'busybox', '--result-file', '/r'], { terminal });
     await eventually(() => expect(fixture.api.replica.state.tasks.size).toBe(1));
     await fixture.api.seed(put({ state: 'COMPLETED', cellId: 'c-1', result: 'a\tb\u001b[2J\n\n  c' }));
     expect([await run.code, run.out.text]).toEqual([0, shown]);
   });
 
-  test('run says when what the task wrote cannot be had', async () => {
+  test("run warns when the task's output is unavailable", async () => {
     const run = start(['task', 'run', 't1', 'busybox']);
     await eventually(() => expect(fixture.api.replica.state.tasks.size).toBe(1));
     await fixture.api.seed(put({ state: 'COMPLETED', cellId: 'c-1', attempt: 'a1' }));
@@ -142,7 +142,7 @@ describe('tasks', () => {
     expect(run.err.text).toMatch(/missing: its container has gone. To see all of it: skep task logs t1/);
   });
 
-  test('the output of a task that Skep has stopped may end later than that of others', async () => {
+  test('waits longer for the output of a task that Skep stopped', async () => {
     const clock = virtualClock();
     const run = start(['task', 'run', 't1', 'busybox'], { clock });
     await eventually(() => expect(fixture.api.replica.state.tasks.size).toBe(1));
@@ -154,7 +154,7 @@ describe('tasks', () => {
     expect([await run.code, run.err.text.includes('missing')]).toEqual([1, false]);
   });
 
-  test('ls, show, cancel, wait and rm', async () => {
+  test('lists, cancels, shows, waits for and removes a task', async () => {
     await fixture.api.seed(put({ state: 'RUNNING', cellId: 'c-1' }));
     expect((await skep(['task', 'ls'])).out).toMatch(/^t1 +running +c-1/m);
     expect((await skep(['task', 'cancel', 't1'])).code).toBe(0);

@@ -50,7 +50,7 @@ async function run(flags: string) {
   return { ...fixture.api.replica.state.tasks.get(out.trim() as TaskGuid)?.value, err };
 }
 
-test('the task gets what the file says now, and nothing else starts or changes', async () => {
+test('uses the current Compose file without starting or changing anything else', async () => {
   await begin(file(1, 'x-skep: {routes: [tool.test], schedules: {night: {cron: daily}}}'));
   await skep('up -y');
   expect(await skep('task run --like tool')).toMatchObject({
@@ -70,7 +70,7 @@ test('the task gets what the file says now, and nothing else starts or changes',
   expect(lrps()).toEqual(['db:1 0', 'tool:2 0']);
 });
 
-test('a service that skep up has applied stays as it is, and one without a profile is not applied', async () => {
+test('does not change a service deployed by skep up or deploy one without a profile', async () => {
   await begin(file(1, 'scale: 0'));
   for (const name of ['db', 'other']) expect((await skep(`task run -y --like ${name}`)).code).toBe(3);
   await skep('up -y --profile tools');

@@ -26,14 +26,14 @@ import { follow } from '../follow.ts';
 import { listLrps } from '../lookup.ts';
 import { withoutUnset } from '../workloads/env-file.ts';
 
-/** Returns the name of the LRP that `typed` means then. */
+/** Deploys a profile service if needed and returns the name to use for `typed`. */
 export async function prepareTool(cli: Cli, typed: string): Promise<string> {
   const application = await applicationHere(cli);
   if (application === undefined) return typed;
   const lrps = new Map((await listLrps(cli)).map(({ desired }) => [String(desired.guid), desired]));
   const name = serviceNameOf(application, typed);
   const known = lrps.get(typed) ?? lrps.get(lrpNameOf(application, name));
-  // No task changes a service that somebody has stopped.
+  // A task must not modify a regular service, even a stopped one.
   if (known !== undefined && !isTool(known)) {
     if (known.domain === application) await warnOfDifferences(cli, known, name);
     return typed;
@@ -50,7 +50,7 @@ export async function prepareTool(cli: Cli, typed: string): Promise<string> {
   }
   const { spec } = loaded;
   const service = spec?.services.find((one) => one.name === name);
-  // It is a sidecar. Without a spec, the apply says what is wrong with the files.
+  // The service is a sidecar. If there is no spec, the deployment reports the errors in the files.
   if (spec !== undefined && service === undefined) return typed;
   cli.note(
     `${name} belongs to a Compose profile. Skep will deploy the service with no instances and use its configuration for the task.`,
@@ -235,7 +235,7 @@ function idleOf({ name, lrp, dialled }: ApplicationService): ApplicationService 
   };
 }
 
-/** Nothing of it starts or gets requests, and no other service changes. */
+/** Deploys the service with no instances or routes, leaving other services unchanged. */
 function withIdle(spec: ApplicationSpec, service: ApplicationService) {
   const { name, lrp } = service;
   const idle = idleOf(service);

@@ -1,4 +1,4 @@
-/** Follows a task until it is over, and shows how far it is. */
+/** Watches a task and shows its progress until it finishes. */
 import type { TaskView } from '../../api/workloads/row-shapes.ts';
 import type { Timer } from '../../base/clock.ts';
 import { watchRows } from '../../client/retry.ts';
@@ -14,16 +14,19 @@ export type End =
   | { readonly kind: 'gone' | 'timeout' | 'stopped' };
 
 export interface WatchOptions {
-  /** Whether to stop waiting when the task has no place. */
+  /** Whether to stop waiting if the task is unschedulable. */
   readonly endsUnplaced?: boolean;
-  /** A move or a backup holds a volume only for a while, so the wait continues. */
+  /** Keep waiting while a move or backup temporarily holds a volume. */
   readonly waitsForHolds?: boolean;
-  /** The default time limit ends when the task runs. */
+  /** The default timeout no longer applies once the task is running. */
   readonly waitsForEnd?: boolean;
   onRunning?(): void;
 }
 
-/** A step also ends when it fails. "is running" would then stand between its error and the end of the task. */
+/**
+ * Suppresses "is running" after a step ends. If the step failed, that line would separate its error from the task's
+ * result.
+ */
 export const isNews = (line: string, before: string): boolean =>
   line !== before && !before.startsWith(`${line}: `);
 

@@ -1,4 +1,4 @@
-/** Shows the plan of an update, asks, and begins it. `skep update` and `skep rollback` end here. */
+/** Shows an update's plan, prompts for confirmation and starts it. Shared by `skep update` and `skep rollback`. */
 
 import type { RouteInput } from '../../api/endpoints.ts';
 import type { Plan } from '../../api/status/plan-shapes.ts';
@@ -56,7 +56,7 @@ export async function carryOut(cli: Cli, guid: ProcessGuid, body: Body, flags: P
   return flags.detach === true ? exitCodes.done : await untilScaled(cli, guid, flags);
 }
 
-/** An earlier command may have begun this very update. A script that is repeated needs its result. */
+/** An earlier command may have started this same update, and a rerun script needs its result. */
 async function leaveAsItIs(cli: Cli, guid: ProcessGuid, plan: Plan, flags: PolicyFlags): Promise<number> {
   cli.note(`${guid} is up to date: nothing was changed`);
   const data = { definition: plan.definition, fields: [] };
@@ -94,7 +94,7 @@ async function planOf(cli: Cli, guid: ProcessGuid, request: Body): Promise<Plan>
   }
 }
 
-/** Whatever stops without a difference was told to stop before. */
+/** Ignores `stops`: without a difference, those instances were already due to stop. */
 const isNothing = ({ differences = [], moves, unplaced }: Plan): boolean =>
   [differences, moves, unplaced].every((list) => list.length === 0);
 

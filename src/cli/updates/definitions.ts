@@ -1,4 +1,4 @@
-/** Reads the definitions of an LRP, and finds the one that an operator means. */
+/** Reads an LRP's definitions and looks them up by number. */
 
 import type { LrpView } from '../../api/endpoints.ts';
 import { definitionBefore } from '../../api/updates/definition-diff.ts';
@@ -10,7 +10,7 @@ import { findLrp } from '../lookup.ts';
 
 export interface History {
   readonly lrp: LrpView;
-  /** The newest first. */
+  /** Sorted newest first. */
   readonly definitions: readonly DefinitionView[];
 }
 
@@ -24,7 +24,7 @@ export async function readHistory(cli: Cli, name: string): Promise<History> {
 
 export const parseNumber = (text: string): number => parseWhole('NUMBER', text, 1, 1_000_000_000);
 
-/** Throws `ResourceNotFound` with the numbers that there are. */
+/** Throws `ResourceNotFound` listing the available numbers. */
 export function definitionWith({ lrp, definitions }: History, number: number): DefinitionView {
   const found = definitions.find((one) => one.number === number);
   if (found !== undefined) return found;
@@ -36,11 +36,11 @@ export function definitionWith({ lrp, definitions }: History, number: number): D
   });
 }
 
-/** The one that should run now. */
+/** The currently desired definition. */
 export const wantedDefinition = (history: History): DefinitionView =>
   definitionWith(history, history.lrp.desired.generation);
 
-/** The one that `number` replaced. Throws `ResourceNotFound` when there is none. */
+/** Returns the definition that `number` replaced, or throws `ResourceNotFound`. */
 export function earlierDefinition({ lrp, definitions }: History, number: number): DefinitionView {
   const found = definitionBefore(definitions, number);
   if (found !== undefined) return found;

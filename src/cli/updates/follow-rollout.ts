@@ -15,7 +15,7 @@ interface Rollout extends Omit<Change, 'what'> {
   news(last: RolloutView | undefined, now: RolloutView): readonly string[];
 }
 
-/** Undefined: somebody else removed the LRP or began another rollout, and the operator has been told. */
+/** Warns and returns undefined if someone else removed the LRP or started another rollout. */
 export async function followRollout(cli: Cli, rollout: Rollout): Promise<RolloutView | undefined> {
   const { kind, guid, id } = rollout;
   let last: LrpView | undefined;
@@ -25,7 +25,7 @@ export async function followRollout(cli: Cli, rollout: Rollout): Promise<Rollout
     async *answers(retry) {
       for await (const rows of watchRows<LrpView>(retry, { kind: 'lrps', guid })) yield rows.get(guid);
     },
-    // A server that is behind may still show the rollout before.
+    // A lagging server may still show the previous rollout.
     isDone: (row) => (row?.rollout?.id === id ? rollout.isDone(row.rollout) : last !== undefined),
     news(row) {
       if (row?.rollout?.id !== id) return [];

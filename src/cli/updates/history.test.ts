@@ -1,4 +1,4 @@
-/** `skep history`, `diff` and `rollback`, in this process. */
+/** In-process tests of `skep history`, `diff` and `rollback`. */
 import { beforeEach, expect, test } from 'vitest';
 import { buildCell } from '../../../test/kit/builders.ts';
 import { cliFixture } from '../../../test/kit/cli/cli-fixture.ts';
@@ -36,7 +36,7 @@ beforeEach(async () => {
   await fixture.api.seed({ puts: [{ key: definitionKey(web, 2), value: encode('definition', failed) }] });
 });
 
-test('history: what ran, what failed and why', async () => {
+test('history lists definitions with their state and failure reason', async () => {
   const { code, out } = await skep(['history', 'web']);
   expect(code).toBe(0);
   expect(out).toMatch(/^NUMBER +STATE +RUNS +IMAGE +BY +AGE +MESSAGE +WHY$/m);
@@ -55,11 +55,11 @@ test.each([
   [['web', '2'], 'memory 128 MiB → 64 MiB\n', 'web, from version 1 to 2:\n'],
   [['web', '3', '2'], 'memory 64 MiB → 256 MiB\n', 'web, from version 2 to 3:\n'],
   [['web', '1', '1'], '', 'web, from version 1 to 1:\nNo differences.\n'],
-])('diff %j', async (args, out, err) => {
+])('diff %j compares the selected definitions', async (args, out, err) => {
   expect(await skep(['diff', ...args])).toEqual({ code: 0, out, err });
 });
 
-test('diff as JSON', async () => {
+test('diff supports JSON output', async () => {
   expect(JSON.parse((await skep(['diff', 'web', '-o', 'json'])).out)).toEqual({
     guid: 'web',
     from: 1,
@@ -68,7 +68,7 @@ test('diff as JSON', async () => {
   });
 });
 
-test('rollback: the newest one before that did not fail, unless a number is given', async () => {
+test('rollback defaults to the latest earlier definition that did not fail', async () => {
   const back = await skep(['rollback', 'web', '-yd']);
   expect(back.err).toMatch(/^Version 1 was created .* ago by /);
   expect([back.code, desired()?.generation, desired()?.memoryMb]).toEqual([0, 1, 128]);
@@ -103,7 +103,7 @@ test.each([
   [['rollback', 'web', '9'], 3, /web has no version 9/],
   [['rollback', 'web', '3'], 2, /web is already running version 3/],
   [['rollback', 'we'], 2, /use the full name: web/],
-])('%j is refused', async (args, code, said) => {
+])('rejects %j', async (args, code, said) => {
   const refused = await skep([...args, '-y']);
   expect(refused.err).toMatch(said);
   expect(refused.code).toBe(code);

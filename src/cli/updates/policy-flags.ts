@@ -1,4 +1,4 @@
-/** The flags that say how carefully instances are replaced. `skep update` and `skep rollback` share them. */
+/** The rollout policy flags shared by `skep update` and `skep rollback`. */
 
 import { defaults } from '../../model/defaults.ts';
 import { rolloutAtOnceMax } from '../../model/rollout.ts';

@@ -1,8 +1,8 @@
-/** `--no-…` of `skep update`: returns what an option of `skep run` sets to its default. */
+/** The `--no-…` flags of `skep update`, which reset `skep run` options to their defaults. */
 import { type Command, Option } from '../command.ts';
 import { flagFields } from '../workloads/lrp-flags.ts';
 
-/** The command is no option of `skep run`, but it has a default, too. */
+/** The command is not a `skep run` option, but it can be reset too. */
 const fields: Readonly<Record<string, string | readonly string[]>> = {
   ...flagFields,
   command: 'action.args',
@@ -14,14 +14,14 @@ export function withResetFlags(command: Command): Command {
   for (const { long = '', formerFlag } of [...options, new Option('--command')]) {
     const reset = new Option(long.replace('--', '--no-')).hideHelp();
     if (formerFlag !== undefined) reset.formerly(formerFlag.replace('--', '--no-'));
-    // Otherwise commander takes it for the same option as the one without `no`, and `--no-env -e A=1` fails.
+    // Otherwise Commander merges it with the positive option, and `--no-env -e A=1` fails.
     reset.negate = false;
     command.addOption(reset);
   }
   return command;
 }
 
-/** The fields that return to their defaults. */
+/** Returns the fields to reset to their defaults. */
 export function resetFields(flags: object): string[] {
   const isReset = new Set(Object.keys(flags));
   return Object.entries(fields).flatMap(([name, field]) =>

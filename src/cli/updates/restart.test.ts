@@ -1,4 +1,4 @@
-/** `skep restart` asks the server and watches. Here the test plays the brain. */
+/** `skep restart` sends a request and watches its progress. The tests simulate the brain. */
 import { expect, test } from 'vitest';
 import { cliFixture } from '../../../test/kit/cli/cli-fixture.ts';
 import { eventually } from '../../../test/kit/wait.ts';
@@ -11,7 +11,7 @@ const fixture = cliFixture();
 const rollout = (guid = 'web'): Rollout | undefined =>
   fixture.api.replica.state.rollouts.get(guid as ProcessGuid)?.value;
 
-/** The restart that the command has asked for, once it is there. */
+/** Waits for the requested restart to be stored and returns it. */
 async function begun(guid = 'web'): Promise<Rollout> {
   await eventually(() => expect(rollout(guid)).toBeDefined());
   return rollout(guid) as Rollout;
@@ -23,7 +23,7 @@ const put = (value: Rollout): Promise<void> =>
 const end = (value: Rollout, done: number, of: number, problem?: RolloutProblem): Promise<void> =>
   put(endRollout(value, { done, skipped: 0, of }, Date.now(), problem));
 
-test('it shows what the server does until the end', async () => {
+test('shows progress until the restart finishes', async () => {
   await fixture.seedLrp('web', 2);
   const run = fixture.start(['restart', 'web', '--max-parallel', '2', '--timeout', '90s']);
   const asked = await begun();
@@ -36,7 +36,7 @@ test('it shows what the server does until the end', async () => {
   expect(run.out.text).toBe('web: 2 of 2 replaced\n');
 });
 
-test('instances that are named one by one, or twice, are asked for once, and LRPs follow each other', async () => {
+test('deduplicates instances and restarts LRPs in sequence', async () => {
   await fixture.seedLrp('web', 3);
   await fixture.seedLrp('db', 1);
   const run = fixture.start(['restart', 'web/2', 'web/0', 'web/2', 'db', 'db/0', '-o', 'json']);
@@ -53,7 +53,7 @@ test.each([
   ['crashed', 1],
   ['late', 6],
   ['no-place', 5],
-])('a restart that stopped because one %s: status %i', async (code, status) => {
+])('a restart stopped by problem %s exits %i', async (code, status) => {
   await fixture.seedLrp('web', 2);
   const run = fixture.start(['restart', 'web']);
   await end(await begun(), 0, 2, { code, index: 0, text: 'the replacement of web/0 \u001b[31mcrashed' });
@@ -63,7 +63,7 @@ test.each([
   expect(run.err.text).toContain('web: 0 of 2 instances replaced; the rest are unchanged');
 });
 
-test('a restart of a stopped LRP says how to start it', async () => {
+test('restarting a stopped LRP suggests skep start', async () => {
   await fixture.seedLrp('web', 0);
   const run = fixture.start(['restart', 'web']);
   await end(await begun(), 0, 0);
@@ -71,7 +71,7 @@ test('a restart of a stopped LRP says how to start it', async () => {
   expect(run.err.text).toContain('skep start web');
 });
 
-test('Ctrl-C ends only the command, which says how to end the restart', async () => {
+test('Ctrl-C stops only the command and shows how to cancel the restart', async () => {
   await fixture.seedLrp('web', 2);
   const run = fixture.start(['restart', 'web']);
   await put({ ...(await begun()), turns: [{ index: 0, since: 1 }] });
@@ -93,14 +93,14 @@ test.each([
   [['web/7'], 3, 'valid indexes: 0 to 1'],
   [['web', 'nothing'], 3, 'nothing'],
   [['--stop', 'web'], 3, 'no restart of "web" is in progress'],
-])('%j is refused before anything begins', async (names, code, said) => {
+])('rejects %j without starting a restart', async (names, code, said) => {
   await fixture.seedLrp('web', 2);
   const refused = await fixture.skep(['restart', ...names]);
   expect(refused).toMatchObject({ code, err: expect.stringContaining(said) as string });
   expect(rollout()).toBeUndefined();
 });
 
-test('a second restart is refused and told of the first', async () => {
+test('rejects a second restart and describes the one in progress', async () => {
   await fixture.seedLrp('web', 2);
   const first = fixture.start(['restart', 'web']);
   const asked = await begun();

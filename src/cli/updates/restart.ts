@@ -79,10 +79,10 @@ export function restartCommand(host: Host): Command {
   return withGlobals(command);
 }
 
-/** An application stands for its services. */
+/** Expands an application to its services. */
 async function namesOf(cli: Cli, names: readonly string[], flags: Flags): Promise<readonly string[]> {
   const { stop, deps } = flags;
-  // With --stop the beginning of an LRP's name is enough, so a name never means an application there.
+  // --stop accepts LRP name prefixes, so a name is never treated as an application there.
   const application = stop && names.length > 0 ? undefined : await wholeApplication(cli, names);
   if (application === undefined)
     return stop || deps === false ? names : await withRestartingDependants(cli, names);
@@ -110,7 +110,7 @@ const endsWatchText = (guid: string, from: number): string =>
 
 interface Options {
   readonly lrps: { readonly guid: ProcessGuid; readonly indexes?: number[] }[];
-  /** Those whose update is watched, each with the definition before. */
+  /** LRPs in an update's monitoring period, mapped to their previous definition. */
   readonly watched: ReadonlyMap<ProcessGuid, number>;
 }
 
@@ -149,7 +149,7 @@ async function optionsOf(cli: Cli, names: readonly string[]): Promise<Options> {
     const { desired, rollout } = await findLrp(cli, lrp);
     const { guid } = desired;
     requireWholeName(lrp, guid);
-    // An index may be named beside its whole LRP, so the server does not hear of it.
+    // Validate here, since the index is not sent to the server if the whole LRP is also named.
     requireIndex(desired, index);
     if (rollout?.phase === 'watching' && rollout.from !== undefined) watched.set(guid, rollout.from);
     const known = options.has(guid) ? options.get(guid) : new Set<number>();
@@ -183,7 +183,7 @@ async function begin(cli: Cli, body: RouteInput<'restart'>['body']) {
 
 type Rollout = NonNullable<LrpView['rollout']>;
 
-/** Watches until it has ended. Returns the exit status. */
+/** Watches the restart until it ends. Returns the exit status. */
 async function watchRestart(cli: Cli, guid: string, id: string, rest: readonly string[]): Promise<number> {
   let last: Rollout | undefined;
   try {

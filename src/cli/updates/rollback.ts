@@ -96,7 +96,7 @@ async function rollBack(
 
 const detached = ({ detach }: PolicyFlags) => (detach === undefined ? {} : { detach });
 
-/** Throws `ResourceNotFound`, or `InvalidRequest` for the one that should run already. */
+/** Throws `ResourceNotFound`, or `InvalidRequest` if the target is already the current definition. */
 function tellTarget(cli: Cli, history: History, number: number): void {
   const { by, at, message, failed, isWanted } = definitionWith(history, number);
   const { guid } = history.lrp.desired;

@@ -1,4 +1,4 @@
-/** `skep update NAME:SIDECAR`: the options that say what a container runs change that sidecar. */
+/** `skep update NAME:SIDECAR`: applies container options to a sidecar. */
 
 import { validate } from '../../api/validation.ts';
 import { requireSidecar } from '../../api/workloads/sidecar-text.ts';
@@ -6,14 +6,14 @@ import { SkepError } from '../../base/core/errors.ts';
 import type { DesiredLrp, UpdatedFields } from '../../model/desired-lrp.ts';
 import { type Sidecar, sidecarShape, sidecarsSchema } from '../../model/sidecar.ts';
 
-/** The sidecar that the LRP has under this name. With an image it may be a new one. */
+/** Returns the named sidecar. If it does not exist and an image is given, returns a new one. */
 export function sidecarNamed(desired: DesiredLrp, name: string, image: string | undefined): Sidecar {
   const known = desired.sidecars?.find((one) => one.name === name);
   if (image === undefined) requireSidecar(desired.guid, desired, name);
   return known ?? (validate(sidecarsSchema, [{ name, image }], 'sidecar')[0] as Sidecar);
 }
 
-/** The change of the LRP that makes this change of its sidecar. */
+/** Converts a change to a sidecar into a change to its LRP. */
 export function sidecarChange(desired: DesiredLrp, sidecar: Sidecar, change: UpdatedFields): UpdatedFields {
   const fields = Object.keys(change);
   if (fields.length === 0) return {};
@@ -36,7 +36,7 @@ export function sidecarChange(desired: DesiredLrp, sidecar: Sidecar, change: Upd
   };
 }
 
-/** A change has all sidecars whole, and a viewer got them without their values. */
+/** A change must contain all sidecars in full, but viewers receive them with values redacted. */
 export function refuseHidden(guid: string, { sidecars }: UpdatedFields): void {
   if (sidecars?.some((one) => 'envHidden' in one) !== true) return;
   throw new SkepError(

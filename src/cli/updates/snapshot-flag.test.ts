@@ -27,7 +27,7 @@ beforeEach(() => {
   });
 });
 
-test('the plan says whether there is a snapshot, and when the cell makes it', async () => {
+test('the plan shows whether and when a snapshot is taken', async () => {
   expect((await skep('update db -e A=1 --plan')).text).toContain(
     'Skep will take a snapshot of data before the update. The snapshot is taken while the old instance is still running.',
   );
@@ -36,7 +36,7 @@ test('the plan says whether there is a snapshot, and when the cell makes it', as
   expect(text).not.toContain('Skep will take a snapshot');
 });
 
-test('the waiver lasts for one update, in a format that older releases leave alone', async () => {
+test('--no-snapshot applies to one update and uses a record format that older releases leave alone', async () => {
   await skep('update db -dy -e A=1 --no-snapshot');
   expect([lrp().noSnapshotFor, formatOf()]).toEqual([2, 4]);
   expect((await skep('rollback db --data --plan')).text).toContain('its data cannot be rolled back');
@@ -46,14 +46,11 @@ test('the waiver lasts for one update, in a format that older releases leave alo
   expect([lrp().generation, lrp().noSnapshotFor]).toEqual([2, 2]);
 });
 
-test('an LRP without volumes stores no waiver', async () => {
+test('--no-snapshot is not stored for an LRP without volumes', async () => {
   await skep('update web -dy -e A=1 --no-snapshot');
   expect([lrp('web').generation, formatOf('web')]).toEqual([2, 2]);
 });
 
-test.each(['rollback db --data --no-snapshot', 'up --rehearse --no-snapshot'])(
-  '%s is refused',
-  async (line) => {
-    expect(await skep(line)).toMatchObject({ code: 2, text: expect.stringContaining('--no-snapshot') });
-  },
-);
+test.each(['rollback db --data --no-snapshot', 'up --rehearse --no-snapshot'])('rejects %s', async (line) => {
+  expect(await skep(line)).toMatchObject({ code: 2, text: expect.stringContaining('--no-snapshot') });
+});

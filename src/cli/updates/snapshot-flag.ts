@@ -17,10 +17,10 @@ export function noSnapshotOption(): Option {
   return option;
 }
 
-/** The part of the request. It is empty without the flag, because older servers refuse the field. */
+/** Adds the request field only if the flag is set, because older servers reject it. */
 export const waiverOf = ({ noSnapshot }: SnapshotFlag) => (noSnapshot === true ? { noSnapshot } : {});
 
-/** Throws if the error is an older server's refusal of the field. */
+/** Throws an upgrade hint if an older server rejected the field. */
 export function refuseUnknownWaiver(error: unknown): void {
   if (!(error instanceof SkepError) || error.field !== 'noSnapshot') return;
   throw new SkepError(

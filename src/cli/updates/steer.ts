@@ -41,7 +41,7 @@ export function withSteerFlags(command: Command): Command {
 
 interface Typed {
   readonly name: string;
-  /** The operator also named something to change. */
+  /** The command line also specifies changes. */
   readonly changes: boolean;
 }
 
@@ -98,7 +98,7 @@ function steeredText(guid: string, order: Order, { done, of, from, to }: Rollout
   return `The update of ${guid} is paused: ${done} of ${of} running version ${to}. To continue: skep resume ${guid}`;
 }
 
-/** An update that has just ended counts, too: the answer is how it ended. */
+/** Also accepts an update that has just ended, and reports its result. */
 async function join(cli: Cli, guid: ProcessGuid, { until, orReady }: SteerFlags): Promise<number> {
   const view = await findLrp(cli, guid);
   const { rollout } = view;

@@ -1,4 +1,4 @@
-/** Whether a command waits while the cluster watches the new instances. */
+/** `--until`: whether a command waits through the monitoring period for new instances. */
 
 import { type Cli, isData } from '../cli.ts';
 import { Option } from '../command.ts';
@@ -19,7 +19,9 @@ export const untilOption = (): Option =>
     .choices(choices)
     .conflicts('detach');
 
-/** Scripts rely on a status that covers the watch. Some CI systems give their jobs a terminal. */
+/**
+ * Scripts need an exit status that covers the monitoring period. Also checks `CI`, since some CI jobs have a terminal.
+ */
 export function skipsWatch(cli: Cli, { until }: UntilFlag): boolean {
   if (until !== undefined) return until === 'healthy';
   return mayAsk(cli) && cli.io.stdout.isTTY === true && !isData(cli) && !cli.io.env['CI'];

@@ -22,8 +22,8 @@ const spec: DesiredLrpInput = {
 const web = buildDesired(desiredLrpSpecSchema.parse(spec));
 const change = (named: Partial<NamedFields>) => changeOf(web, { ...nothing, ...named });
 
-describe('what skep update sends', () => {
-  test('nothing, when nothing is named', () => expect(change({})).toEqual({}));
+describe('changeOf', () => {
+  test('is empty when no fields are given', () => expect(change({})).toEqual({}));
 
   test.each<[string, Partial<NamedFields>, object]>([
     ['a field replaces the old one', { given: { ports: [81], memoryMb: 64 } }, { ports: [81], memoryMb: 64 }],
@@ -76,14 +76,14 @@ describe('what skep update sends', () => {
     ['a limit returns to its default', { reset: ['memoryMb'] }, { memoryMb: 128 }],
   ])('%s', (_, named, expected) => expect(change(named)).toEqual(expected));
 
-  test('one rule of placement changes, and the others stay', () => {
+  test('changes only the given placement rules', () => {
     expect(change({ given: { placement: { maxPerCell: 1 } }, reset: ['placement.tags'] })).toEqual({
       placement: { ...web.placement, tags: [], maxPerCell: 1 },
     });
     expect(change({ reset: ['placement.os'] }).placement).not.toHaveProperty('os');
   });
 
-  test('a name that is not there is probably a typing mistake', () => {
+  test('reports unknown names to remove and suggests corrections', () => {
     const lines = unknownNames(web, { ...nothing, envRm: ['A', 'NOPE'], labelRm: ['taem'] });
     expect(lines).toEqual(['--env-rm: NOPE not found', '--label-rm: taem not found; did you mean "team"?']);
   });

@@ -1,4 +1,4 @@
-/** Works out the fields that `skep update` sends: those that the operator named, on top of what the LRP has. */
+/** Computes the fields that `skep update` sends by merging the given options into the LRP's current values. */
 
 import { didYouMean } from '../../base/core/words.ts';
 import { type DesiredLrp, desiredLrpSpecSchema, type UpdatedFields } from '../../model/desired-lrp.ts';
@@ -13,9 +13,9 @@ import { mergeSidecars, type NamedSidecar } from '../workloads/sidecar-flag.ts';
 import { changedSetup } from '../workloads/step-flags.ts';
 
 export interface NamedFields {
-  /** As `skep run` sends them, but only those that were given. */
+  /** The given fields, in the format that `skep run` sends. */
   readonly given: Readonly<Record<string, unknown>>;
-  /** Fields that return to their defaults: `memoryMb`, or `placement.os` for a part of one. */
+  /** Fields to reset to their defaults, such as `memoryMb` or the nested `placement.os`. */
   readonly reset: readonly string[];
   readonly envRm: readonly string[];
   readonly labelRm: readonly string[];
@@ -27,10 +27,12 @@ export interface NamedFields {
 
 type Named = EnvVar | SecretUse;
 type Fields = Readonly<Record<string, unknown>>;
-/** The names and published ports are no part of the definition. */
+/** Service names and published ports are not part of the definition. */
 type Change = UpdatedFields & { readonly service?: ServiceSettings };
 
-/** Each field is whole, because the server replaces whole fields. First what is removed goes, then what is given comes. */
+/**
+ * Returns complete fields, because the server replaces each field as a whole. Removals are applied before additions.
+ */
 export function changeOf(desired: DesiredLrp, named: NamedFields): Change {
   const { given, reset, envRm, labelRm, secretRm = [], fileRm = [], volumeRm = [], sidecarRm = [] } = named;
   const { guid, image } = desired;
@@ -40,7 +42,7 @@ export function changeOf(desired: DesiredLrp, named: NamedFields): Change {
   const kinds = reset.flatMap((path) => /^setup\.(.*)/.exec(path)?.[1] ?? []);
   for (const path of reset.filter((one) => !one.startsWith('setup.'))) {
     const [field = '', part] = path.split('.');
-    // Null: the image's own.
+    // Null falls back to the image's default.
     next[field] = part === undefined ? (usual[field] ?? null) : withoutPart(now(field), usual[field], part);
   }
   for (const [field, names] of Object.entries({
@@ -72,7 +74,10 @@ function withoutPart(whole: unknown, usual: unknown, part: string): Fields {
   return value === undefined ? rest : { ...rest, [part]: value };
 }
 
-/** Variables, labels, placement rules, the parts of the command and those of a service are named one by one. Everything else is replaced. */
+/**
+ * Merges secrets, files, mounts, sidecars, variables, labels, placement, action and service settings by entry. Other
+ * fields are replaced.
+ */
 function merged(field: string, before: unknown, value: unknown): unknown {
   if (field === 'secrets' || field === 'files')
     return mergeUses((before ?? []) as SecretUse[], value as SecretUse[]);
@@ -86,7 +91,7 @@ function merged(field: string, before: unknown, value: unknown): unknown {
   return hasParts ? { ...(before as Fields), ...(value as Fields) } : value;
 }
 
-/** Says which names to remove are not there, because that is probably a typing mistake. */
+/** Lists names to remove that do not exist, since they are probably typos. */
 export function unknownNames(desired: DesiredLrp, named: NamedFields): string[] {
   const { env, labels, secrets, files, mounts = [] } = desired;
   const { envRm, labelRm, secretRm = [], fileRm = [], volumeRm = [] } = named;

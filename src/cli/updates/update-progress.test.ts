@@ -21,8 +21,8 @@ const news = (before: RolloutView | undefined, now: Partial<RolloutView>) =>
   updateNews('web', before, view(now), 1_000);
 const crashed = { code: 'crashed', index: 0, text: 'web/0 crashed' };
 
-describe('the lines of an update', () => {
-  test('instances begin and end', () => {
+describe('updateNews', () => {
+  test('reports when each replacement starts and finishes', () => {
     expect(news(undefined, { turns: [0] })).toEqual(['web/0 is being replaced']);
     expect(news(view({ turns: [0] }), { turns: [1], done: 1 })).toEqual([
       'web/0 updated (1 of 3)',
@@ -31,7 +31,7 @@ describe('the lines of an update', () => {
     expect(news(view({ turns: [1] }), { turns: [1] })).toEqual([]);
   });
 
-  test('the last instance is told before the watching', () => {
+  test('reports the last instance before the monitoring period', () => {
     const now = { phase: 'watching', done: 3, until: 61_000 };
     expect(news(view({ turns: [2] }), now)).toEqual([
       'web/2 updated (3 of 3)',
@@ -39,7 +39,7 @@ describe('the lines of an update', () => {
     ]);
   });
 
-  test('the command before it, and the way back', () => {
+  test('reports the pre-update command and a rollback', () => {
     expect(news(undefined, { phase: 'preparing', before: 'web-before-2' })).toEqual([
       'Running the pre-update command. To see its output: skep task logs web-before-2',
     ]);
@@ -54,11 +54,11 @@ describe('the lines of an update', () => {
   });
 });
 
-describe('how an update ended', () => {
+describe('updateOutcome', () => {
   const verdict = (now: Partial<RolloutView>, wasAborted = false) =>
     updateOutcome('web', view(now), wasAborted);
 
-  test('it goes on', () => {
+  test('is undefined while the update is in progress', () => {
     for (const phase of ['preparing', 'replacing', 'watching', 'returning'])
       expect(verdict({ phase })).toBeUndefined();
   });
@@ -87,7 +87,7 @@ describe('how an update ended', () => {
     ],
   ])('%j', (now, exit, result) => expect(verdict(now)).toMatchObject({ exit, result }));
 
-  test('whoever asked for the old definition got it', () => {
+  test('treats a requested rollback as a success', () => {
     const problem = { code: 'aborted', text: 'ann went back' };
     expect(verdict({ phase: 'ended', endedAt: 1, done: 3, problem }, true)).toEqual({
       exit: 0,

@@ -1,4 +1,4 @@
-/** Describes an update in lines while somebody watches it, and judges how it ended. */
+/** Formats an update's progress and determines its outcome. */
 import type { RolloutView } from '../../api/updates/rollout-routes.ts';
 import { preparingText } from '../../api/updates/rollout-text.ts';
 import { plural } from '../../base/core/text.ts';
@@ -17,7 +17,7 @@ export function updateNews(
   const isSamePhase = now.phase === before?.phase;
   const known = before?.turns ?? [];
   const word = now.phase === 'returning' ? 'rolled back' : 'updated';
-  // After a problem, a turn may have ended without a replacement.
+  // After a problem, an instance may have left `turns` without being replaced.
   const mayHaveFailed = now.problem !== undefined && !isSamePhase;
   const ended = mayHaveFailed ? [] : known.filter((index) => !now.turns.includes(index));
   const begun = now.turns.filter((index) => !known.includes(index));
@@ -56,13 +56,13 @@ export interface UpdateOutcome {
   readonly result: string;
   /** Why it failed. */
   readonly why?: string;
-  /** What to do. */
+  /** Suggested next steps. */
   readonly advice: readonly string[];
 }
 
 /**
- * Undefined: it continues.
- * @param wasAborted whoever watches has asked for the old definition, so the return is a success
+ * Returns undefined while the update is in progress.
+ * @param wasAborted the user requested the rollback, so completing it is a success
  */
 export function updateOutcome(
   guid: string,

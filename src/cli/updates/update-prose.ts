@@ -1,4 +1,4 @@
-/** Prints the plan of an update for people: what differs, which instances are replaced, and what to know before. */
+/** Formats an update plan: the differences, the instances to replace and any warnings. */
 
 import type { Difference, Plan } from '../../api/status/plan-shapes.ts';
 import { differenceText } from '../../api/updates/definition-diff.ts';
@@ -7,7 +7,7 @@ import { instanceName } from '../../model/instance-name.ts';
 import { type PlanTextOptions, planLines } from '../cells/plan-prose.ts';
 import { escapeLines, escapeText } from '../core/escape.ts';
 
-/** So many instances that stop first are named one by one. */
+/** The maximum number of stop-first instances to list by name. */
 const stopsNamed = 5;
 
 export function updatePlanLines(guid: string, plan: Plan, options: PlanTextOptions): string[] {
@@ -30,7 +30,7 @@ export function updatePlanLines(guid: string, plan: Plan, options: PlanTextOptio
   ];
 }
 
-/** Values of variables may be secret, and many people read the output of a build. */
+/** Omits environment values, which may be secret and would end up in CI logs. */
 function changeText(difference: Difference): string {
   const { field, before, after } = difference;
   if (!field.startsWith('env ')) return differenceText(difference);

@@ -1,4 +1,4 @@
-/** `skep update` asks the server and watches. Here the test plays the brain. */
+/** `skep update` sends a request and watches its progress. The tests simulate the brain. */
 import { beforeEach, describe, expect, test } from 'vitest';
 import { buildActual, buildCell, buildDesired } from '../../../test/kit/builders.ts';
 import { cliFixture } from '../../../test/kit/cli/cli-fixture.ts';
@@ -35,7 +35,7 @@ const end = (value: Rollout, done = 2, problem?: RolloutChange['back']): Promise
 const crash = { at: 1, problem: { code: 'crashed', index: 0, text: 'the new web/0 crashed: exit 3' } };
 
 describe('an update', () => {
-  test('shows the plan, begins and watches until all is new', async () => {
+  test('shows the plan, then starts and watches the rollout to completion', async () => {
     const run = start([
       'update',
       'web',
@@ -70,7 +70,7 @@ describe('an update', () => {
   test.each([
     [[], { terminal: true }],
     [['--until', 'healthy'], {}],
-  ])('with %j and %j it leaves the watch to the cluster', async (flags, options) => {
+  ])('with %j and %j, returns before the monitoring period ends', async (flags, options) => {
     const { run } = await watched(flags, options);
     expect(await run.code).toBe(0);
     expect(run.err.text).toMatch(/The cluster will monitor .*: skep update --watch web/);
@@ -81,14 +81,14 @@ describe('an update', () => {
     [[], { terminal: true, env: { CI: 'true' } }],
     [['-o', 'json'], { terminal: true }],
     [['--until', 'watched'], { terminal: true }],
-  ])('with %j and %j its status covers the watch', async (flags, options) => {
+  ])('with %j and %j, fails if an instance crashes during monitoring', async (flags, options) => {
     const { run, asked } = await watched(flags, options);
     await eventually(() => expect(run.err.text).toContain('Monitoring them'));
     await end(asked, 2, crash);
     expect(await run.code).toBe(1);
   });
 
-  test('a command that is repeated during the watch has the status of the update', async () => {
+  test("rerunning the command during monitoring returns the update's status", async () => {
     const { run, asked } = await watched([], { terminal: true });
     await run.code;
     const fresh = { state: 'RUNNING', cellId: 'c-1', routable: true, definition: 2 } as const;
@@ -103,14 +103,14 @@ describe('an update', () => {
     expect(await again.code).toBe(1);
   });
 
-  test('the history calls the watch by its name', async () => {
+  test('appears as "monitoring" in the history', async () => {
     await (await watched([], { terminal: true })).run.code;
     const { out } = await skep(['history', 'web']);
     expect(out).toContain('monitoring');
     expect(out).not.toContain('being replaced');
   });
 
-  test('a restart says that it ends the watch', async () => {
+  test('restart warns that it ends the monitoring period', async () => {
     await (await watched([], { terminal: true })).run.code;
     const run = start(['restart', 'web']);
     await eventually(() => expect(rollout()?.kind).toBe('restart'));
@@ -120,7 +120,7 @@ describe('an update', () => {
     expect(run.err.text).toContain('skep rollback web 1');
   });
 
-  test('every option of run changes its field, and nothing else', async () => {
+  test('each run option changes only its own field', async () => {
     const flags = ['-m', '64', '-p', '81', '--tag', 'edge', '--label', 'a=b', '--no-disk', '--user', 'www'];
     const more = ['--before', 'bin/migrate --all', '--canary', '1', '--message', 'smaller', '-n', '3'];
     const { code, err } = await skep(['update', 'web', ...flags, ...more, '-dy', '--', 'serve', '-v']);
@@ -153,7 +153,7 @@ describe('an update', () => {
     expect([code, err.includes('last command in --before')]).toEqual([0, warns]);
   });
 
-  test('the operator is asked, and may say no', async () => {
+  test('prompts for confirmation and can be declined', async () => {
     const run = start(['update', 'web', '-m', '64'], { terminal: true });
     await eventually(() => expect(run.err.text).toMatch(/Update web\? \[y\/N\] $/));
     run.stdin.type('n\n');
@@ -166,7 +166,7 @@ describe('an update', () => {
     expect(rollout()).toBeUndefined();
   });
 
-  test('--plan shows it and changes nothing; what runs already is no update', async () => {
+  test('changes nothing with --plan or when already up to date', async () => {
     const { code, out } = await skep(['update', 'web', '-m', '64', '--plan']);
     expect([code, out]).toEqual([0, expect.stringContaining('memory 128 MiB → 64 MiB')]);
     const same = await skep(['update', 'web', '-m', '128']);
@@ -174,7 +174,7 @@ describe('an update', () => {
     expect(rollout()).toBeUndefined();
   });
 
-  test('data that goes with the containers needs the name, and --yes is not enough', async () => {
+  test('requires typing the name, not just --yes, to discard anonymous volume data', async () => {
     const running = buildActual({ guid: 'db', state: 'RUNNING', cellId: 'c-1', routable: true });
     await fixture.seed({ desired: [buildDesired({ guid: 'db', image: 'db:1' })], actual: [running] });
     const platform = { os: 'linux', arch: 'x64' };
@@ -208,7 +208,7 @@ describe('an update', () => {
       /^web: the update is paused with 0 of 2 instances replaced: the new web\/0 crashed/m,
       /skep resume web/,
     ],
-  ])('%s: status %i', async (how, status, said, advice) => {
+  ])('reports the outcome %s with status %i', async (how, status, said, advice) => {
     const run = start(['update', 'web', '-m', '64', '-y']);
     const asked = await begun();
     if (how === 'returned') await end({ ...asked, change: { ...asked.change, back: crash } }, 2, crash);
@@ -218,7 +218,7 @@ describe('an update', () => {
     expect(run.err.text).toMatch(advice);
   });
 
-  test('Ctrl-C ends only the command, and another terminal pauses, continues and aborts', async () => {
+  test('survives Ctrl-C and can be paused, resumed and aborted from another terminal', async () => {
     const run = start(['update', 'web', '-m', '64', '-y']);
     await put({ ...(await begun()), turns: [{ index: 0, since: 1 }] });
     await eventually(() => expect(run.err.text).toContain('web/0 is being replaced'));
@@ -237,7 +237,7 @@ describe('an update', () => {
     expect(aborting.out.text).toBe('web was rolled back: 2 of 2 running version 1\n');
   });
 
-  test('a second operator learns of the first, and may take over', async () => {
+  test('rejects a concurrent update unless --take-over is given', async () => {
     const first = start(['update', 'web', '-m', '64', '-y']);
     const { id } = await begun();
     await eventually(() => expect(fixture.api.replica.state.rollouts.size).toBe(1));
@@ -250,7 +250,7 @@ describe('an update', () => {
   });
 });
 
-describe('refused before anything begins', () => {
+describe('rejects invalid commands without starting an update', () => {
   test.each([
     [['web'], 2, /no changes specified for web[\s\S]*--image IMAGE/],
     [['web', 'nginx:1.28'], 2, /"nginx:1.28" is an image[\s\S]*hint: skep update web --image nginx:1.28/],

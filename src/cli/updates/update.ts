@@ -141,7 +141,7 @@ export function updateCommand(host: Host): Command {
         const [typed, typedSidecar] = splitSidecar(target);
         const { view, sidecar } = await findContainer(cli, typed);
         const { desired } = view;
-        // The name of a service that runs as a sidecar is found only when it is whole.
+        // A service that runs as a sidecar matches only by its full name.
         const name = sidecar === undefined ? typed : desired.guid;
         const request = requestOf(cli, desired, typedSidecar ?? sidecar, args, flags);
         const steered = await steer(cli, desired.guid, flags, {
@@ -194,7 +194,7 @@ function parseScript(text: string): string {
   return text;
 }
 
-/** Undefined when the operator named no change. */
+/** Returns undefined if no change was specified. */
 function requestOf(
   cli: Cli,
   desired: DesiredLrp,
@@ -250,7 +250,7 @@ function requestOf(
   return request;
 }
 
-/** `skep run` takes the image behind the name, so people type it here, too. It would become the command. */
+/** Rejects an image after the name, as in `skep run`, since it would be treated as the command. */
 function refuseImage(guid: string, [first = '', ...rest]: readonly string[]): void {
   if (rest.length > 0 || !/^[\w./-]+:[\w.-]+$/.test(first)) return;
   throw new SkepError('InvalidRequest', `${JSON.stringify(first)} is an image, not a command`, {

@@ -1,4 +1,4 @@
-/** Watches an update until it ends or waits for an operator. Any terminal may watch; the server judges. */
+/** Watches an update until it ends or needs an operator. The server decides the outcome, so any terminal can watch. */
 
 import type { RolloutView } from '../../api/updates/rollout-routes.ts';
 import type { ProcessGuid } from '../../model/ids.ts';
@@ -9,17 +9,17 @@ import { tellWatch } from './until-flag.ts';
 import { type UpdateOutcome, updateNews, updateOutcome } from './update-progress.ts';
 
 export interface Watched {
-  /** Of the update. */
+  /** The update's ID. */
   readonly id: string;
-  /** Whoever watches has asked for the old definition, so the return is a success. */
+  /** The user requested the rollback, so completing it is a success. */
   readonly wasAborted?: boolean;
-  /** It returns when all is new and healthy. */
+  /** Return as soon as all new instances are healthy. */
   readonly skipsWatch?: boolean;
   /** More fields for `-o json`. */
   readonly data?: object;
 }
 
-/** Returns the exit status: 0 all is new, 1 the LRP has returned, 4 another update replaced it, 9 paused. */
+/** Returns the exit status: 0 updated, 1 rolled back, 4 superseded by another update, 9 paused. */
 export async function watchUpdate(cli: Cli, guid: ProcessGuid, watched: Watched): Promise<number> {
   const { id, wasAborted = false, skipsWatch = false } = watched;
   const howToWatch = `skep update --watch ${guid}`;

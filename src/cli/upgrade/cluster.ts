@@ -1,7 +1,6 @@
 /**
- * Upgrades the hosts of a cluster step by step. A step begins only when everything is well, and the first problem
- * stops the upgrade. It stores no progress: the same command continues later, because it skips hosts that have the
- * version.
+ * Upgrades a cluster's hosts in steps. Each step requires a healthy cluster, and the first problem stops the upgrade.
+ * No progress is stored: rerunning the command resumes by skipping upgraded hosts.
  */
 
 import { messageOf, SkepError } from '../../base/core/errors.ts';
@@ -21,7 +20,7 @@ export interface ClusterUpgrade {
   readonly version: string;
   readonly action: HostAction;
   readonly cellsAtOnce: number;
-  /** The files have another etcd, so hosts that already run this version of Skep get them too. */
+  /** Set if the files contain a different etcd, so hosts already on this Skep version get them too. */
   readonly etcd?: EtcdUpgrade | undefined;
 }
 
@@ -48,7 +47,7 @@ interface Hosts {
 
 /**
  * Returns the exit status.
- * @throws SkepError with what to fix before it begins, or with what went wrong
+ * @throws SkepError if a precondition or a step fails
  */
 export async function upgradeCluster(cli: Cli, request: ClusterUpgrade): Promise<number> {
   await refuseUnhealthy(cli);
@@ -99,8 +98,8 @@ async function runOne(
 }
 
 /**
- * Prints each result, and returns how many hosts are well.
- * @throws the first problem, after the whole step has ended
+ * Prints each result and returns the number of healthy hosts.
+ * @throws for the first failure, once the whole step has finished
  */
 async function allOrStop(
   cli: Cli,
@@ -127,7 +126,7 @@ async function allOrStop(
   });
 }
 
-/** An upgrade could make a problem worse, so it does not begin while there is one. */
+/** Refuses to upgrade an unhealthy cluster, since that could make things worse. */
 async function refuseUnhealthy({ client, signal }: Cli): Promise<void> {
   const { leader, servers, cells } = await client.call('status', {}, { signal });
   const hint = "fix this problem before upgrading; for details, run 'skep status' and 'skep doctor'";
@@ -170,10 +169,7 @@ async function hostsOf({ client, signal }: Cli, request: ClusterUpgrade): Promis
   return { order, arches: new Map(hosts.map(({ name, arch }) => [name, arch])) };
 }
 
-/**
- * @throws InvalidRequest when there is no file for the CPU of a host, so that nobody upgrades half a cluster by
- *   mistake
- */
+/** @throws InvalidRequest if no file matches a host's architecture, to prevent an accidental partial upgrade */
 function explain(cli: Cli, order: UpgradeOrder, request: ClusterUpgrade): void {
   const { action, etcd } = request;
   const [foreign] = order.foreign;

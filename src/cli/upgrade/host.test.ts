@@ -1,4 +1,4 @@
-/** The wait for a host whose agent restarts during its upgrade. */
+/** Tests waiting for a host whose agent restarts during an upgrade. */
 import { expect, test } from 'vitest';
 import { socketPair } from '../../../test/kit/socket-pair.ts';
 import { virtualClock } from '../../../test/kit/virtual-clock.ts';
@@ -8,7 +8,7 @@ import type { CellId } from '../../model/ids.ts';
 import type { Cli } from '../cli.ts';
 import { upgradeHost } from './host.ts';
 
-/** The agent ends at the order. After its restart it reports success. */
+/** The agent exits on the request and, by default, reports success after restarting. */
 function fixture(report = { code: 0, lines: [] as string[] }) {
   const clock = virtualClock();
   const interrupt = new AbortController();
@@ -39,7 +39,7 @@ function fixture(report = { code: 0, lines: [] as string[] }) {
 
 const restarted = { bootId: 'new', version: '0.1.0' };
 
-test('it waits without a word while no server answers for over a minute', async () => {
+test('waits quietly while no server responds for over a minute', async () => {
   const s = fixture();
   await s.clock.advance(1_000);
   s.server.isAway = true;
@@ -52,7 +52,7 @@ test('it waits without a word while no server answers for over a minute', async 
   expect(s.clock.pendingTimers).toBe(0);
 });
 
-test('a rollback may end at the same version, with the etcd of before', async () => {
+test('accepts a rollback that keeps the Skep version and only reverts etcd', async () => {
   const s = fixture();
   await s.clock.advance(1_000);
   s.host.bootId = 'new';
@@ -66,7 +66,7 @@ test.each([
     { ...restarted, engine: { ok: false, reason: 'it hangs' } },
     'h1 is not healthy: container engine error: it hangs',
   ],
-])('at the deadline it names the last reason: %j', async (change, message) => {
+])('reports the last reason on timeout: %j', async (change, message) => {
   const s = fixture();
   await s.clock.advance(1_000);
   Object.assign(s.host, change);
@@ -74,7 +74,7 @@ test.each([
   expect(await s.end).toMatchObject({ code: 'Timeout', message });
 });
 
-test('a failure names its reason, however long the log after it is', async () => {
+test('includes the failure reason even when a long log follows it', async () => {
   const s = fixture({
     code: 9,
     lines: ['install.sh: no leader', ...Array.from({ length: 20 }, () => 'log')],
@@ -85,7 +85,7 @@ test('a failure names its reason, however long the log after it is', async () =>
   expect(await s.end).toMatchObject({ message: expect.stringContaining('install.sh: no leader') });
 });
 
-test('after Ctrl-C it says that the host continues, and how to watch it', async () => {
+test('reports after Ctrl-C that the operation continues and how to watch it', async () => {
   const s = fixture();
   await s.clock.advance(1_000);
   const reason = new SkepError('Cancelled', 'interrupted');

@@ -1,7 +1,6 @@
 /**
- * Upgrades one host, or takes it back to its previous release. It sends the file to the agent, which restarts during
- * the installation, and then checks the host until it is well. After an error the host works as before, because
- * install.sh rolls back by itself.
+ * Upgrades or rolls back one host. Sends the file to the agent, which restarts during the installation, then waits
+ * until the host is healthy. If the installation fails, install.sh rolls back automatically.
  */
 
 import { type UpgradeOrder, type UpgradeReport, upgradeReportSchema } from '../../api/auth/server-shapes.ts';
@@ -21,7 +20,7 @@ import type { HostAction } from './release-file.ts';
 import { chunksOf, type ReleaseFile } from './release-file.ts';
 import { type InstancesOutcome, instancesOutcome } from './steps.ts';
 
-/** Agent and etcd start within seconds; on a busy host they need longer. */
+/** The agent and etcd normally start within seconds, but take longer on a busy host. */
 const returnDeadlineMs = 180_000;
 const settleDeadlineMs = 120_000;
 const pollMs = 500;
@@ -31,7 +30,7 @@ const shownInstances = 5;
 
 export interface HostOutcome {
   readonly name: string;
-  /** How many instances ran on in the same containers. */
+  /** How many instances kept running in the same containers. */
   readonly ranOn: number;
   readonly instances: number;
 }
@@ -56,8 +55,8 @@ export interface HostTask {
 }
 
 /**
- * @throws SkepError when the host refused, rolled back by itself, did not return, is not well, or did not keep its
- *   instances running
+ * @throws SkepError if the host rejects the release, rolls back automatically, does not reconnect, is unhealthy, or
+ * restarts instances
  */
 export async function upgradeHost(cli: Cli, task: HostTask): Promise<HostOutcome> {
   const { name, action, version } = task;
@@ -74,7 +73,7 @@ export async function upgradeHost(cli: Cli, task: HostTask): Promise<HostOutcome
 
   const fate = await until(cli, { name, late: 'is not healthy', deadlineMs: settleDeadlineMs }, async () => {
     const cell = await wellCell(cli, name);
-    // The release before may have the same version, with another etcd.
+    // The previous release may have the same Skep version with a different etcd.
     const isBack = cell.presence.version !== version || cell.presence.bootId !== before.presence.bootId;
     if (action === 'install' ? cell.presence.version !== version : !isBack)
       throw unhealthy(`it is running ${cell.presence.version}`);
@@ -99,7 +98,7 @@ async function verifyEtcd(cli: Cli, name: CellId, expected: readonly string[]): 
       return row?.etcdVersion;
     },
   );
-  // Undefined: the host is not a server, or a release before 0.4.0 answered.
+  // The version is undefined if the host is not a server or the response came from a release before 0.4.0.
   if (running === undefined || expected.includes(running)) return;
 
   throw new SkepError(
@@ -108,7 +107,7 @@ async function verifyEtcd(cli: Cli, name: CellId, expected: readonly string[]): 
   );
 }
 
-/** The report of the host. Undefined when the agent ended before it could send one, because it was restarted. */
+/** Returns the host's report, or undefined if the agent restarted before sending it. */
 async function send(cli: Cli, { name, action, file }: HostTask): Promise<UpgradeReport | undefined> {
   const socket = await cli.client.openStream(
     { kind: 'upgrade', cell: name, arg: [action] },
@@ -118,12 +117,12 @@ async function send(cli: Cli, { name, action, file }: HostTask): Promise<Upgrade
     const order: UpgradeOrder =
       file === undefined || action === 'rollback' ? { action: 'rollback' } : { action, ...sumOf(file) };
     const sending = sendAll(socket, order, file);
-    // The stream then ends, and reading it gives a better error.
+    // A send error also ends the stream, and reading it gives a better message.
     sending.catch(() => undefined);
     return await firstReport(socket);
   } catch (error) {
     cli.signal.throwIfAborted();
-    // The connection broke, or the agent said that it is ending.
+    // The connection dropped or the agent is shutting down.
     if (error instanceof SkepError && (error.code === 'Unavailable' || error.code === 'Cancelled'))
       return undefined;
     throw error;
@@ -145,7 +144,7 @@ async function firstReport(socket: Socket): Promise<UpgradeReport> {
   throw new SkepError('Unavailable', 'the agent closed the stream without reporting a result');
 }
 
-/** Waits for the new agent of the host, and asks it how the installation ended. */
+/** Waits for the restarted agent and fetches the installation result. */
 async function reportAfterRestart(cli: Cli, name: CellId, before: CellView): Promise<UpgradeReport> {
   const late = `did not reconnect within ${returnDeadlineMs / 1_000} s`;
   return await until(cli, { name, late, deadlineMs: returnDeadlineMs }, async () => {
@@ -164,8 +163,8 @@ async function reportAfterRestart(cli: Cli, name: CellId, before: CellView): Pro
 }
 
 /**
- * Checks that the engine and all servers answer, and that one leads.
- * @throws what is not well
+ * Checks that the engine and all servers respond and that there is a leader.
+ * @throws the first problem found
  */
 async function wellCell(cli: Cli, name: CellId): Promise<CellView> {
   const cell = await cellOf(cli, name);
@@ -240,7 +239,7 @@ function failed({ code, lines }: UpgradeReport, name: string): SkepError {
   });
 }
 
-/** Any error only means "not yet", because servers restart too. At the deadline it throws the last one. */
+/** Retries on any error, because servers restart too. At the deadline, throws with the last error. */
 async function until<T>(
   cli: Cli,
   { name, late, deadlineMs }: { name: CellId; late: string; deadlineMs: number },

@@ -66,17 +66,17 @@ const linesOf = (records: NewerRecords): string[] =>
       : [`${title}: ${records[kind].join(', ')}`, ...text.map((line) => `  ${line}`)],
   );
 
-/** A server of 0.2.0 has only the route without a format. */
+/** A 0.2.0 server supports only the endpoint without a format parameter. */
 const recordsSince = (cli: Cli, version: string): Promise<NewerRecords> =>
   version === '0.2.0'
     ? cli.client.call('listNewerRecords', {}, cli)
     : cli.client.call('listRecordsAfter', { query: { format: formatBefore.get(version) } }, cli);
 
-/** @throws InvalidStateTransition when the release before `version` cannot read all records, unless it is forced */
+/** @throws InvalidStateTransition if the release before `version` cannot read all records, unless `isForced` */
 export async function refuseNewerRecords(cli: Cli, version: string, isForced: boolean): Promise<void> {
   if (!formatBefore.has(version)) return;
   const records = await recordsSince(cli, version).catch((error: unknown) => {
-    // This server has gone back already.
+    // This server has already rolled back.
     if (error instanceof SkepError && error.code === 'ResourceNotFound') return undefined;
     throw error;
   });

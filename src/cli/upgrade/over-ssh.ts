@@ -11,7 +11,10 @@ import { fromAny, type Visited, type Visits } from '../hosts/members.ts';
 import { type Etcd, makeRelease, ownProgram, type Release } from '../hosts/release.ts';
 import type { DirectInstall } from './host.ts';
 
-/** Logs in to those of `cells` that are not among `known`. @throws Unavailable at the first that fails */
+/**
+ * Logs in to the `cells` that are not in `known`.
+ * @throws Unavailable on the first failure
+ */
 export async function visitRemaining(
   cli: Cli,
   visits: Visits,

@@ -1,4 +1,6 @@
-/** `skep upgrade` without a file: the release of this command, signed with the cluster's key or installed over SSH. */
+/**
+ * `skep upgrade` without a file: packages this CLI's own release, signed with the cluster's key or installed over SSH.
+ */
 
 import type { KeyObject } from 'node:crypto';
 import { join } from 'node:path';
@@ -29,18 +31,18 @@ import { findSigningKey } from './signing-key.ts';
 
 const arches: readonly Arch[] = ['x64', 'arm64'];
 
-/** As `--etcd`: the newest package of the hosts' distribution. */
+/** The `--etcd` value that selects the latest package from the hosts' distribution. */
 const fromPackages = 'apt';
 
 export interface OwnRelease {
   readonly via: readonly string[];
-  /** Releases of etcd, or `apt`. Empty: the hosts keep their etcd. */
+  /** etcd release archives, or `apt`. If empty, hosts keep their current etcd. */
   readonly etcd: readonly string[];
   /** The minor version to upgrade etcd to. */
   readonly etcdMinor?: string | undefined;
 }
 
-/** The files last as long as `work`. There are none when every host has this version, and keeps its etcd. */
+/** The files exist only while `work` runs. None are built if every host has this version and etcd is unchanged. */
 export async function runWithOwnRelease<T>(
   cli: Cli,
   { via, etcd, etcdMinor }: OwnRelease,
@@ -150,7 +152,7 @@ async function packReleases(
   return files;
 }
 
-/** A package may be older than a release of etcd that the user has named before. */
+/** The distribution's package may be older than an etcd release that the user installed earlier. */
 function refuseOlder(etcds: readonly Etcd[], running: string): void {
   const older = etcds.find(({ version }) => compareVersions(version, running) < 0);
   if (older === undefined) return;

@@ -1,31 +1,31 @@
-/** The format of a release file: install.sh, signed lines that say what the file is, and an archive. */
+/** The release file format: install.sh with a signed metadata header, followed by an archive. */
 import { createHash, createPublicKey, type KeyObject, sign } from 'node:crypto';
 
 export interface About {
   readonly version: string;
   readonly arch: string;
   readonly node: string;
-  /** `none`: hosts need one of their own. */
+  /** The etcd version, or `none` if hosts must provide their own. */
   readonly etcd: string;
-  /** Its name on hosts. Default: the version and the start of the archive's checksum. */
+  /** The release name on hosts. Defaults to the version plus a prefix of the archive's checksum. */
   readonly release?: string | undefined;
 }
 
 export const sha256Of = (data: string | Uint8Array): string =>
   createHash('sha256').update(data).digest('hex');
 
-/** The public half, as install.sh pins it. */
+/** The public key in the format that install.sh pins. */
 export const pinOf = (key: KeyObject): string =>
   createPublicKey(key).export({ type: 'spki', format: 'der' }).toString('base64');
 
-/** install.sh, changed so that it takes only releases signed for this public key; '' pins none. */
+/** Patches install.sh to accept only releases signed with this key. An empty `pin` pins no key. */
 export const pinning = (script: string, pin: string): string =>
   script.replace(/^PINNED_KEY='.*'$/m, () => `PINNED_KEY='${pin}'`);
 
 /**
- * packaging/install/release.sh reads what this returns.
+ * Builds the file that packaging/install/release.sh reads.
  * @param sums the checksum of the archive's SHA256SUMS
- * @param key undefined: unsigned
+ * @param key undefined for an unsigned release
  */
 export function releaseFileBytes(
   script: string,

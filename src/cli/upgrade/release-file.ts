@@ -56,7 +56,7 @@ export interface ReleaseFile extends ReleaseHeader {
   readonly sha256: string;
 }
 
-/** Throws `InvalidRequest` for any other file, or one that cannot be read. */
+/** Throws `InvalidRequest` if the file is unreadable or not a release. */
 export async function openReleaseFile(path: string): Promise<ReleaseFile> {
   try {
     const header = parseReleaseHeader(await beginning(path));

@@ -51,7 +51,7 @@ afterEach(async () => {
   await api.close();
 });
 
-test('is refused with the names of the records, also with --yes', async () => {
+test('refuses and lists the unreadable records, even with --yes', async () => {
   await seedNewer();
   const said = await rollBack('0.2.0');
   expect(said).toMatch(/^failed: .*Routes: a\.test\/admin\n.*cannot read 3 records.*--anyway/s);
@@ -59,7 +59,7 @@ test('is refused with the names of the records, also with --yes', async () => {
   expect(said).toContain('requestWaitSeconds');
 });
 
-test('goes on with --force, without such records, and from a later release', async () => {
+test('proceeds with --force or when the older release can read all records', async () => {
   const goesOn = 'the cluster has no leader';
   expect(await rollBack('0.2.0')).toContain(goesOn);
   await seedNewer();
@@ -68,7 +68,7 @@ test('goes on with --force, without such records, and from a later release', asy
   expect(await rollBack('0.3.0')).toContain(goesOn);
 });
 
-test('skep debug newer prints nothing unless there are such records', async () => {
+test('skep debug newer lists only records that the older release cannot read', async () => {
   expect(await skep('debug', 'newer')).toBe('done: ');
   await seedNewer();
   expect(await skep('debug', 'newer')).toMatch(/^done: Routes: a\.test\/admin\n.*requestWaitSeconds=60/s);
@@ -76,20 +76,20 @@ test('skep debug newer prints nothing unless there are such records', async () =
   expect(await skep('debug', 'newer')).not.toContain('Settings');
 });
 
-test('an LRP with sidecars refuses it too', async () => {
+test('an LRP with sidecars blocks the rollback', async () => {
   const lrp = buildDesired({ guid: 'api', sidecars: sidecarsSchema.parse([{ name: 'vpn', image: 'vpn' }]) });
   await api.seed({ puts: [put(desiredKey(lrp.guid), lrp)] });
   expect(await rollBack('0.2.0')).toMatch(/^failed: .*Services: api\n.*skep rm NAME.*--anyway/s);
 });
 
-test('a schedule refuses it, until the printed command removes it', async () => {
+test('a schedule blocks the rollback until the suggested command removes it', async () => {
   expect(await skep('schedule', 'add', 'night', 'daily', 'box:1', '--', 'true')).toMatch(/^done/);
   expect(await rollBack('0.2.0')).toMatch(/^failed: .*Schedules: night\n.*skep schedule rm NAME/s);
   await skep('schedule', 'rm', 'night', '--yes');
   expect(await skep('debug', 'newer')).toBe('done: ');
 });
 
-test('a kind without advice of its own is listed by its key', async () => {
+test('lists other record kinds by key', async () => {
   const place = { address: '10.9.0.1', range: '10.9.0.0/16' };
   const host = meshHostSchema.parse({ v: 1, name: 'h1', publicKey: `${'A'.repeat(43)}=`, ...place });
   await api.seed({ puts: [put(keyOf('meshHost', host), host)] });

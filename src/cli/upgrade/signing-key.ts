@@ -1,4 +1,4 @@
-/** Finds the private key that the hosts accept releases from. */
+/** Finds the private signing key that the hosts trust. */
 import { createPrivateKey, type KeyObject } from 'node:crypto';
 import { readFile } from 'node:fs/promises';
 import { messageOf, SkepError } from '../../base/core/errors.ts';

@@ -20,49 +20,49 @@ describe('upgrade order', () => {
   const hosts = ['s1', 's2', 's3', 'c1', 'c2', 'c3'].map((name) => host(name));
   const servers = ['s1', 's2', 's3'];
 
-  describe('the order of an upgrade', () => {
-    it('begins with cells, so many at a time, and ends with the leader, servers one by one', () => {
+  describe('orderUpgrade', () => {
+    it('upgrades cells in batches, then servers one at a time, with the leader last', () => {
       const order = orderUpgrade(hosts, servers, 's1', request);
       expect(order.steps).toEqual([['c1', 'c2'], ['c3'], ['s2'], ['s3'], ['s1']]);
     });
 
-    it('never takes two servers together, however many cells go at once', () => {
+    it('never upgrades two servers together, regardless of batch size', () => {
       const { steps } = orderUpgrade(hosts, servers, undefined, { ...request, cellsAtOnce: 100 });
       for (const step of steps) expect(step.filter((name) => servers.includes(name)).length).toBeLessThan(2);
       expect(steps.flat().sort()).toEqual(hosts.map(({ name }) => name).sort());
     });
 
-    it('goes on where it was stopped: who has the version is left alone', () => {
+    it('resumes by skipping hosts that already have the version', () => {
       const half = [host('c1', '2'), host('c2'), host('s1', '2')];
       const order = orderUpgrade(half, ['s1'], 's1', request);
       expect(order).toMatchObject({ steps: [['c2']], done: ['c1', 's1'] });
     });
 
-    it('gives another etcd also to those that have the version', () => {
+    it('includes up-to-date hosts in an etcd upgrade', () => {
       const all = [host('c1', '2'), host('s1', '2')];
       expect(orderUpgrade(all, ['s1'], 's1', { ...request, isForAll: true }).steps).toEqual([['c1'], ['s1']]);
     });
 
-    it('takes back only those that run the version', () => {
+    it('rolls back only hosts running the given version', () => {
       const half = [host('c1', '2'), host('c2'), host('s1', '2', 'arm64')];
       const order = orderUpgrade(half, ['s1'], 's1', { ...request, isRollback: true });
       expect(order.steps).toEqual([['c1'], ['s1']]);
     });
 
-    it('names the hosts that it cannot upgrade', () => {
+    it('lists hosts that cannot be upgraded', () => {
       const order = orderUpgrade([host('c1', '1', 'arm64')], ['s9'], 's9', request);
       expect(order).toMatchObject({ steps: [], foreign: [{ name: 'c1' }], unreachable: ['s9'] });
     });
   });
 
-  describe('the first lines of a release file', () => {
+  describe('parseReleaseHeader', () => {
     const good = '#!/bin/sh\n#skep-release 1\n#version 0.2.0\n#release 0.2.0-abc\n#arch x64\n#node 24\n';
 
-    it('say version, release and processor', () => {
+    it('reads the version, release and architecture', () => {
       expect(parseReleaseHeader(good)).toEqual({ version: '0.2.0', release: '0.2.0-abc', arch: 'x64' });
     });
 
-    it('are none in another file, another format, or with text that is no name', () => {
+    it('returns undefined for other files, unknown formats and invalid names', () => {
       expect(parseReleaseHeader('#!/bin/sh\necho\n')).toBeUndefined();
       expect(parseReleaseHeader(good.replace('release 1', 'release 2'))).toBeUndefined();
       expect(parseReleaseHeader(good.replace('0.2.0\n', '../../x\n'))).toBeUndefined();
@@ -86,8 +86,8 @@ describe('upgrade instances', () => {
     });
   const left = { ranOn: 0, restarted: [], undecided: undefined };
 
-  describe('what ran before an upgrade', () => {
-    it('ran on, when it is the same instance in the same container', () => {
+  describe('an instance running before the upgrade', () => {
+    it('kept running if it is still in the same container', () => {
       expect(fate([running()])).toEqual({ ...left, ranOn: 1 });
     });
 
@@ -119,18 +119,18 @@ describe('upgrade instances', () => {
         buildActual(),
         'web/0 (not scheduled yet: the host may have been unresponsive long enough to be marked as lost)',
       ],
-    ])('was started anew: %s', (_what, after, said) => {
+    ])('is reported as restarted: %s', (_what, after, said) => {
       expect(fate([after])).toEqual({ ...left, restarted: [said] });
     });
 
-    it('is waited for while it is suspect, or on its way', () => {
+    it('is undecided while suspect or starting', () => {
       const suspect = running({ presence: 'SUSPECT' });
       const replacement = buildActual({ state: 'CLAIMED', cellId: 'b' });
       expect(fate([suspect, replacement]).undecided).toBe('web/0 (suspect: its host was down)');
       expect(fate([running({ state: 'CLAIMED' })]).undecided).toBe('web/0 (claimed)');
     });
 
-    it('left on purpose: stopped, rolled out anew, removed, or moved by a drain', () => {
+    it('is ignored if it was stopped, updated, removed or drained', () => {
       const elsewhere = [running({ instanceGuid: 'second', cellId: 'b' })];
       expect(fate([])).toEqual(left);
       expect(fate([running({ retire: { reason: 'scaled down', since: 0 } })])).toEqual(left);

@@ -1,10 +1,9 @@
-/** Decisions of `skep upgrade`: the order of the hosts, and whether the instances of an upgraded host ran on. */
+/** Decision logic for `skep upgrade`: the host order, and whether an upgraded host's instances kept running. */
 import type { ActualLrp } from '../../model/actual-lrp.ts';
 import { instanceName } from '../../model/instance-name.ts';
 
-// The order of an upgrade. Hosts that are only cells come first: if something goes wrong, no state is in danger. Then
-// come the servers, one at a time, so that a majority always works. The leader is last, so that the lead changes only
-// once.
+// Cell-only hosts are upgraded first, since a failure there puts no cluster state at risk. Servers follow one at a time
+// to keep quorum. The leader is last, so leadership changes only once.
 
 export interface UpgradeHost {
   readonly name: string;
@@ -15,11 +14,11 @@ export interface UpgradeHost {
 export interface UpgradeOptions {
   /** The version of the release file. */
   readonly version: string;
-  /** CPUs for which there is a file. */
+  /** The architectures that have a release file. */
   readonly arches: ReadonlySet<string>;
-  /** True: hosts that run `version` go back. False: hosts that do not run it get it. */
+  /** If true, rolls back hosts running `version`. Otherwise upgrades the other hosts to it. */
   readonly isRollback: boolean;
-  /** Hosts that run `version` get it too. */
+  /** Also include hosts that already run `version`. */
   readonly isForAll?: boolean;
   /** Hosts that are known to be up to date. */
   readonly skipped?: readonly string[] | undefined;
@@ -28,11 +27,11 @@ export interface UpgradeOptions {
 }
 
 export interface UpgradeOrder {
-  /** The hosts of one step are upgraded together. The next step begins when all of them are well. */
+  /** The hosts in a step are upgraded together. The next step starts once all of them are healthy. */
   readonly steps: readonly (readonly string[])[];
   /** Hosts with nothing to do. */
   readonly done: readonly string[];
-  /** Hosts for whose CPU there is no file. */
+  /** Hosts with no release file for their architecture. */
   readonly foreign: readonly UpgradeHost[];
   /** Servers without a cell, which cannot receive a file. */
   readonly unreachable: readonly string[];
@@ -71,8 +70,8 @@ export function orderUpgrade(
   };
 }
 
-// The instances of an upgraded host should have run on in the same containers. It is fine if somebody stopped, moved
-// or changed one meanwhile. A new container that nobody asked for is a problem.
+// An upgraded host's instances should keep running in the same containers. Deliberate stops, moves and updates are
+// fine, but any other new container is a problem.
 
 export interface InstancesSeen {
   /** Ordinary instances that ran on the host before. */
@@ -82,15 +81,15 @@ export interface InstancesSeen {
   /** Generations of the LRPs by guid, before and after. An LRP that was removed is missing in the second. */
   readonly generationsBefore: ReadonlyMap<string, number>;
   readonly generationsAfter: ReadonlyMap<string, number>;
-  /** Somebody drains the host, so instances leave it on purpose. */
+  /** The host is being drained, so instances are expected to leave it. */
   readonly isDrained: boolean;
 }
 
 export interface InstancesOutcome {
   readonly ranOn: number;
-  /** New containers that nobody asked for: `web/1 (container vanished)`. */
+  /** Unexpected restarts, such as `web/1 (container vanished)`. */
   readonly restarted: readonly string[];
-  /** An instance whose state is not clear yet, so look again. */
+  /** An instance whose outcome is not known yet, so the caller should poll again. */
   readonly undecided: string | undefined;
 }
 

@@ -26,7 +26,7 @@ import { parsePauseLimit } from './backup-flags.ts';
 import { parseVolume, volumeArgument } from './find.ts';
 import { allowMissingOption, isDone, volumeIfAny, watchUsers } from './new-data.ts';
 
-/** Writes a tar. It must throw unless that is complete. */
+/** Writes a tar stream. Must throw if the archive is incomplete. */
 type Producer = (write: (chunk: Uint8Array) => Promise<void>, signal: AbortSignal) => Promise<void>;
 
 const tellEveryMs = 5_000;
@@ -96,7 +96,7 @@ async function exportTo(cli: Cli, query: ExportQuery, file: string): Promise<und
       hint: 'specify a different file name',
     });
 
-  // The role console may export a volume, but not read its record.
+  // The console role can export a volume but cannot read its record.
   const volume = await volumeIfAny(cli, query).catch(() => undefined);
   if (volume?.isPartial === true)
     cli.warn(
@@ -119,10 +119,10 @@ async function exportTo(cli: Cli, query: ExportQuery, file: string): Promise<und
   cli.note(`Exported ${volumeText(query)}: ${sizeText(bytes)}.`);
 }
 
-/** The file gets its name only when it is complete. */
+/** Writes to a temporary file and renames it once complete. */
 async function writeArchive(data: AsyncIterable<Uint8Array>, file: string): Promise<void> {
   try {
-    // It opens the file first, so nothing is paused for a file that cannot be written.
+    // The file is opened first, so no container is paused if it cannot be written.
     await writeDurably(file, data, { draft: `${file}.${process.pid}.part` });
   } catch (error) {
     throw fileError(file, error);
@@ -207,7 +207,7 @@ async function upload(cli: Cli, query: ImportQuery, produce: Producer): Promise<
   const over = new AbortController();
   const signal = AbortSignal.any([cli.signal, over.signal]);
 
-  // When the other end has left, its last frame says why.
+  // If the peer has disconnected, its last frame carries the reason.
   const send = (frame: Uint8Array): Promise<void> => socket.send(frame).catch(() => untilAborted(signal));
   const answer = json(data) as Promise<{ jobId: string }>;
   const sending = async () => {
@@ -230,15 +230,15 @@ export async function emptyVolume(cli: Cli, id: VolumeId): Promise<void> {
 }
 
 interface FillOptions {
-  /** For a volume without a home. Default: where the other volumes of its application are. */
+  /** The host for a volume that has none yet. Defaults to the host of the application's other volumes. */
   readonly cell?: string | undefined;
-  /** `true`: also if it holds data, which is then kept aside. */
+  /** Fill the volume even if it has data, which is kept as an old copy. */
   readonly isReplaced?: boolean | undefined;
 }
 
 /**
- * Gives a volume the files of a local directory, unless it holds data already. It creates the volume if needed. Call it
- * before anything starts on the volume. Returns whether it filled it.
+ * Populates a volume from a local directory unless it already has data, creating the volume if needed. Call before
+ * anything mounts it. Returns whether it was populated.
  */
 export async function fillVolume(
   cli: Cli,

@@ -1,4 +1,4 @@
-/** Reads the flags that name a repository, open it, and say which backups stay. */
+/** Parses the flags for a backup repository, its credentials and retention. */
 
 import { messageOf, SkepError } from '../../base/core/errors.ts';
 import { backupTargetSchema, parseTarget } from '../../model/backup-target.ts';
@@ -8,7 +8,7 @@ import type { Command } from '../command.ts';
 import { parseDurationMs, parseWhole, wrongValue } from '../core/quantity.ts';
 import { readPassword } from '../prompt.ts';
 
-/** The server gives the target a minute. */
+/** Slightly longer than the server's one-minute timeout for the target. */
 export const repositoryDeadlineMs = 70_000;
 
 /** Finding a restore point may read every cluster backup. */
@@ -38,7 +38,7 @@ export interface RoutineFlags {
   readonly pauseLimit?: number | undefined;
 }
 
-/** When backups are made, and which stay. */
+/** Adds the backup schedule, retention and pause limit flags. */
 export const withRoutineFlags = (command: Command): Command =>
   command
     .option(
@@ -66,14 +66,14 @@ export const withSourceFlags = (command: Command): Command =>
     ),
   );
 
-/** The refusal does not repeat the text, because a wrong one often holds a password. */
+/** The error does not echo the target, since a malformed one often contains a password. */
 export function checkedTarget(flag: string, text: string): string {
   const { data, error } = backupTargetSchema.safeParse(text);
   if (data !== undefined) return data;
   throw new SkepError('InvalidRequest', `${flag} ${error.issues[0]?.message}`, { field: flag });
 }
 
-/** @param isNeeded `false`: the cluster has keys for this target already */
+/** @param isNeeded false if the cluster already has credentials for this target */
 export function keysOf(
   cli: Cli,
   target: string,

@@ -284,7 +284,10 @@ async function list(cli: Cli, text: string, flags: SourceFlags): Promise<undefin
   });
 }
 
-/** People take a backup for all below the mount, but a `VOLUME` of the image may have got a volume of its own. */
+/**
+ * Warns about nested volumes that are not backed up. Users expect a backup to cover the whole mount, but an image's
+ * `VOLUME` may be separate.
+ */
 async function warnOfInner(cli: Cli, { domain, text, users }: VolumeView): Promise<void> {
   const { rows } = await cli.client.call('listVolumes', { query: { domain } }, { signal: cli.signal });
   for (const other of rows.filter(({ backup, driver }) => (backup ?? driver) === undefined)) {

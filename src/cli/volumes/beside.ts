@@ -1,4 +1,4 @@
-/** Names the data that stays behind when a volume gets another home. */
+/** Warns about data left behind when a volume moves to another host. */
 import type { RouteOutput } from '../../api/endpoints.ts';
 import { besideText } from '../../api/volumes/kept-data.ts';
 import { SkepError } from '../../base/core/errors.ts';
@@ -7,7 +7,7 @@ import type { Cli } from '../cli.ts';
 
 type Beside = RouteOutput<'listDataBeside'>;
 
-/** Returns what it has warned of. */
+/** Returns the entries it warned about. */
 export async function warnOfDataBeside(cli: Cli, params: VolumeId, to: string): Promise<Beside['rows']> {
   const { home, rows } = await cli.client
     .call('listDataBeside', { params }, { signal: cli.signal })

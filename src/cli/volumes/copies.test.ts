@@ -1,4 +1,4 @@
-/** Moves, standby copies and takeovers, from the command to the folders of the cells. */
+/** Tests moves, standby copies and takeovers, from the command through to the cells' directories. */
 import { buffer } from 'node:stream/consumers';
 import { describe, expect, onTestFinished, test, vi } from 'vitest';
 import { buildDrained, buildTask } from '../../../test/kit/builders.ts';
@@ -20,7 +20,7 @@ type World = Awaited<ReturnType<typeof copyWorld>>;
 const rowsAtHome = ({ volume, rowsOf }: World) => rowsOf({ cellId: volume().home, id: volume().data });
 const copyOf = ({ volume }: World, name?: string) => standbyCopyOf(volume(name)) as DataSet;
 
-/** A move that has stopped at its hold. */
+/** Starts a move and stalls it once it holds the volume. */
 async function heldMove() {
   const world = await copyWorld();
   world.brain.isStuck = true;
@@ -37,7 +37,7 @@ async function expectUnmoved(world: World): Promise<void> {
 }
 
 describe('a move', () => {
-  test('waits for a task, and brings its writes, the other volume and the image along', async () => {
+  test('waits for a task, then transfers its writes, the co-mounted volume and the image', async () => {
     const world = await copyWorld();
     const key = taskKey('job' as TaskGuid);
     await world.put(key, buildTask({ state: 'RUNNING', cellId: 'a', mounts: [mountOf('data')] }));
@@ -116,7 +116,7 @@ describe('a move', () => {
         cells.b.folders.begin({ id: 'x', volumeId: 'id-data', domain: 'default', name: 'data', epoch: 2 }),
       'rejected a copy from epoch 1',
     ],
-  ])('fails with %s, and the old data counts', async (_name, spoil, said) => {
+  ])('fails with %s and keeps the original data active', async (_name, spoil, said) => {
     const world = await copyWorld();
     await spoil(world);
     const { code, text } = await world.skep('volume move data b');
@@ -125,13 +125,16 @@ describe('a move', () => {
     await expectUnmoved(world);
   });
 
-  test.each(['hasJoined', 'isLeaderOlder'] as const)('works with only %s', async (quirk) => {
-    const world = await copyWorld();
-    world.cells.a.quirks[quirk] = true;
-    expect(await world.skep('volume move data b')).toMatchObject({ code: 0 });
-  });
+  test.each(['hasJoined', 'isLeaderOlder'] as const)(
+    'succeeds when only the %s quirk is set',
+    async (quirk) => {
+      const world = await copyWorld();
+      world.cells.a.quirks[quirk] = true;
+      expect(await world.skep('volume move data b')).toMatchObject({ code: 0 });
+    },
+  );
 
-  test('is refused when the target could not run the LRP', async () => {
+  test('is rejected if the target host cannot run the LRP', async () => {
     const world = await copyWorld({ memoryMb: 5_000 });
     expect(await world.skep('volume move data b')).toMatchObject({
       code: 5,
@@ -139,7 +142,7 @@ describe('a move', () => {
     });
   });
 
-  test.each(['a', 'b'] as const)('lifts its hold when cell %s is lost', async (cell) => {
+  test.each(['a', 'b'] as const)('releases its hold when cell %s is lost', async (cell) => {
     const { world, run } = await heldMove();
     await world.lose(cell);
     expect(await run.code).toBe(1);
@@ -147,7 +150,7 @@ describe('a move', () => {
     await expectUnmoved(world);
   });
 
-  test('goes on after Ctrl-C, and can be cancelled', async () => {
+  test('continues after Ctrl-C and can be cancelled', async () => {
     const { world, run } = await heldMove();
     await until(() => run.err.text.includes('Moving'));
     run.signal('SIGINT');
@@ -161,7 +164,7 @@ describe('a move', () => {
     expect(world.api.replica.state.volumes.discards.get('b' as CellId)?.size).toBe(2);
   });
 
-  test('is finished by the next leader, in a set that the last one cannot name', async () => {
+  test('is completed by the next leader using a new data set', async () => {
     const { world, run } = await heldMove();
     const [first] = world.volume().spares ?? [];
     world.write('12');
@@ -182,7 +185,7 @@ async function withCopy() {
 
 describe('a standby copy', () => {
   test.each([false, true])(
-    'goes to another zone, with one pause for both volumes (snapshots: %s)',
+    'is placed in another zone and syncs both volumes in one pause (snapshots: %s)',
     async (canSnapshot) => {
       const world = await copyWorld();
       world.cells.a.folders.state.canSnapshot = canSnapshot;
@@ -198,7 +201,7 @@ describe('a standby copy', () => {
     },
   );
 
-  test('is kept for a new volume, and for those of instances that come later', async () => {
+  test('is enabled for a new volume and for per-instance volumes created later', async () => {
     const world = await copyWorld({ mounts: [mountOf('own', { each: true })] });
     await world.skep('volume create fresh --standby');
     expect((await world.skep('update db --standby')).text).toContain('standby copy of own.0 ');
@@ -211,7 +214,7 @@ describe('a standby copy', () => {
     ]);
   });
 
-  test('stays as it is when the pause runs out, and everybody hears of it', async () => {
+  test('is left unchanged and reports the failure when the pause limit is reached', async () => {
     const world = await withCopy();
     const before = copyOf(world);
     const { copier, engine } = world.cells.a;
@@ -233,7 +236,7 @@ describe('a standby copy', () => {
       expect((await world.skep(words)).text).toContain(said);
   });
 
-  test('says how long its pause will be, before anything changes', async () => {
+  test('estimates the pause with --plan before changing anything', async () => {
     const world = await copyWorld();
     for (const one of [world.volume(), world.volume('wal')])
       await world.put(volumeKey(one), { ...one, bytes: 2.5 * 2 ** 30 });
@@ -249,7 +252,7 @@ describe('a standby copy', () => {
     expect(world.volume().standby).toBeUndefined();
   });
 
-  test('claims no pause when the home declines one, and a move ends the wait', async () => {
+  test('records no pause when the host declines to pause, and a move resets the backoff', async () => {
     const world = await withCopy();
     const standby = () => world.volume().standby as Standby;
     const { pause } = standby();
@@ -275,7 +278,7 @@ describe('a standby copy', () => {
     expect(waitMs()).toBe(10_000);
   });
 
-  test('does not rest when the home has declined only the way without a snapshot', async () => {
+  test('does not postpone syncs when the host only declined to sync without a snapshot', async () => {
     const world = await withCopy();
     const volumeDisk = { folder: '/fake/volumes', freeMb: 1_000, canSnapshot: true };
     await world.put(presenceKey('a' as CellId), volumeCell('a', { volumeDisk }));
@@ -291,7 +294,7 @@ describe('a standby copy', () => {
     expect((world.volume().standby as Standby).failed).toEqual({ count: 2 });
   });
 
-  test('on a drained cell stays until its successor is complete, and --off deletes that', async () => {
+  test('stays on a drained cell until its replacement is complete, and is deleted by --off', async () => {
     const world = await withCopy();
     const discards = (cell: string) => [
       ...(world.api.replica.state.volumes.discards.get(cell as CellId)?.keys() ?? []),
@@ -320,7 +323,7 @@ describe('a takeover', () => {
     return world;
   }
 
-  test('is offered once, asks, takes both volumes, and keeps the old data', async () => {
+  test('is offered once, prompts, fails over both volumes and keeps the old data', async () => {
     const world = await lostHome();
     const offers = () => world.journal().filter(({ type }) => type === 'volume.offered');
     await until(() => offers().length);
@@ -372,7 +375,7 @@ describe('a takeover', () => {
       ({ put, volume }) => put(volumeKey(volume('wal')), { ...volume('wal'), sets: [] }),
       'wal, which is mounted with data, has no complete standby copy',
     ],
-  ])('changes nothing when, at the answer, %s', async (_name, change, said) => {
+  ])('changes nothing if, by the time of confirmation, %s', async (_name, change, said) => {
     const world = await lostHome();
     const run = world.start('volume takeover data', true);
     await until(() => run.err.text.includes('[y/N]'));
@@ -383,7 +386,7 @@ describe('a takeover', () => {
   });
 });
 
-test('a move waits for the link of a cell that has just returned', async () => {
+test('a move waits for a cell that is still reconnecting', async () => {
   const world = await copyWorld();
   const { b } = world.cells;
   const { openStream } = b;
@@ -395,7 +398,7 @@ test('a move waits for the link of a cell that has just returned', async () => {
   expect(world.volume().home).toBe('b');
 });
 
-test('a new volume whose restore has failed starts nothing until an operator says so', async () => {
+test('a new volume stays locked after a failed restore until an operator cancels it', async () => {
   const backup = { id: 'a1b2c3d4', at: 0, volume: 'default/old', bytes: 1, writers: [] };
   const job = { kind: 'restore', id: 'j1', since: 0, to: 'a' as CellId, backup, isForeign: true } as const;
   const failed = (volume: Volume) => jobEnded({ ...volume, job }, { at: 1, outcome: 'failed', text: 'gone' });

@@ -1,4 +1,4 @@
-/** `skep volume add`: for a chosen home or a driver. Other volumes are created when they are first used. */
+/** `skep volume add`: creates a volume on a specific host or with a driver. Other volumes are created on first use. */
 
 import { SkepError } from '../../base/core/errors.ts';
 import { type Cli, isData, printData, runCli } from '../cli.ts';
@@ -54,7 +54,7 @@ export function volumeCreateCommand(host: Host): Command {
 function parseOption(text: string): [string, string] {
   const [, name, value = ''] = /^([^=]+)=(.*)$/s.exec(text) ?? [];
   if (name !== undefined) return [name, value];
-  // The text is not repeated, because it may hold a password.
+  // Do not echo the text, since it may contain a password.
   throw new SkepError('InvalidRequest', '--opt expects NAME=VALUE', {
     field: '--opt',
     hint: 'for example --opt type=nfs',

@@ -12,7 +12,7 @@ interface DrillFlags {
   readonly detach?: boolean;
 }
 
-/** @param hasOthers a flag names a setting of the backups */
+/** @param hasOthers a backup setting was also given */
 export async function drill(cli: Cli, text: string, flags: DrillFlags, hasOthers: boolean) {
   const { client, signal } = cli;
   const { schedule, timeZone } = flags;

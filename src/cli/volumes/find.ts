@@ -1,4 +1,4 @@
-/** Reads the name of a volume as people type it. */
+/** Parses volume names from the command line. */
 import type { VolumeView } from '../../api/volumes/volume-routes.ts';
 import { SkepError } from '../../base/core/errors.ts';
 import { domainNameSchema } from '../../model/ids.ts';
@@ -8,7 +8,7 @@ import type { Cli } from '../cli.ts';
 
 export const volumeArgument = ['<volume>', 'NAME, or APPLICATION/NAME'] as const;
 
-/** The `params` of a route about one volume. */
+/** Parses a name into the `params` of a volume endpoint. */
 export function parseVolume(text: string): VolumeId {
   if (text.startsWith('/'))
     throw new SkepError('InvalidRequest', `${JSON.stringify(text)} is a host directory, not a volume`, {

@@ -1,4 +1,4 @@
-/** Watches the job of a volume until it ends. The leader does the work, so it continues when this command ends. */
+/** Watches a volume job until it ends. The leader runs the job, so it continues if this command exits. */
 
 import { progressText } from '../../api/volumes/volume-copy-text.ts';
 import { SkepError } from '../../base/core/errors.ts';
@@ -13,10 +13,10 @@ import type { Host } from '../io.ts';
 import { parseVolume, volumeArgument } from './find.ts';
 
 const pollMs = 250;
-/** The same step with a new figure is worth a line this often. */
+/** The minimum interval between progress lines for the same step. */
 const repeatMs = 5_000;
 
-/** Prints the progress. Throws `ResourceConflict` when the job is gone without an end. */
+/** Prints progress. Throws `ResourceConflict` if the job disappears without a result. */
 export async function followJob(
   cli: Cli,
   id: VolumeId,
@@ -41,7 +41,7 @@ export async function followJob(
     everyMs: pollMs,
     ask,
     isDone(now, waitedMs) {
-      // Another server may answer now, and may not have seen the job yet.
+      // The response may come from another server that has not seen the job yet.
       goneAt = now.job === undefined ? (goneAt ?? waitedMs) : undefined;
       return now.end !== undefined || waitedMs - (goneAt ?? waitedMs) >= repeatMs;
     },

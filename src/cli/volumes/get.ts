@@ -119,7 +119,7 @@ async function get(cli: Cli, text: string, paths: Paths, { at, changed }: Flags)
   }
 }
 
-/** The download does not show which files had any, so this is always said. */
+/** Always printed, since the download does not show which files had such metadata. */
 function metadataNote({ kind }: RestorePoint, { file }: Download): string {
   const links =
     kind === 'backup' && file.type === 'directory' ? ', and hard links become separate files' : '';

@@ -1,4 +1,4 @@
-/** What commands say about data in a `VOLUME` of the image, against the API. No brain and no cell runs here. */
+/** Tests the warnings about data in an image's `VOLUME`, against the API. No brain or cell is running. */
 import { beforeEach, expect, test } from 'vitest';
 import { buildActual, buildDesired } from '../../../test/kit/builders.ts';
 import { cliFixture } from '../../../test/kit/cli/cli-fixture.ts';
@@ -32,13 +32,13 @@ test.each([
   [' --volume-each data:/data -n 2', false],
   [` -v data:${path}`, false],
   [` --tmpfs ${path}`, false],
-])('run%s names the directory before anything starts: %s', async (flags, isNamed) => {
+])('run%s warns about the anonymous volume up front: %s', async (flags, isNamed) => {
   fixture.api.heldImage = image;
   const { code, err } = await skep(`run db img:1 -d${flags}`);
   expect([code, err.includes(`db stores data in an anonymous volume at ${path}`)]).toEqual([0, isNamed]);
 });
 
-test('status notes it, and calls it no problem', async () => {
+test('status reports an anonymous volume as a note, not a problem', async () => {
   await seedDb('container');
   const { notes, problems } = JSON.parse((await skep('status -o json')).out);
   expect(notes.join()).toContain(`db stores data in an anonymous volume at ${path}`);
@@ -53,14 +53,14 @@ test.each([
   'stop db -d',
   'rm db -dy',
   'cell drain a -d',
-])('%s names it', async (line) => {
+])('%s warns about anonymous volume data', async (line) => {
   await seedDb('container');
   expect(await said(line)).toContain(
     `db will no longer have access to its data in ${path}. The host retains that data for 7 days`,
   );
 });
 
-test('an update asks for it also when no cell answers', async () => {
+test('update requires confirmation to discard the data even when no cell responds', async () => {
   await seedDb('container');
   const { code, err } = await skep('update db -m 64 -dy');
   expect(err).toContain(`db will start without its existing data in ${path}`);
@@ -68,7 +68,7 @@ test('an update asks for it also when no cell answers', async () => {
   expect(code).not.toBe(0);
 });
 
-test('an update asks before it mounts the volume where the data is not', async () => {
+test('update requires confirmation for a mount that would hide existing data', async () => {
   fixture.api.heldImage = image;
   await seedDb('volume');
   const line = `update db --volume-rm /data -v data:${path} -dy`;
@@ -79,7 +79,7 @@ test('an update asks before it mounts the volume where the data is not', async (
 });
 
 test.each(['joining', 'volume'] as const)(
-  'an update does not ask for what is in the place %s',
+  "update needs no confirmation when the data's location is %s",
   async (place) => {
     fixture.api.heldImage = image;
     await seedDb(place);
@@ -87,7 +87,7 @@ test.each(['joining', 'volume'] as const)(
   },
 );
 
-test('a volume says that its copies lack what has not joined it', async () => {
+test('volume show warns that copies exclude an anonymous volume not yet merged in', async () => {
   await fixture.seed({ raw: volumeTexts(buildVolume('data', 'a')) });
   await skep('volume standby data');
   await seedDb('joining');
@@ -101,14 +101,14 @@ test('a volume says that its copies lack what has not joined it', async () => {
 test.each([
   ['joining', true],
   ['volume', false],
-] as const)('an export says whether it lacks the directory: %s', async (place, isLacking) => {
-  // No cell would answer, and the server refuses a new volume at once.
+] as const)('export warns only if the directory is not yet in the volume: %s', async (place, isLacking) => {
+  // No cell would respond, so use a new volume, which the server rejects immediately.
   await fixture.seed({ raw: volumeTexts(buildVolume('data', 'a', { isNew: true })) });
   await seedDb(place);
   expect((await said('volume export data')).includes('the export does not include')).toBe(isLacking);
 });
 
-test('a backup names a volume that is mounted inside, and has no backups', async () => {
+test('backup warns about a nested volume that is not backed up', async () => {
   const mounts = [mountOf('data'), { ...mountOf('inner'), path }];
   await fixture.seed({
     desired: [buildDesired({ guid: 'db', mounts })],
@@ -120,7 +120,7 @@ test('a backup names a volume that is mounted inside, and has no backups', async
   expect(await said('volume backup inner')).not.toContain('lack');
 });
 
-test('a volume does not move to an older cell, which would hide what has joined it', async () => {
+test('rejects a move to an older cell that would not find the merged data', async () => {
   await fixture.seed({ raw: volumeTexts(buildVolume('data', 'a')) });
   await seedDb('volume');
   expect(await said('volume move data b -dy')).toContain(
@@ -128,7 +128,7 @@ test('a volume does not move to an older cell, which would hide what has joined 
   );
 });
 
-test('a move asks before it leaves a VOLUME behind', async () => {
+test('move requires confirmation to leave VOLUME data behind', async () => {
   const imageData = { cellId: 'a' as CellId, folders: [{ path: '/db', place: 'container' as const }] };
   await fixture.seed({
     raw: volumeTexts(buildVolume('data', 'a')),

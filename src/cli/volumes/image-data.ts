@@ -1,16 +1,15 @@
-/** What commands say about the data that instances have in a `VOLUME` of their image. */
+/** Warnings about data that instances store in their image's `VOLUME` paths. */
 import { directoriesAt, type ImageDirectories } from '../../model/image-data.ts';
 import type { Cli } from '../cli.ts';
 
-/** The instances of one LRP have the same image, and few cells run more. */
+/** One page is enough: an LRP's instances share an image, and few cells run more than this. */
 const limit = 500;
 
 type Sentence = (guid: string, folders: readonly string[]) => string;
 
 /**
- * Warns once for each LRP that has such data. It is only a hint, so a server that does not answer fails no command.
- *
- * @param said sentences that the command has printed already
+ * Warns once per LRP with such data. Best effort: server errors do not fail the command.
+ * @param said messages that the command has already printed
  */
 export async function tellImageData(
   cli: Cli,

@@ -1,4 +1,4 @@
-/** Known data, `skep volume rename` and the limits, against the API. No brain and no cell runs here. */
+/** Tests detection of existing data, `skep volume rename` and limits, against the API. No brain or cell is running. */
 import { beforeEach, describe, expect, test } from 'vitest';
 import { buildActual, buildDesired } from '../../../test/kit/builders.ts';
 import { cliFixture } from '../../../test/kit/cli/cli-fixture.ts';
@@ -54,7 +54,7 @@ async function refused(line: string, said: string): Promise<string> {
   return err;
 }
 
-/** Types the commands that follow these words in a message. */
+/** Runs the commands that follow `words` in a message. */
 async function follow(message: string, words: string): Promise<void> {
   const [, commands = ''] = new RegExp(`${words}: (.*)`).exec(message) ?? [];
   for (const command of commands.split(' && ')) await done(command.replace(/^skep /, ''));
@@ -62,7 +62,7 @@ async function follow(message: string, words: string): Promise<void> {
 
 beforeEach(() => fixture.seed({ cells: [volumeCell('a'), volumeCell('b')] }));
 
-describe('data of an earlier cluster', () => {
+describe('data from a previous cluster', () => {
   const starts = [
     'run db img:1 -d -v data:/d',
     'task run t img:1 -d -v data:/d',
@@ -77,7 +77,7 @@ describe('data of an earlier cluster', () => {
     );
   });
 
-  test.each(starts)('%s stops, and goes on with the data', async (start) => {
+  test.each(starts)('%s is blocked until the user chooses to reuse the data', async (start) => {
     const said = await refused(
       start,
       'volume data would start empty, but b has data from a previous cluster in /v/old/data',
@@ -87,13 +87,13 @@ describe('data of an earlier cluster', () => {
     await done(start);
   });
 
-  test.each(starts)('%s stops, and starts empty', async (start) => {
+  test.each(starts)('%s is blocked until the user chooses to start empty', async (start) => {
     await follow(await refused(start, 'would start empty'), 'to start empty');
     expect(volume('data')).toMatchObject({ isNew: true, startsEmpty: true });
     await done(start);
   });
 
-  test('the lists name it, and tell the data from its copies', async () => {
+  test('is listed by volumes and status, with copies shown separately', async () => {
     expect((await skep('volumes')).err).toContain(
       'data: data for this volume exists on a host, but is not recorded in the cluster state. To list its copies: skep volume use data',
     );
@@ -108,21 +108,21 @@ describe('data of an earlier cluster', () => {
       );
   });
 
-  test('a volume that was only created is no choice, and another application is not meant', async () => {
+  test('still blocks a newly created volume, but not one in another application', async () => {
     await done('volume create data --cell a');
     await refused('run db img:1 -d -v data:/d', 'would start empty');
     expect((await skep('volume show data')).out).toContain('so the volume cannot be mounted');
     await done('run db img:1 -d --app shop -v data:/d');
   });
 
-  test('only instances that are wanted count, also when their number grows', async () => {
+  test('blocks only desired instances, including after scaling up', async () => {
     await seedFound({ name: 'data.1' });
     await done('run db img:1 -d --volume-each data:/d');
     await refused('scale db 2 -d', 'skep volume use data.1 old');
     await refused('run auto img:1 -d -n 3 --volume-each data:/d', 'skep volume use data.1 old');
   });
 
-  test('after an empty start both sets can be kept', async () => {
+  test('can be kept alongside new data after an empty start', async () => {
     await seedVolumes(buildVolume('data', 'a'));
     await refused('volume create data --empty', 'already contains data');
     await follow(
@@ -134,7 +134,7 @@ describe('data of an earlier cluster', () => {
   });
 });
 
-test('volumes of one name in two applications are strangers, but PROJECT_KEY is known', async () => {
+test('treats same-named volumes in different applications as unrelated, but detects PROJECT_KEY names', async () => {
   await seedVolumes(buildVolume('shop/data', 'a'), buildVolume('logs', 'a'));
   await done('run one img:1 -d --app blog -v data:/d -v logs:/l');
   await done('run two img:1 -d -v data:/d');
@@ -152,7 +152,7 @@ describe('a rename', () => {
   const keeping = () => ({ bbs: fixture.api.bbs, vault: testVault() });
   const keyOf = (text: string) => backupKeysKey('backup', volumeIdOf(text));
 
-  test('keeps all that the volume has, also while its cells are away', async () => {
+  test("preserves the volume's copies and settings, even while its host is down", async () => {
     const sets = [setOf('s1', 'aside'), setOf('s2', 'standby'), setOf('s3', 'snapshot')];
     const before = buildVolume('blog/pg', 'gone', { sets, backup, standby, epoch: 2 });
     await seedVolumes(before);
@@ -181,7 +181,7 @@ describe('a rename', () => {
     expect(volume('blog/pg')).toEqual({ ...before, earlierNames: ['shop/db', 'shop/third'] });
   });
 
-  test('takes the place of a volume that holds nothing, and of no other', async () => {
+  test('can replace an empty volume but not one with data', async () => {
     await seedVolumes(
       buildVolume('one', 'a'),
       buildVolume('two', 'a'),
@@ -197,13 +197,13 @@ describe('a rename', () => {
     ]).toMatchObject([{ value: { id: 'set-new', isCopy: true } }]);
   });
 
-  test('that only the disk knows keeps the new name from starting empty', async () => {
+  test('recorded only on disk prevents the new name from starting empty', async () => {
     await seedVolumes(buildVolume('pg', 'a'));
     await seedFound({ volumeId: 'id-pg', hasCounted: true });
     await refused('run db img:1 -d -v data:/d', 'skep volume rename pg data');
   });
 
-  test('gives its name to a set whose label has missed it', async () => {
+  test('also applies to a data set whose label has the old name', async () => {
     await seedVolumes(buildVolume('data', 'a'));
     await seedFound({ volumeId: 'id-data' });
     await done('volume rename data orders');
@@ -239,14 +239,14 @@ describe('a rename', () => {
       'host b is running an older Skep version',
       () => fixture.seed({ cells: [volumeCell('b', { knows: ['definitions', volumeRecords] })] }),
     ],
-  ])('is refused: %s', async (said, prepare) => {
+  ])('is rejected with "%s"', async (said, prepare) => {
     await seedData({});
     await prepare();
     await refused('volume rename data orders', said);
     expect(volume('data')?.data).toBe('set-data');
   });
 
-  test('needs two good names', async () => {
+  test('requires an existing volume and a different, valid name', async () => {
     await seedData({});
     await refused('volume rename data data', 'already has that name');
     await refused('volume rename data ../x', 'volume name');
@@ -254,7 +254,7 @@ describe('a rename', () => {
   });
 });
 
-describe('past a limit, what exists can be used, and nothing is added', () => {
+describe('over a limit, existing resources work but new ones are rejected', () => {
   const names = (count: number) => Array.from({ length: count }, (_, at) => `n${at}`);
 
   test('volumes', async () => {
@@ -286,7 +286,7 @@ describe('past a limit, what exists can be used, and nothing is added', () => {
     120_000,
   );
 
-  test('sets that are kept aside', async () => {
+  test('old copies', async () => {
     const sets = [...names(oldCopiesMax + 1).map((id) => setOf(id, 'aside')), setOf('snap', 'snapshot')];
     await seedVolumes(buildVolume('data', 'a', { sets, epoch: 2 }));
     await refused('volume use data snap -y', 'has 101 old copies (the limit is 100)');

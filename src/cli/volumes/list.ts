@@ -93,7 +93,7 @@ function volumeLines(volume: VolumeView, now: number, paint: Paint): string[] {
     ['PostgreSQL', mirrorText(volume)],
     ['Mounted by', volume.mountedBy.join(', ')],
     ['Locked', hold && `${hold.text}. The volume cannot be mounted right now`],
-    // Somebody may be looking at the screen. `-o json` has the password.
+    // Mask passwords on screen. `-o json` includes them.
     [
       'Driver',
       driver && [driver.name, ...options].join(' ').replace(/(pass\w*|secret\w*)=[^,\s]*/gi, '$1=…'),

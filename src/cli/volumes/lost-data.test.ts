@@ -1,4 +1,4 @@
-/** Ways in which data could get lost or mixed without an operator's request. */
+/** Scenarios in which data could be lost or mixed up unintentionally. */
 import { expect, test, vi } from 'vitest';
 import { copyWorld } from '../../../test/kit/images/copy-world.ts';
 import { volumeCell } from '../../../test/kit/volumes/volume-play.ts';
@@ -17,7 +17,7 @@ const snapshot = (id: string): DataSet => ({ id, kind: 'snapshot', cellId: a, ep
 const switchTo = (id: string, cellId = a) =>
   ({ kind: 'switch', id: 'j', since: 0, set: { id, cellId }, leastEpoch: 1 }) as const;
 
-test('only the sets that an operator knows to have counted are deleted without a look at their label', async () => {
+test('skips the label check only when deleting sets known to have been active', async () => {
   const world = await copyWorld();
   await world.skep('volume standby data --now');
   await world.skep('volume standby data --now');
@@ -35,13 +35,13 @@ test('only the sets that an operator knows to have counted are deleted without a
   expect(byCopy['true']?.length).toBeGreaterThanOrEqual(5);
 });
 
-test('the next leader gives up a job that has lost one of its volumes', async () => {
+test('a new leader abandons a job that has lost one of its volumes', async () => {
   const world = await copyWorld();
   world.cells.a.copier.state.runMs = 3_600_000;
   const run = world.start('volume standby data --now');
   await until(() => world.volume().job?.progress?.text.includes('pass 1'));
   world.cells.a.copier.state.runMs = 0;
-  // A backup or a switch takes the place of a refresh, but only on its own volume.
+  // A backup or switch supersedes a standby sync, but only on its own volume.
   const wal = { ...world.volume('wal'), job: switchTo('gone') };
   const leader = { v: 1, server: 'host-a', since: 0, raftTerm: 9 } as const;
   await world.api.seed({
@@ -54,7 +54,7 @@ test('the next leader gives up a job that has lost one of its volumes', async ()
   expect(run.err.text).toContain('superseded by another volume operation');
 });
 
-test('the question of a takeover says when the copies do not belong together', async () => {
+test('the takeover prompt warns when copies were synced at different times', async () => {
   const world = await copyWorld();
   await world.skep('volume standby data --now');
   await world.lose('a');
@@ -68,7 +68,7 @@ test('the question of a takeover says when the copies do not belong together', a
   expect(await question()).toContain('The copies of data, wal were synced at different times');
 });
 
-test('a set that a cell has found is not removed while it is about to count', async () => {
+test('refuses to remove a discovered set that is about to become active', async () => {
   const world = await copyWorld();
   const found = [
     { id: 'later', volumeId: 'id-data', domain: 'default', name: 'data', epoch: 2, hasCounted: true },
@@ -87,12 +87,12 @@ test('a set that a cell has found is not removed while it is about to count', as
 
 const volume = { epoch: 1, home: a, data: 'now', sets: ['1', '2', '3'].map(snapshot) } as Volume;
 
-test('no snapshot is dropped while one is about to count', () => {
+test('keeps all snapshots while switching to one', () => {
   expect(withSnapshot(volume, snapshot('4')).dropped).toEqual([snapshot('1')]);
   expect(withSnapshot({ ...volume, job: switchTo('1') }, snapshot('4')).dropped).toEqual([]);
 });
 
-test('a set that begins to count is no spare any more', () => {
+test('switchData removes the newly active copy from spares', () => {
   const set = { id: 'next', cellId: b };
   expect(switchData({ ...volume, spares: [set] }, set, 0).spares).toEqual([]);
 });

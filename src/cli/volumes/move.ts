@@ -70,7 +70,7 @@ export async function confirmLeftData(
 ): Promise<void> {
   if (left.length === 0 || flags.deleteData === true) return;
   if (left.some(({ expires }) => expires)) return await confirmName(cli, name, { flag: '--delete-data' });
-  // A host directory may be a share that all cells have, so a script gets only the warning.
+  // A bind mount may be shared storage available on every cell, so scripts get only the warning.
   if (mayAsk(cli)) await confirm(cli, `Move ${name} anyway?`);
 }
 

@@ -8,7 +8,7 @@ import { watchUsers } from './new-data.ts';
 
 const data = { domain: 'shop', name: 'data' };
 
-/** The instance is refused at the first look, and runs at the later ones. */
+/** The instance is unschedulable on the first poll and running on later ones. */
 function restored(homeOfDumps: string) {
   const [clock, said] = [virtualClock(), [] as string[]];
   const users = [{ kind: 'lrp', guid: 'db' }];
@@ -43,13 +43,13 @@ function restored(homeOfDumps: string) {
   return { clock, said, code: watchUsers(cli as unknown as Cli, data) };
 }
 
-test('it says at the first look that another volume must follow', async () => {
+test('immediately reports that another volume is needed on the same host', async () => {
   const { said, code } = restored('lost');
   expect(await code).toBe(1);
   expect(said[0]).toContain('db also requires shop/dumps on the same host');
 });
 
-test('a refusal from before the last volume has followed does not count', async () => {
+test('ignores a stale placement error once all volumes are on the same host', async () => {
   const { clock, said, code } = restored('new');
   await clock.advance(10_000);
   expect([await code, said]).toEqual([0, ['db is running with the new data.']]);

@@ -1,4 +1,4 @@
-/** Follows a backup, a restore or an import to its end, and watches what starts on the new data. */
+/** Follows a backup, restore or import to completion, then watches the services start on the new data. */
 
 import { withTimes } from '../../api/moments.ts';
 import type { Why } from '../../api/status/why-shapes.ts';
@@ -15,14 +15,14 @@ import { findVolume } from './find.ts';
 import { followJob } from './follow-job.ts';
 
 const pollMs = 500;
-/** A database that cannot read its files says so at once. */
+/** A database that cannot read its files fails right away. */
 const steadyMs = 5_000;
 const watchMs = 120_000;
 
 export const timeText = ({ io }: Cli, at: number): string =>
   formatTime(at, io.offsetMinutes(at)).slice(0, 19);
 
-/** With the times by the clock of the reader. */
+/** Formats the timestamps in the text as local time. */
 export const withLocalTimes = (cli: Cli, text: string): string => withTimes(text, (at) => timeText(cli, at));
 
 export const volumeIfAny = (cli: Cli, id: VolumeId) =>
@@ -31,7 +31,7 @@ export const volumeIfAny = (cli: Cli, id: VolumeId) =>
     throw error;
   });
 
-/** Says how the job has ended. Returns whether it was done. */
+/** Follows the job and reports its outcome. Returns whether it succeeded. */
 export async function isDone(cli: Cli, id: VolumeId, jobId: string, noun: string): Promise<boolean> {
   const { outcome, text } = await followJob(cli, id, jobId);
   if (outcome === 'done') cli.note(withLocalTimes(cli, `${volumeText(id)}: ${text}.`));
@@ -65,7 +65,7 @@ export async function watchUsers(cli: Cli, id: VolumeId): Promise<number> {
       readyAt = isReady ? (readyAt ?? now) : undefined;
 
       const isApart = all.some(({ placementError }) => placementError?.cause?.code === 'volumes-apart');
-      // The refusal may be from before this restore.
+      // The placement error may predate this restore.
       const behind = isApart ? await volumesElsewhere(cli, id, guid) : [];
 
       return {
@@ -115,7 +115,7 @@ function printWhy({ io, paint, warn }: Cli, why: Why): void {
   for (const line of whyLines({ ...why, events: [] }, now, paint, io.offsetMinutes(now))) warn(painted(line));
 }
 
-/** The other volumes of this LRP whose home is another cell. */
+/** Returns this LRP's volumes that are stored on a different cell. */
 async function volumesElsewhere({ client, signal }: Cli, id: VolumeId, guid: string): Promise<string[]> {
   const { rows } = await client.call('listVolumes', { query: { domain: id.domain } }, { signal });
   const own = rows.find((volume) => isSameVolume(volume, id))?.home;

@@ -1,4 +1,4 @@
-/** The commands against a server of 0.1.0, which has none of the newer guards and routes. */
+/** Tests commands against a 0.1.0 server, which lacks the newer checks and endpoints. */
 import { once } from 'node:events';
 import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
@@ -22,25 +22,22 @@ async function skep(line: string, answers: Readonly<Record<string, object>> = {}
   return { code: await run.code, err: run.err.text };
 }
 
-test('a command that the server does not know asks for an upgrade', async () => {
+test('suggests an upgrade when the server does not support a command', async () => {
   expect((await skep('volume rename one two')).err).toMatch(/an older Skep version.*skep upgrade/s);
 });
 
 test.each([
   ['0.1.0', 'may restore this backup as an empty volume'],
   ['0.2.0', 'Restore started'],
-])(
-  'the backup of an adopted volume goes only to a cell that restores it whole: %#',
-  async (version, said) => {
-    const volume = buildVolume('data', 'a');
-    const backup = { id: 'abcd1234', at: volume.createdAt + 1, volume: 'data', bytes: 1, writers: [] };
-    const path = '/v1/volumes/default/data';
-    const { err } = await skep('volume restore data -d --yes', {
-      [path]: { ...volume, users: [], adopted: { name: 'data', cellId: 'a', set: volume.data } },
-      [`${path}/backups/list`]: { cell: 'a', rows: [backup], writers: [] },
-      [`${path}/restore`]: { jobId: 'j' },
-      '/v1/cells/a': { presence: volumeCell('a', { version }) },
-    });
-    expect(err).toContain(said);
-  },
-);
+])("restores an adopted volume's backup only on a cell that supports it: %#", async (version, said) => {
+  const volume = buildVolume('data', 'a');
+  const backup = { id: 'abcd1234', at: volume.createdAt + 1, volume: 'data', bytes: 1, writers: [] };
+  const path = '/v1/volumes/default/data';
+  const { err } = await skep('volume restore data -d --yes', {
+    [path]: { ...volume, users: [], adopted: { name: 'data', cellId: 'a', set: volume.data } },
+    [`${path}/backups/list`]: { cell: 'a', rows: [backup], writers: [] },
+    [`${path}/restore`]: { jobId: 'j' },
+    '/v1/cells/a': { presence: volumeCell('a', { version }) },
+  });
+  expect(err).toContain(said);
+});

@@ -1,4 +1,4 @@
-/** `skep volume rm`: the only command that deletes data which has counted. */
+/** `skep volume rm`: the only command that deletes data that has ever been active. */
 
 import type { VolumeView } from '../../api/volumes/volume-routes.ts';
 import { inUse, removalLines, setName, setText } from '../../api/volumes/volume-text.ts';
@@ -45,7 +45,7 @@ export function volumeRemoveCommand(host: Host): Command {
   return withGlobals(command);
 }
 
-/** One thing to delete. */
+/** A volume or copy to delete. */
 interface Doomed {
   readonly question: string | readonly string[];
   readonly done: string;
@@ -53,7 +53,7 @@ interface Doomed {
   readonly query: { readonly ifId?: string; readonly set?: string; readonly lost?: string };
 }
 
-/** Every name is looked up before the first volume goes. */
+/** Resolves all names before deleting anything. */
 async function remove(cli: Cli, texts: readonly string[], isLost: boolean): Promise<undefined> {
   const all = new Map<string, Doomed>();
   for (const text of new Set(texts)) {
@@ -100,7 +100,7 @@ async function oneSet(cli: Cli, name: string, which: string): Promise<Doomed> {
   const done = `Removed ${text}@${which}.`;
   const isEpoch = /^\d{0,9}$/.test(which);
 
-  // A cell may have data of a volume that the records do not know.
+  // A cell may have data for a volume that is not in the cluster state.
   const volume = await findVolume(cli, name).catch((error: unknown) => {
     if (!isEpoch && error instanceof SkepError && error.code === 'ResourceNotFound') return undefined;
     throw error;

@@ -1,4 +1,4 @@
-/** `skep volume rename`. It asks nothing, because a second rename undoes it. */
+/** `skep volume rename`. It does not prompt, because renaming back undoes it. */
 
 import { volumeText } from '../../model/volume-use.ts';
 import { type Cli, isData, printData, runCli } from '../cli.ts';

@@ -1,4 +1,4 @@
-/** The end of a restore, from the answer of the cell to the words that the operator reads. */
+/** Tests the end of a restore, from the cell's response to the message shown to the operator. */
 import { expect, test } from 'vitest';
 import { copyWorld } from '../../../test/kit/images/copy-world.ts';
 import { socketPair } from '../../../test/kit/socket-pair.ts';
@@ -15,7 +15,7 @@ test.each([
   ],
   [{ lacks: ['pg'] }, true, /as data@1\. Warning: it contains no data for the image's VOLUME path pg/],
   [{}, false, /as data@1$/],
-])('the cell answers %j, and missing data is allowed: %s', async (answer, allowMissing, text) => {
+])('reports the outcome for cell response %j with allowMissing %s', async (answer, allowMissing, text) => {
   const { cells, put, volume } = await copyWorld();
   cells.a.openStream = () => {
     const { left, right } = socketPair();

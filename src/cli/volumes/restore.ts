@@ -153,10 +153,10 @@ async function planForOlderServer(
   const { cell, rows, writers } = await listBackups(cli, volumeText(params), { from, cell: request.cell });
   const backup = chosenBackup(rows, volumeText(params), id);
   const volume = await volumeIfAny(cli, params);
-  // It throws while the volume is busy, which the operator should learn before the question.
+  // Throws if the volume is busy, so the operator finds out before the prompt.
   if (volume !== undefined) withoutJob(volume);
 
-  // The oldest servers do not check this. They also drop the newer words of a cell, so the version decides.
+  // The oldest servers skip this check and drop a cell's newer capabilities, so check its version instead.
   const { presence } = await cli.client.call('getCell', { params: { id: cell } }, { signal: cli.signal });
   if (presence.version.startsWith('0.1.')) refuseOlderCell(presence, volume, backup, from !== undefined);
 

@@ -120,7 +120,7 @@ async function turnOn(cli: Cli, params: VolumeId, flags: StandbyFlags): Promise<
   return exitCodes.done;
 }
 
-/** It comes before the change, so that `--plan` says it too. An older server has no estimate. */
+/** Runs before the change, so `--plan` prints it too. Older servers provide no estimate. */
 async function tellPause(cli: Cli, ids: readonly VolumeId[], pauseLimitMs?: number): Promise<void> {
   const body = { volumes: ids.map(({ domain, name }) => ({ domain, name })), pauseLimitMs };
   const { text, advice } = await cli.client.call('planStandby', { body }, cli).catch((error: unknown) => {
@@ -156,7 +156,7 @@ export const standbyFlag = [
   'keep standby copies of the volumes on another host, synced at most every 5 minutes',
 ] as const;
 
-/** For `--standby` of `run` and `update`, before anything is changed: refuses it, or says how long the pause will be. */
+/** Validates `--standby` for `run` and `update` and prints the estimated pause, before anything changes. */
 export async function planStandby(cli: Cli, lrp: { guid: string } & Mounting): Promise<void> {
   const why = whyNoStandby(volumeMounts(lrp).length, lrp.everyCell);
   if (why !== undefined)
@@ -173,8 +173,8 @@ export async function keepStandby(cli: Cli, guid: string): Promise<void> {
 }
 
 /**
- * An update may add the volumes, so the copy is asked for afterwards.
- * @param update gives the exit status
+ * Requests the standby copy after the update, which may add the volumes.
+ * @param update resolves to the exit status
  */
 export async function thenKeepStandby(cli: Cli, guid: string, update: Promise<number>): Promise<number> {
   let code: number | undefined;

@@ -1,4 +1,4 @@
-/** `skep rollback --data`: returns an LRP to an earlier definition, and its volumes to the data of that time. */
+/** `skep rollback --data`: rolls back an LRP's definition together with its volume data. */
 
 import type { UndoPlan } from '../../api/volumes/undo-routes.ts';
 import { undoLines } from '../../api/volumes/undo-text.ts';
@@ -16,7 +16,7 @@ import { awaitEveryCell } from '../workloads/await-every-cell.ts';
 import { awaitLrp } from '../workloads/await-lrp.ts';
 import { followJob } from './follow-job.ts';
 
-/** All instances stop at once, so these have no meaning here. */
+/** These flags do not apply, since all instances stop at once. */
 const unfit = ['message', 'maxParallel', 'healthyFor', 'watchFor', 'deleteData'] as const;
 
 /** Returns the exit status. */
@@ -63,7 +63,7 @@ export async function rollBackWithData(
   return await awaitLrp(cli, { guid, wanted: desired.instances, ...waiting });
 }
 
-/** Resolves when the definition and the data have returned. The instances start afterwards. */
+/** Resolves once the definition and data are rolled back. The instances start afterwards. */
 export async function carryOutUndo(
   cli: Cli,
   { guid, from, to, volumes }: UndoPlan,

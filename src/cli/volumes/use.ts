@@ -1,4 +1,4 @@
-/** `skep volume use`: lists the sets of a volume's data, and makes another one count. */
+/** `skep volume use`: lists a volume's copies or makes one of them active. */
 
 import { rebuildWarnings } from '../../api/mirror/text.ts';
 import type { SetRow } from '../../api/volumes/undo-routes.ts';
@@ -68,13 +68,13 @@ async function use(cli: Cli, params: VolumeId, wanted: string | undefined): Prom
       `The volume's host, ${awayHome}, is unreachable, and its containers may still be writing to the volume.`,
   ].filter((sentence) => sentence !== false);
 
-  // Where no data counts yet, nothing stops and nothing is set aside.
+  // With no active data yet, nothing needs to be stopped or retained.
   const isFirst = volume === undefined || (volume.isNew === true && users.length === 0);
   await warnOfDataBeside(cli, params, set.cellId);
   if (set.kind !== 'current')
     for (const warning of rebuildWarnings(volume, 'switching')) cli.warn(`Warning: ${warning}`);
 
-  // The server refuses the others, and says why.
+  // No prompt for the current or standby copy, which the server rejects with a reason.
   if (set.kind !== 'current' && set.kind !== 'standby' && !isFirst)
     await confirm(cli, sentences.with(-1, `${sentences.at(-1)} Continue?`));
   const { job } = await client.call('useVolumeSet', { params, body: { set: set.id } }, { signal });

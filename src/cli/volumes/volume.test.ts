@@ -1,4 +1,4 @@
-/** `skep volume` and the flags for mounts, against the API. No brain and no cell runs here. */
+/** Tests `skep volume` and the mount flags against the API. No brain or cell is running. */
 import { beforeEach, describe, expect, test } from 'vitest';
 import { buildActual, buildDesired, buildDrained } from '../../../test/kit/builders.ts';
 import { cliFixture } from '../../../test/kit/cli/cli-fixture.ts';
@@ -45,7 +45,7 @@ async function refused(line: string, ...said: string[]): Promise<void> {
 beforeEach(() => fixture.seed({ cells: [volumeCell('a', disk(20_480)), volumeCell('b', disk(9_000))] }));
 
 describe('mounts', () => {
-  test('an update adds, replaces and removes them, and its plan says what becomes of the data', async () => {
+  test('update adds, replaces and removes mounts, and explains what happens to the data', async () => {
     await skep('run db img:1 -d -v data:/data -v /etc/localtime:/etc/localtime:ro');
     await seedVolumes(buildVolume('data', 'a'));
     const { out, err } = await skep('update db -dy --volume-each own:/data --volume-rm /etc/localtime');
@@ -57,7 +57,7 @@ describe('mounts', () => {
     expect(mounts()).toBeUndefined();
   });
 
-  test('a second instance on one volume gets a warning', async () => {
+  test('warns when a second instance would share a volume', async () => {
     await seedDb();
     expect((await skep('scale db 2 -d')).err).toContain('run on the same host and write to volume data');
   });
@@ -65,18 +65,18 @@ describe('mounts', () => {
   test.each([
     ['-v /srv/db:/data', 'each host has its own'],
     ['-v data:/data --volume-driver rbd', '--volume-driver only affects placement'],
-  ])('%s gets a warning', async (flags, said) => {
+  ])('warns about %s', async (flags, said) => {
     expect((await skep(`run db img:1 -d ${flags}`)).err).toContain(said);
   });
 
-  test('a task has no volume for each instance', async () => {
+  test('rejects per-instance volumes for tasks', async () => {
     const body = { guid: 'job', image: 'img:1', mounts: [mountOf('data', { each: true })] };
     await expect(fixture.api.client.call('desireTask', { body }, fixture.api)).rejects.toThrow(
       'tasks cannot use per-instance volumes',
     );
   });
 
-  test('with --every-cell each cell has its own, and the LRP cannot switch', async () => {
+  test('--every-cell uses one volume per cell and rejects switching modes', async () => {
     await skep('run db img:1 -d --every-cell -v data:/data');
     expect(mounts()).toMatchObject([{ each: true }]);
     await refused('update db -dy --no-every-cell', 'would get new names and start empty');
@@ -84,7 +84,7 @@ describe('mounts', () => {
     await refused('run two img:1 -d --every-cell -v old:/data', 'volume old already exists on a');
   });
 
-  test('tasks get them, and the command before an update gets the shared ones', async () => {
+  test('tasks can mount volumes, and the pre-update command gets only shared ones', async () => {
     await skep('task run dump img:1 -d --app shop -v data:/data:ro');
     expect(state().tasks.get('dump' as TaskGuid)?.value).toMatchObject({
       domain: 'shop',
@@ -101,9 +101,9 @@ describe('mounts', () => {
     ['run db img:1 -v a:/x/../y', '--volume path', 'without ":" and ".."'],
     ['run db img:1 -v a$b:/x', '--volume name', 'may only contain letters'],
     ['run db img:1 --app blog -v shop/data:/x', 'in its own application', '--app shop'],
-  ])('%s is refused', (line, ...said) => refused(line, ...said));
+  ])('rejects %s', (line, ...said) => refused(line, ...said));
 
-  test('an older cell is named', async () => {
+  test('names the older cell that does not support mounts', async () => {
     await fixture.seed({ cells: [volumeCell('old', { knows: ['definitions'] })] });
     for (const line of ['run db img:1 -v a:/x', 'task run t img:1 -v /srv:/x', 'volume create data'])
       await refused(line, 'host old is running an older Skep version');
@@ -130,7 +130,7 @@ describe('mounts', () => {
   });
 });
 
-test('ls and show tell home, room, copy and users, and status what is wrong', async () => {
+test('ls and show print the host, free space, standby copy and users, and status reports problems', async () => {
   await seedDb();
   const sets = () => [set('old', 'aside', 'b'), set('copy', 'standby', 'b', 2)];
   await seedVolumes(
@@ -151,7 +151,7 @@ test('ls and show tell home, room, copy and users, and status what is wrong', as
   await refused('volume show dat', 'did you mean');
 });
 
-test('why offers the takeover with the age of the copy', async () => {
+test("why suggests a takeover and shows the copy's age", async () => {
   const cause = { code: 'volume-home', wanted: ['data'], cellId: 'gone' as CellId, said: 'is away' };
   const placementError = {
     message: 'volume data is on host gone, which is down',
@@ -166,7 +166,7 @@ test('why offers the takeover with the age of the copy', async () => {
   expect(text).toContain('fail over to the copy on b from 4 min ago: skep volume takeover data');
 });
 
-test('a lost cell can be forgotten although an instance waits for its volume', async () => {
+test('a lost cell can be forgotten while an instance is waiting for its volume', async () => {
   await seedDb();
   const actual = [buildActual({ guid: 'db', cellId: 'gone', state: 'RUNNING', presence: 'SUSPECT' })];
   await fixture.seed({
@@ -178,7 +178,7 @@ test('a lost cell can be forgotten although an instance waits for its volume', a
 });
 
 describe('create', () => {
-  test('is the same when it is repeated, and refuses another volume of that name', async () => {
+  test('is idempotent and rejects conflicting settings for an existing name', async () => {
     expect((await skep('volume create data --cell b')).err).toBe('Created volume data on b.\n');
     expect((await skep('volume create data --driver local')).err).toBe('Volume data already exists on b.\n');
     await refused('volume create data --cell a', 'already exists on b', 'skep volume move data a');
@@ -193,13 +193,13 @@ describe('create', () => {
     ['--opt o=addr=nas', 'requires the type and device options'],
     ['--opt type=none --opt o=bind --opt device=/srv/../etc', 'must be an absolute path'],
     ['--opt nonsense', '--opt expects NAME=VALUE'],
-  ])('%s is refused', async (flags, said) => {
+  ])('rejects %s', async (flags, said) => {
     await fixture.seed({ cells: [volumeCell('full', disk(3))], specs: [buildDrained('b')] });
     await refused(`volume create data ${flags}`, said);
     expect(state().volumes.all.size).toBe(0);
   });
 
-  test('a password is neither on the screen nor in the answer for a viewer', async () => {
+  test('hides driver passwords in text output and from viewers', async () => {
     await skep(
       'volume create data --opt type=cifs --opt device=//nas/x --opt o=username=ann,password=hunter2',
     );
@@ -213,7 +213,7 @@ describe('create', () => {
 describe('rm', () => {
   const sets = () => [set('old', 'aside', 'b'), set('copy', 'standby', 'b', 2)];
 
-  test('of an LRP keeps its volume; of the volume asks, and deletes every set', async () => {
+  test('removing an LRP keeps its volume, and removing the volume prompts and deletes all copies', async () => {
     await seedVolumes(buildVolume('data', 'a', { epoch: 2, sets: sets(), bytes: 2 ** 30 }));
     await seedDb();
     await refused('volume rm data -y', 'volume data is in use by db', 'skep update db --volume-rm /data');
@@ -234,7 +234,7 @@ describe('rm', () => {
     expect([state().volumes.all.size, discards()]).toEqual([0, ['a set-data', 'b copy', 'b old']]);
   });
 
-  test('of older data leaves the rest, also while the volume is used', async () => {
+  test('removes a single old copy, even while the volume is in use', async () => {
     await seedVolumes(buildVolume('data', 'a', { epoch: 2, sets: sets() }));
     await seedDb();
     await refused('volume rm data@2 -y', 'no old copy data@2', 'old copies: data@1');
@@ -246,7 +246,7 @@ describe('rm', () => {
     expect([...state().volumes.all.values()][0]?.value.sets).toMatchObject([{ id: 'copy' }]);
   });
 
-  test('of data that only a cell knows', async () => {
+  test('removes data that exists only on a cell', async () => {
     const found = [
       { id: 'stray', volumeId: 'gone', domain: 'default', name: 'data', epoch: 3, hasCounted: true },
     ];
@@ -256,7 +256,7 @@ describe('rm', () => {
     expect(discards()).toEqual(['b stray']);
   });
 
-  test('gives up a volume whose home never returns, and says that its users begin empty', async () => {
+  test('--lost abandons a volume on a lost host and warns that its services will start empty', async () => {
     await seedVolumes(buildVolume('data', 'gone', { sets: sets().slice(1) }));
     await seedDb('gone');
     await refused('volume rm data -y', 'skep volume rm --lost data');
@@ -269,7 +269,7 @@ describe('rm', () => {
     expect(state().volumes.all.size).toBe(0);
   });
 
-  test('of a volume with a driver deletes nothing', async () => {
+  test('deletes no data for a volume with a driver', async () => {
     await seedVolumes(buildVolume('data', undefined, { driver: nfs }));
     await refused('volume rm data', 'storage are not deleted');
     await skep('volume rm data -y');
@@ -277,7 +277,7 @@ describe('rm', () => {
   });
 });
 
-test('a drain lists the volumes, and is refused while their instances would stay', async () => {
+test('a drain lists volumes and is rejected if their instances cannot move', async () => {
   await seedVolumes(buildVolume('data', 'a', { bytes: 2 ** 30 }));
   await seedDb();
   expect((await skep('plan drain a')).out).toMatch(/^data +1G +a +b +db\/0$/m);
@@ -291,7 +291,7 @@ test('a drain lists the volumes, and is refused while their instances would stay
   expect(state().cellSpecs.size).toBe(0);
 });
 
-test('a drain and a removal say how to move a host directory, which no room elsewhere helps', async () => {
+test('drain and host removal explain how to move a bind mount instead of suggesting more capacity', async () => {
   const hostMounts = { writable: ['/srv'], readOnly: [], sockets: [], own: [], allowDockerSocket: false };
   await seedVolumes(buildVolume('data', 'a'));
   await seedDb();
@@ -312,7 +312,7 @@ test('a drain and a removal say how to move a host directory, which no room else
   await refused('volume move /srv/files b', 'is a host directory');
 });
 
-test('cancel says that a volume without its data begins empty, and speaks of no restore', async () => {
+test('cancel reports that a volume with no data will start empty, without mentioning a restore', async () => {
   const volume = buildVolume('data', 'old');
   const put = { key: volumeKey(volume), value: encode('volume', volume) };
   const lost = onNewHosts(put, { heirs: {}, labels: {}, renames: {} }, 1);
@@ -322,7 +322,7 @@ test('cancel says that a volume without its data begins empty, and speaks of no 
   expect((await skep('events')).out).toMatch(/data: set to start with no data/);
 });
 
-test('cancel lets a volume begin empty whose first data a restore of the store has cut off', async () => {
+test('cancel unlocks a new volume whose initial fill was interrupted by a store restore', async () => {
   await seedVolumes(
     buildVolume('data', 'a', { isNew: true, hold: { text: 'the store was restored', since: 1 } }),
   );

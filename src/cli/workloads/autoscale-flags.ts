@@ -63,7 +63,7 @@ function parseRange(text: string): Range {
   );
 }
 
-/** The policy with what the flags change. Undefined: they name nothing. Null: none from now on. */
+/** Applies the flags to the policy. Returns undefined if none were given, or null to disable autoscaling. */
 export function autoscaleOf(flags: AutoscaleFlags, before?: Autoscale): DesiredLrpInput['autoscale'] | null {
   const { autoscale: range = before, requests, cpuPercent, downAfter, sleepAfter } = flags;
   const hasOptions = (requests ?? cpuPercent ?? downAfter ?? sleepAfter) !== undefined;

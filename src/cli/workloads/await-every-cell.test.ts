@@ -1,4 +1,4 @@
-/** `skep run --every-cell`: it waits for an instance on each cell that fits, also on those that join meanwhile. */
+/** `skep run --every-cell` waits for an instance on each eligible cell, including cells that join in the meantime. */
 import { expect, test } from 'vitest';
 import { buildCell, clusterRecords } from '../../../test/kit/builders.ts';
 import { cliFixture, runningPut } from '../../../test/kit/cli/cli-fixture.ts';
@@ -14,14 +14,14 @@ const cells = ['c-0', 'c-1'].map((id) => buildCell(id, { knows: [newFields] }));
 const ship = 'ship' as ProcessGuid;
 const desired = (): DesiredLrp | undefined => fixture.api.replica.state.desired.get(ship)?.value;
 
-/** What the brain writes. */
+/** Simulates the brain assigning the eligible cells. */
 async function fitting(...cells: string[]): Promise<void> {
   await eventually(() => expect(desired()).toBeDefined());
   const value = encode('desired', assignCells(desired() as DesiredLrp, cells as CellId[], Date.now()));
   await fixture.api.seed({ puts: [{ key: desiredKey(ship), value }] });
 }
 
-test('waits for an instance on each cell that fits', async () => {
+test('waits for an instance on each eligible cell', async () => {
   const run = fixture.start(['run', 'ship', 'busybox', '--every-cell', '--tag', 'edge', '--check', 'tcp:80']);
   await fitting('a', 'b');
   expect(desired()).toMatchObject({ everyCell: true, placement: { tags: ['edge'] } });
@@ -32,7 +32,7 @@ test('waits for an instance on each cell that fits', async () => {
   expect(run.out.text).toBe('ship: 3 of 3 ready\n');
 });
 
-test('says when no cell fits: status 5', async () => {
+test('exits 5 when no cell is eligible', async () => {
   const run = fixture.start(['run', 'ship', 'busybox', '--every-cell']);
   await fitting();
   expect(await run.code).toBe(5);
@@ -42,7 +42,7 @@ test('says when no cell fits: status 5', async () => {
   expect((await fixture.skep(['ps'])).out).toMatch(/ship +0\/0 +no eligible host/);
 });
 
-test('an update makes one on every cell of a number of instances, and a number again', async () => {
+test('update switches between a fixed instance count and --every-cell', async () => {
   await fixture.api.seed({ puts: clusterRecords({ cells }).map(([key, value]) => ({ key, value })) });
   await fixture.seedLrp('ship', 1);
   const everywhere = fixture.start(['update', 'ship', '--every-cell', '-y']);
@@ -60,7 +60,7 @@ test('an update makes one on every cell of a number of instances, and a number a
   expect(desired()).not.toHaveProperty('cells');
 });
 
-test('refuses a number of instances, and scale says why', async () => {
+test('run and scale reject an instance count with --every-cell', async () => {
   expect(await fixture.skep(['run', 'ship', 'busybox', '--every-cell', '-n', '3'])).toMatchObject({
     code: 2,
     err: expect.stringContaining('cannot set an instance count (3)'),

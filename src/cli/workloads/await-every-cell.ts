@@ -1,11 +1,11 @@
-/** `run --every-cell` waits for the number of cells that fit, and then for an instance on each of them. */
+/** `run --every-cell` waits for the eligible cells to be selected, then for an instance on each. */
 import type { DesiredLrp } from '../../model/desired-lrp.ts';
 import type { Cli } from '../cli.ts';
 import { exitCodes } from '../core/exit-codes.ts';
 import { follow } from '../follow.ts';
 import { awaitLrp, changeOfLrp, type Wait } from './await-lrp.ts';
 
-/** The brain looks within this time, unless no server leads. */
+/** The brain normally reacts within this time, unless there is no leader. */
 const askEveryMs = 100;
 
 interface Asked extends Pick<Wait, 'timeoutMs' | 'takeBack'> {

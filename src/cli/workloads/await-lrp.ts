@@ -1,6 +1,6 @@
 /**
- * Waits until an LRP runs as it was asked to, and shows the progress. A terminal gets lines that are drawn again;
- * anything else gets one line for each change.
+ * Waits for an LRP to reach its desired state. Progress is redrawn in place on a terminal, or printed one line per
+ * change otherwise.
  */
 
 import type { Timer } from '../../base/clock.ts';
@@ -45,10 +45,7 @@ export interface Wait {
   readonly guid: string;
   /** How many instances should run. */
   readonly wanted: number;
-  /**
-   * The record that the server acknowledged. A server that is behind may still show an older one, which does not
-   * count.
-   */
+  /** The record the server acknowledged. Older versions from a lagging server are ignored. */
   readonly desired: Pick<DesiredLrp, 'epoch' | 'modificationIndex' | 'checks' | 'healthcheck'>;
   readonly timeoutMs: number;
   /** The command that undoes the request. */
@@ -58,7 +55,7 @@ export interface Wait {
 type Outcome =
   | Exclude<ChangeOutcome, { kind: 'waiting' }>
   | { readonly kind: 'timeout' }
-  /** Somebody else changed the LRP meanwhile, so what this command waits for will never happen. */
+  /** Someone else changed the LRP, so the awaited state will never be reached. */
   | { readonly kind: 'overruled'; readonly by: string }
   | { readonly kind: 'interrupted' };
 
@@ -67,7 +64,7 @@ export const changeOfLrp = (guid: string): Change => ({
   howToWatch: `skep why ${guid}`,
 });
 
-/** Returns the exit status: 0 done, 1 crashed, 5 without a place, 6 timed out. Ctrl-C ends only the watching. */
+/** Returns the exit status: 0 done, 1 crashed, 5 unschedulable, 6 timed out. Ctrl-C only stops watching. */
 export async function awaitLrp(cli: Cli, wait: Wait): Promise<number> {
   const picture = pictureOf(cli);
   const progress = picture.isShown ? screenProgress(picture, wait.guid) : lineProgress(cli, wait.guid);
@@ -123,7 +120,7 @@ async function outcomeOf(cli: Cli, wait: Wait, picture: Picture, progress: Progr
 }
 
 interface Steadiness {
-  /** Whether the same containers have been up for long enough. If not, `look` is called when they may be. */
+  /** Whether the same containers have been up long enough. If not, `look` is called once that time has passed. */
   holds(seen: Seen): boolean;
   stop(): void;
 }
@@ -151,13 +148,13 @@ function steadiness({ io: { clock } }: Cli, { wanted, desired }: Wait, look: () 
 }
 
 interface Meanwhile {
-  /** What somebody else did to the LRP. */
+  /** Describes the change someone else made to the LRP. */
   readonly by?: string;
-  /** Skep itself chose another number: for the load, or for the cells that fit. */
+  /** A new instance count chosen by Skep, based on load or the eligible cells. */
   readonly wanted?: number;
 }
 
-/** Undefined when the LRP is still what this command waits for. */
+/** Returns undefined if the LRP has not changed in a way that affects the wait. */
 async function changeOf(
   { client }: Cli,
   { guid, wanted, desired: ours }: Wait,
@@ -279,7 +276,7 @@ function lineProgress(cli: Cli, guid: string): Progress {
   };
 }
 
-/** Draws a summary and the instances that are not ready over what it drew before. */
+/** Redraws a summary and the unready instances in place. */
 function screenProgress(picture: Picture, guid: string): Progress {
   let last: Seen | undefined;
   return {

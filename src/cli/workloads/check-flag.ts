@@ -1,4 +1,4 @@
-/** Reads the values of `--check` and `--ready`: a health check in one word. */
+/** Parses the health check syntax of `--check` and `--ready`. */
 import { parseDurationMs, parseWhole, wrongValue } from '../core/quantity.ts';
 
 type Target =
@@ -20,7 +20,7 @@ const expected = 'a check such as tcp:8080, http:8080/ping or cmd:"test -f /read
 const expectedOptions =
   'timeout=5s, every=10s or failures=5 (HTTP checks also accept host=NAME and status=200-399)';
 
-/** `KIND[,timeout=5s][,every=10s][,failures=5]:WHAT`. Throws `InvalidRequest` that shows the three kinds. */
+/** Parses `KIND[,timeout=5s][,every=10s][,failures=5]:TARGET`. Throws `InvalidRequest` with an example of each kind. */
 export function parseCheck(what: string, text: string): CheckInput {
   const [, kind, options = '', rest] = /^(tcp|http|cmd)((?:,[^,:]*)*):(.+)$/s.exec(text) ?? [];
   if (kind === undefined || rest === undefined) throw wrongValue(what, text, expected);
@@ -50,7 +50,7 @@ function parseOptions(what: string, kind: string, text: string): Options {
   return options;
 }
 
-/** For a pasted URL: suggests the check that it means. */
+/** Suggests the equivalent check for a pasted URL. */
 function withoutHost(url: string): string {
   const [, port = '80', path = '/'] = /^\/\/[^/]*?(?::(\d+))?(\/.*)?$/s.exec(url) ?? [];
   return `use http:${port}${path} without a hostname, because checks always connect to the instance`;

@@ -1,4 +1,4 @@
-/** The options of containers, from the command line to the record. */
+/** Tests container options from the command line through to the stored record. */
 
 import { expect, test } from 'vitest';
 import { buildCell, buildDesired, buildTask } from '../../../test/kit/builders.ts';
@@ -15,7 +15,7 @@ const fixture = cliFixture();
 const skep = (line: string) => fixture.skep(line.split(/\s+/));
 const web = () => fixture.api.replica.state.desired.get('web' as ProcessGuid)?.value as DesiredLrp;
 
-test('each option is stored, shown as a difference, and removed by --no-…', async () => {
+test('each option is stored, shown in the diff and removed by --no-…', async () => {
   const flags = `--cap-add cap_net_admin --cap-drop all --read-only --init --tty --stop-signal rtmin+3 --ulimit core=5:-1
     --sysctl net.core.somaxconn=9 --shm-size 268435456 --hostname a.b --tmpfs /tmp/:size=1m,exec --gpu 2 --device tun
     --add-host mail:host-gateway --network proxy`;
@@ -57,14 +57,14 @@ test.each([
   ['--constraint node.labels.disk=ssd', '== or !='],
   ['--gpu all', 'from 1 to 64'],
   ['--device /dev/ttyUSB0', 'cell.devices'],
-])('%s is refused', async (flag, said) => {
+])('rejects %s', async (flag, said) => {
   const { code, err } = await skep(`run web app -d ${flag}`);
   expect(code).toBe(2);
   expect(err).toContain(flag.split(' ')[0]);
   expect(err).toContain(said);
 });
 
-test('an operator declares networks', async () => {
+test('lists networks declared in the settings or used by a service', async () => {
   expect((await skep('brain settings networks=proxy,mail')).out).toMatch(/networks +proxy,mail/);
   expect(knownNetworks(fixture.api.replica.state)).toEqual(['mail', 'proxy']);
   await skep('run web app -d -n 0 --network own');
@@ -77,19 +77,19 @@ test.each<[Partial<DesiredLrpInput>, string]>([
   [{ networkMode: 'host', service: { egress: [] } }, 'cannot restrict'],
   [{ networkMode: 'host', fixedPorts: [{ containerPort: 80, hostPort: 81 }] }, 'cannot map port 80 to 81'],
   [{ service: { dnsrr: true } }, 'an IP address for each instance'],
-])('%j contradicts itself', async (fields, said) => {
+])('rejects the conflicting fields %j', async (fields, said) => {
   const { client, signal } = fixture.api;
   const body = { guid: 'web', image: 'app', ...fields };
   await expect(client.call('desireLrp', { body }, { signal })).rejects.toThrow(said);
 });
 
-test('a task is refused before its result is lost in a tmpfs', async () => {
+test('rejects a task whose result file is on a tmpfs', async () => {
   expect((await skep('task run job app -d --tmpfs /out --result-file /out/a')).err).toContain(
     'would be lost',
   );
 });
 
-test('an older release never gets to drop an option', async () => {
+test('prevents an older release from silently dropping an option', async () => {
   for (const text of [
     encode('desired', buildDesired({ readOnly: true })),
     encode('task', buildTask({ gpus: 1 })),
@@ -102,7 +102,7 @@ test('an older release never gets to drop an option', async () => {
     );
 });
 
-test('rate limits of logs reach the labels of a container, and an older cell is named', async () => {
+test('stores log rate limits in container labels and reports cells that do not support them', async () => {
   const limitOf = () => {
     const owner = { clusterId: 'c', cellId: 'a' as CellId, address: '127.0.0.1' };
     const { identity } = lrpSpec(owner, web(), { index: 0, instanceGuid: 'i' }, []);

@@ -1,4 +1,4 @@
-/** The flags for the options of a container, in Docker's syntax, and for its devices. The server checks the names. */
+/** Docker-style flags for container options and devices. The server validates the names. */
 
 import type { ContainerOptions } from '../../model/container-options.ts';
 import { type Command } from '../command.ts';
@@ -75,7 +75,7 @@ export function withContainerFlags(command: Command): Command {
     );
 }
 
-/** It leaves out what was not given. */
+/** Maps flags to API fields, omitting flags that were not given. */
 export const containerFieldsOf = (flags: ContainerFlags): Fields =>
   Object.fromEntries(
     flagNames.flatMap((name) =>
@@ -83,7 +83,7 @@ export const containerFieldsOf = (flags: ContainerFlags): Fields =>
     ),
   );
 
-/** `--ulimit` for `ulimits.soft`. Undefined: none of these flags sets the field. */
+/** Maps a field to its flag, such as `ulimits.soft` to `--ulimit`. Returns undefined for other fields. */
 export function containerFlagOf(field: string): string | undefined {
   const name = flagNames.find((one) => containerFlagFields[one] === field.split('.')[0]);
   return name && `--${name.replace(/[A-Z]/g, '-$&').toLowerCase()}`;
@@ -92,7 +92,7 @@ export function containerFlagOf(field: string): string | undefined {
 const parseCapability = (text: string): string => text.toUpperCase().replace(/^CAP_/, '');
 const parseSignal = (text: string): string => text.toUpperCase().replace(/^(?!SIG)(?=[A-Z])/, 'SIG');
 
-/** For Docker, a number without a unit means bytes. */
+/** As in Docker, a number without a unit means bytes. */
 function parseShmSize(text: string): number {
   if (!/^\d+$/.test(text)) return parseMebibytes('--shm-size', text);
   if (Number(text) < 2 ** 20) throw wrongValue('--shm-size', text, 'a size with a unit, such as 256M');
@@ -112,7 +112,7 @@ function parseSysctl(text: string) {
   return { name: text.slice(0, at), value: text.slice(at + 1) };
 }
 
-/** Docker takes a colon, too. */
+/** Also accepts a colon as the separator, as Docker does. */
 function parseHost(text: string) {
   const [, name, address] = /^([^=:]+)[=:](.+)$/.exec(text) ?? [];
   if (name === undefined || address === undefined)

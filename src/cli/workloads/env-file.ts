@@ -8,7 +8,7 @@ import { encryptedWith } from '../../model/encrypted-file.ts';
 import type { EnvVar } from '../../model/workload.ts';
 import type { Cli } from '../cli-parts.ts';
 
-/** Only text like this is surely a name and no part of a secret, so an error may repeat it. */
+/** Only text matching this is assumed to be a name rather than part of a secret, and may appear in errors. */
 const plainName = /^[A-Za-z_][\w.-]{0,127}$/;
 
 function refused(where: string, reason: string, hint: string): SkepError {
@@ -40,11 +40,11 @@ function problemOf(name: string): string | undefined {
   return /[\s\0]/.test(name) ? 'the variable name contains whitespace' : undefined;
 }
 
-/** Something in a value that other programs would leave out of it. */
+/** Something in a value that other env file parsers would strip. */
 export interface ValueWarning {
   /** As in `the quotes around the value`. */
   readonly what: string;
-  /** Of the variables. */
+  /** The affected variables. */
   readonly names: readonly string[];
 }
 

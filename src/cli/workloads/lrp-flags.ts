@@ -1,4 +1,4 @@
-/** The flags that say what an LRP runs. `skep run` and `skep update` share them. */
+/** The flags that define an LRP, shared by `skep run` and `skep update`. */
 
 import { logBytesIn, logLimitMax } from '../../model/log-limit.ts';
 import type { Mount } from '../../model/mount.ts';
@@ -65,7 +65,7 @@ function parseLogBytes(text: string): number {
   return bytes;
 }
 
-/** The fields that these flags and arguments set. It leaves out what was not given. */
+/** Maps flags and arguments to API fields, omitting those not given. */
 export function lrpFieldsOf(cli: Pick<Cli, 'io' | 'note'>, flags: LrpFlags, args: readonly string[]) {
   const reached = serviceFieldsOf(flags);
   return {
@@ -85,7 +85,7 @@ export function lrpFieldsOf(cli: Pick<Cli, 'io' | 'note'>, flags: LrpFlags, args
   };
 }
 
-/** The field of the API that each flag sets. `skep update` returns it to its default with `--no-…`. */
+/** The API field that each flag sets. `skep update` resets it with `--no-…`. */
 export const flagFields: Readonly<Record<Exclude<keyof LrpFlags, 'allowFrom'>, string | readonly string[]>> =
   {
     port: ['ports', 'service.publish'],

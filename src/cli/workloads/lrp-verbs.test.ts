@@ -1,4 +1,4 @@
-/** `skep run`, `scale`, `stop` and `rm`, with what they wait for and how they end, in this process. */
+/** In-process tests of how `skep run`, `scale`, `stop` and `rm` wait and exit. */
 import { describe, expect, test } from 'vitest';
 import { buildActual, buildCell } from '../../../test/kit/builders.ts';
 import { cliFixture, runningPut } from '../../../test/kit/cli/cli-fixture.ts';
@@ -51,12 +51,12 @@ describe('run and scale', () => {
     expect(run.out.text).toBe('web: 2 of 2 ready\n');
   });
 
-  test('refuse the pace of a check by its flag', async () => {
+  test('reject an invalid check timeout and name the flag', async () => {
     const { err } = await skep(['run', 'web', 'busybox', '--check', 'http,timeout=0:80/']);
     expect(err).toMatch(/--check timeout in ms: must be at least 1/);
   });
 
-  test('run another program than the image, and say what a space in its name means', async () => {
+  test('override the entrypoint and warn if it contains a space', async () => {
     const flags = ['--entrypoint', '/bin/sh -c', '-d', '--', 'ls'];
     const { code, err } = await skep(['run', 'web', 'busybox', ...flags]);
     expect([code, err]).toEqual([
@@ -74,13 +74,13 @@ describe('run and scale', () => {
     });
   });
 
-  test('say that a password that is only a variable is not encrypted', async () => {
+  test('warn that a password in an environment variable is stored unencrypted', async () => {
     const { code, err } = await skep('run web busybox -d -e DB_PASSWORD=hunter2 -e LEVEL=info'.split(' '));
     expect([code, err.includes('hunter2')]).toEqual([0, false]);
     expect(err).toMatch(/value of DB_PASSWORD is stored unencrypted.* --secret NAME,env=DB_PASSWORD/);
   });
 
-  test('say once which values of env files keep their quotes', async () => {
+  test('warn once about quoted values in env files', async () => {
     const files = { 'a.env': `A="x"\nB='y'\n`, 'b.env': 'C="z"\nD="w"\nE=1\n' };
     const { code, err } = await skep(
       ['run', 'web', 'busybox', '-d', '--env-file', 'a.env', '--env-file', 'b.env'],
@@ -94,7 +94,7 @@ describe('run and scale', () => {
     });
   });
 
-  test('without a place: status 5, the reason and the nearest cell, and it is kept', async () => {
+  test('exit 5 for an unschedulable service, showing the reason and the closest cell', async () => {
     const run = start(['run', 'huge', 'busybox', '-m', '900000']);
     await eventually(() => expect(fixture.api.replica.state.desired.size).toBe(1));
     const placementError = {
@@ -114,7 +114,7 @@ describe('run and scale', () => {
     expect(run.err.text).toMatch(/as soon as a host has enough capacity.*To undo: skep rm huge/);
   });
 
-  test('scaled to more than fits: what takes it back is the number before, not the removal of what runs', async () => {
+  test('suggest scaling back rather than removing the service when capacity runs out', async () => {
     await seedLrp('web', 1);
     const run = start(['scale', 'web', '2']);
     await eventually(() =>
@@ -131,27 +131,24 @@ describe('run and scale', () => {
   test.each([
     ['Exited with status 17', false],
     ['Exited with status 0', true],
-  ])(
-    'crashing: status 1 with the reason (%s), and whether it should be a task',
-    async (crashReason, isTask) => {
-      await seedLrp('web', 1);
-      const run = start(['scale', 'web', '2']);
-      const crashed = buildActual({
-        index: 1,
-        state: 'CRASHED',
-        crashCount: 3,
-        crashReason,
-      });
-      await fixture.api.seed({
-        puts: [{ key: actualKey('web' as ProcessGuid, 1), value: encode('actual', crashed) }],
-      });
-      expect(await run.code).toBe(1);
-      expect(run.err.text).toContain(`web/1 crashed 3 times: ${crashReason}`);
-      expect(run.err.text.includes('skep task run')).toBe(isTask);
-    },
-  );
+  ])('exit 1 on a crash (%s) and suggest a task only after a clean exit', async (crashReason, isTask) => {
+    await seedLrp('web', 1);
+    const run = start(['scale', 'web', '2']);
+    const crashed = buildActual({
+      index: 1,
+      state: 'CRASHED',
+      crashCount: 3,
+      crashReason,
+    });
+    await fixture.api.seed({
+      puts: [{ key: actualKey('web' as ProcessGuid, 1), value: encode('actual', crashed) }],
+    });
+    expect(await run.code).toBe(1);
+    expect(run.err.text).toContain(`web/1 crashed 3 times: ${crashReason}`);
+    expect(run.err.text.includes('skep task run')).toBe(isTask);
+  });
 
-  test('in vain: status 6; Ctrl-C stops the watching only', async () => {
+  test('exit 6 on timeout and only stop watching on Ctrl-C', async () => {
     await seedLrp('web', 1);
     const late = await skep(['scale', 'web', '2', '--timeout', '50ms']);
     expect(late).toMatchObject({ code: 6, err: expect.stringMatching(/stopped waiting after/) });
@@ -164,7 +161,7 @@ describe('run and scale', () => {
     expect(fixture.api.replica.state.desired.get('web' as ProcessGuid)?.value.instances).toBe(3);
   });
 
-  test('a name that exists: status 4; --detach does not wait', async () => {
+  test('exit 4 for an existing name and return immediately with --detach', async () => {
     await seedLrp('web', 1);
     expect(await skep(['run', 'web', 'busybox'])).toMatchObject({
       code: 4,
@@ -182,7 +179,7 @@ describe('run and scale', () => {
 });
 
 describe('stop and rm', () => {
-  test('stop keeps the definition and says how to bring it back', async () => {
+  test('stop keeps the definition and shows how to start the service again', async () => {
     await seedLrp('web', 3);
     const { code, err } = await skep(['stop', 'web', '-d']);
     expect({ code, err }).toEqual({
@@ -192,7 +189,7 @@ describe('stop and rm', () => {
     expect(fixture.api.replica.state.desired.get('web' as ProcessGuid)?.value.instances).toBe(0);
   });
 
-  test('stop of one instance retires it; an index out of range names those that are not', async () => {
+  test('stop retires a single instance and lists the valid indexes for an unknown one', async () => {
     await fixture.api.seed({
       puts: [{ key: presenceKey('c-1' as CellId), value: encode('presence', buildCell('c-1')) }],
     });
@@ -207,7 +204,7 @@ describe('stop and rm', () => {
     expect(await skep(['stop', 'web/7'])).toMatchObject({ code: 3, err: expect.stringMatching(/0.*1/s) });
   });
 
-  test('rm asks on a terminal, and no is no', async () => {
+  test('rm prompts on a terminal and defaults to no', async () => {
     await seedLrp('web', 1);
     const run = start(['rm', 'web'], { terminal: true });
     await eventually(() => expect(run.err.text).toMatch(/Remove web \(1 instance\)\? \[y\/N\] $/));
@@ -219,7 +216,7 @@ describe('stop and rm', () => {
   test.each([
     ['without a terminal', {}],
     ['with SKEP_NO_INPUT', { terminal: true, env: { SKEP_NO_INPUT: '1' } }],
-  ])('rm %s names the flag', async (_, options) => {
+  ])('rm %s requires --yes', async (_, options) => {
     await seedLrp('web', 1);
     expect(await skep(['rm', 'web'], options)).toMatchObject({
       code: 2,
@@ -227,7 +224,7 @@ describe('stop and rm', () => {
     });
   });
 
-  test('rm waits until it has gone', async () => {
+  test('rm waits until the service is removed', async () => {
     await seedLrp('web', 0);
     const run = start(['rm', 'web', '--yes']);
     await eventually(() =>
@@ -238,7 +235,7 @@ describe('stop and rm', () => {
     expect(run.err.text).toMatch(/web has been removed/);
   });
 
-  test('rm ends what a restored state does not know, and says what is left where', async () => {
+  test('rm stops containers missing from the restored state and reports any left on down hosts', async () => {
     const at = Date.now();
     const restored = { v: 1, from: 'backup', at, asOf: 1, revision: 1, keepUntil: at + 60_000 } as const;
     const late = 'late' as ProcessGuid;
@@ -279,7 +276,7 @@ describe('stop and rm', () => {
   });
 });
 
-test('stop reports containers that the restored state does not know', async () => {
+test('stop reports containers that are missing from the restored state', async () => {
   const [at, cellId] = [Date.now(), 'h2' as CellId];
   const restored = { v: 1, from: 'backup', at, asOf: 0, revision: 1, keepUntil: at + 3_600_000 } as const;
   const instances = [{ guid: 'web' as ProcessGuid, index: 0, instanceGuid: 'newer' as InstanceGuid }];

@@ -8,7 +8,7 @@ test.each([
   ['data:/data:ro,nocopy', { kind: 'volume', volume: 'data', path: '/data', readOnly: true, noCopy: true }],
   ['/srv/www/:/www:create', { kind: 'host', source: '/srv/www', path: '/www', create: true }],
   ['/:/host:ro', { kind: 'host', source: '/', path: '/host', readOnly: true }],
-])('-v %s', (text, mount) => {
+])('parses -v %s', (text, mount) => {
   expect(mountSchema.parse(parseMount('--volume', text))).toEqual(mount);
 });
 
@@ -25,16 +25,16 @@ test.each([
   ['data:/data:Z', 'SELinux relabelling is not supported'],
   ['data:/data:create', 'unknown option "create"'],
   ['data:/data:ro,rw', 'the ro and rw mount options cannot be used together'],
-])('-v %s is refused', (text, said) => {
+])('rejects -v %s', (text, said) => {
   expect(() => parseMount('--volume', text)).toThrow(said);
 });
 
-test('--volume-each takes only volumes', () => {
+test('--volume-each accepts only named volumes', () => {
   expect(parseMount('--volume-each', 'data:/data')).toMatchObject({ each: true });
   expect(() => parseMount('--volume-each', '/srv:/data')).toThrow('expected a volume name');
 });
 
-test('a mount replaces the one at its path', () => {
+test('a new mount replaces an existing one at the same path', () => {
   const [a, b, c, d] = ['a:/1', 'b:/2', 'c:/1', 'd:/3'].map((text) => parseMount('--volume', text));
   expect(
     mergeMounts(

@@ -1,4 +1,4 @@
-/** Reads `--volume` and `--volume-each`: `SOURCE:PATH[:OPTION,…]`, as Docker writes it. */
+/** Parses `--volume` and `--volume-each` in Docker's syntax: `SOURCE:PATH[:OPTION,…]`. */
 import { SkepError } from '../../base/core/errors.ts';
 import type { Mount } from '../../model/mount.ts';
 
@@ -62,12 +62,12 @@ export function parseMount(flag: MountFlag, text: string): Mount {
   };
 }
 
-/** For `skep update`. A mount replaces the one at its path. */
+/** Merges mounts for `skep update`. A new mount replaces an existing one at the same path. */
 export const mergeMounts = (before: readonly Mount[], given: readonly Mount[]): Mount[] => [
   ...before.map((old) => given.find(({ path }) => path === old.path) ?? old),
   ...given.filter(({ path }) => !before.some((old) => old.path === path)),
 ];
 
-/** What `--volume-rm` may call a mount: its path in the container, or the name of its volume. */
+/** The names `--volume-rm` accepts for a mount: its container path or its volume name. */
 export const namesOfMount = (mount: Mount): string[] =>
   mount.kind === 'volume' ? [mount.path, mount.volume] : [mount.path];

@@ -1,4 +1,4 @@
-/** The flags of `run` and `task run` that say where something may run. */
+/** The placement flags of `run` and `task run`. */
 
 import { SkepError } from '../../base/core/errors.ts';
 import { type Command } from '../command.ts';
@@ -16,7 +16,7 @@ export interface PlacementFlags {
   readonly notWith?: readonly string[];
 }
 
-/** These make sense only for an LRP, with several instances that may start again. */
+/** Flags that apply only to LRPs, which have multiple instances and restart. */
 export interface LrpPlacementFlags extends PlacementFlags {
   readonly sticky?: boolean;
   readonly spreadBy?: string;
@@ -90,9 +90,9 @@ export function placementOf(flags: PlacementFlags) {
 }
 
 /**
- * The part of a new LRP that these flags set. Throws `InvalidRequest` for a pair in Docker's order, which is the
- * other way round: it would publish a port that nothing listens on.
- * @param ports the ports of `-p`
+ * Maps the placement flags to LRP fields. Throws `InvalidRequest` for a `--host-port` in Docker's reverse order, which
+ * would publish a port that nothing listens on.
+ * @param ports the ports given with `-p`
  */
 export function lrpPlacementOf(flags: LrpPlacementFlags, ports: readonly number[]) {
   for (const text of flags.hostPort ?? []) requireOrder(text, ports);

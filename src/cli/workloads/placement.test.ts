@@ -1,4 +1,4 @@
-/** Every placement rule can be said on the command line, arrives in the record, and is refused when it makes no sense. */
+/** Every placement rule can be set from the command line, is stored in the record, and is validated. */
 import { describe, expect, test } from 'vitest';
 import { cliFixture } from '../../../test/kit/cli/cli-fixture.ts';
 import type { ProcessGuid, TaskGuid } from '../../model/ids.ts';
@@ -23,12 +23,12 @@ describe('skep run', () => {
     [['--sticky'], { sticky: true }],
     [['--spread-by', 'rack'], { spreadBy: 'rack' }],
     [['--max-per-cell', '2'], { maxPerCell: 2 }],
-  ] as [string[], object][])('%j is a rule of the LRP', async (flags, rules) => {
+  ] as [string[], object][])('stores %j as a placement rule', async (flags, rules) => {
     expect(await skep('run', 'web', 'busybox', '--detach', ...flags)).toMatchObject({ code: 0 });
     expect(web()?.placement).toEqual(placementSchema.parse(rules));
   });
 
-  test('--priority and --host-port are fields of their own', async () => {
+  test('stores --priority and --host-port as top-level fields', async () => {
     const flags = ['--priority', '-5', '--host-port', '8080:80', '--host-port', '8443:443'];
     expect(await skep('run', 'web', 'busybox', '--detach', ...flags)).toMatchObject({ code: 0 });
     expect(web()).toMatchObject({
@@ -46,21 +46,21 @@ describe('skep run', () => {
     [['--host-port', '80'], /--host-port/],
     [['-p', '9000', '--host-port', '80:9000'], /CONTAINER:HOST[\s\S]*--host-port 9000:80/],
     [['--spread-by', 'my rack'], /--spread-by: may only contain letters/],
-  ])('%j is refused by name, and nothing is made', async (flags, said) => {
+  ])('rejects %j, naming the flag and creating nothing', async (flags, said) => {
     const { code, err } = await skep('run', 'web', 'busybox', '--detach', ...flags);
     expect({ code, err }).toEqual({ code: 2, err: expect.stringMatching(said) as string });
     expect(web()).toBeUndefined();
   });
 });
 
-test.each(both)('skep task run %j is a rule of the task', async (flags, rules) => {
+test.each(both)('skep task run stores %j as a placement rule', async (flags, rules) => {
   expect(await skep('task', 'run', 'job', 'busybox', '--detach', ...flags)).toMatchObject({ code: 0 });
   const task = fixture.api.replica.state.tasks.get('job' as TaskGuid)?.value;
   expect(task?.placement).toEqual(placementSchema.parse(rules));
 });
 
 describe('skep settings', () => {
-  test('sets what is named, and shows everything', async () => {
+  test('changes only the given settings and prints the result', async () => {
     const { code, out } = await skep(
       'brain',
       'settings',
@@ -77,7 +77,7 @@ describe('skep settings', () => {
       binPackWeight: 0,
     });
   });
-  test('shows how long instances may finish requests, and takes another time', async () => {
+  test('shows, sets and validates requestWaitSeconds', async () => {
     expect((await skep('brain', 'settings')).out).toMatch(/^requestWaitSeconds +60$/m);
     expect((await skep('brain', 'settings', 'requestWaitSeconds=5')).out).toMatch(/^requestWaitSeconds +5$/m);
     expect((await skep('brain', 'settings', 'requestWaitSeconds=301')).err).toContain('300');
@@ -86,7 +86,7 @@ describe('skep settings', () => {
     ['maxstarting=2', /unknown setting "maxstarting"[^]*maxStarting/],
     ['preemption=yes', /true or false/],
     ['binPackWeight=-1', /a non-negative number/],
-  ])('%s is refused', async (change, said) => {
+  ])('rejects %s', async (change, said) => {
     expect(await skep('brain', 'settings', change)).toMatchObject({
       code: 2,
       err: expect.stringMatching(said) as string,

@@ -20,7 +20,7 @@ export interface Count {
   readonly everyCell?: boolean;
 }
 
-/** The server tries the new number on a copy of its state. */
+/** The server simulates the new instance count on a copy of its state. */
 export async function planCount(cli: Cli, guid: ProcessGuid, count: Count): Promise<LrpPlan> {
   const { instances = 0, everyCell } = count;
   const body =
@@ -30,7 +30,7 @@ export async function planCount(cli: Cli, guid: ProcessGuid, count: Count): Prom
   return { guid, ...(await askPlan(cli, (limits) => cli.client.call('plan', { body }, limits))) };
 }
 
-/** Lists the instances that would end: all, or those with these indexes. */
+/** Lists the instances that would stop, optionally limited to `indexes`. */
 export async function planEnd(
   cli: Cli,
   guid: ProcessGuid,
@@ -43,7 +43,7 @@ export async function planEnd(
   return { guid, summary, moves: [], stops, unplaced: [], tasks: 0 };
 }
 
-/** The exit status says whether everything would find a place. */
+/** The exit status indicates whether every instance could be scheduled. */
 export async function printPlans<T>(
   cli: Cli,
   items: readonly T[],

@@ -24,7 +24,7 @@ const unplaced = (index: number): ActualLrp => buildActual({ index, placementErr
 const crashed = (index: number): ActualLrp =>
   buildActual({ index, state: 'CRASHED', crashCount: 3, crashReason: 'Exited with status 17' });
 
-test('what runs in place of a crashed container is told apart from it', () => {
+test('distinguishes a replacement container from the one that crashed', () => {
   const before = { wanted: 1, instances: [running(0, { instanceGuid: 'one', since: 5 })] };
   expect(containersOf(before)).toBe(containersOf({ ...before, instances: [...before.instances] }));
   for (const change of [
@@ -35,7 +35,7 @@ test('what runs in place of a crashed container is told apart from it', () => {
   }
 });
 
-describe('the verdict', () => {
+describe('judge', () => {
   test.each([
     ['nothing yet', 1, [], 0, 'waiting'],
     ['all ready', 2, [running(0), running(1)], 0, 'done'],
@@ -58,7 +58,7 @@ describe('the verdict', () => {
     expect(judge({ wanted, instances: [...instances] }, unplacedForMs).kind).toBe(kind);
   });
 
-  test('says why', () => {
+  test('explains unschedulable and crashed instances', () => {
     const verdict = judge({ wanted: 2, instances: [running(0), unplaced(1)] }, settleMs);
     expect(verdict).toMatchObject({
       lines: [
@@ -78,7 +78,7 @@ test('a summary counts what is not ready', () => {
   );
 });
 
-test('an instance that starts again tells its last crash', () => {
+test('shows the last crash of a restarting instance', () => {
   const again = buildActual({
     state: 'CLAIMED',
     cellId: 'c-1',
@@ -88,7 +88,7 @@ test('an instance that starts again tells its last crash', () => {
   expect(describeOne(again)).toBe('web/0 is starting on c-1 after 2 crashes (Exited with status 1)');
 });
 
-test('only what changed is told, and what went', () => {
+test('reports only instances that changed or stopped', () => {
   const reporter = new ChangeReporter();
   const tell = (...instances: ActualLrp[]): string[] => reporter.lines({ wanted: 1, instances });
   expect(tell(starting(0), running(1))).toEqual(['web/0 is starting on c-1']);
@@ -103,7 +103,7 @@ test('instances must stay up for half as long as they took to start, from one to
   expect([0, 1_500, 6_000, 60_000].map(steadyMs)).toEqual([1_000, 1_000, 3_000, 5_000]);
 });
 
-test('an instance that is no longer wanted is stopping, and not on its way to be ready', () => {
+test('describes a scaled-down instance as stopping rather than not ready', () => {
   const instances = [running(0, { routable: false })];
   expect(new ChangeReporter().lines({ wanted: 0, instances })).toEqual(['web/0 is stopping on c-1']);
 });

@@ -1,4 +1,4 @@
-/** Decides from the instances of an LRP whether `run` and `scale` are done, and describes the progress in lines. */
+/** Determines from an LRP's instances whether `run` or `scale` is done, and formats the progress. */
 
 import { lastCrashText } from '../../api/workloads/crash-text.ts';
 import type { InstanceView, LrpView } from '../../api/workloads/row-shapes.ts';
@@ -8,12 +8,12 @@ import type { ActualLrp } from '../../model/actual-lrp.ts';
 import { outerOf, withPort } from '../../model/address.ts';
 import { instanceName } from '../../model/instance-name.ts';
 
-/** How long an instance must be without a place before the command says so. */
+/** How long an instance must be unschedulable before the command reports it. */
 export const settleMs = 3_000;
 
 /**
- * How long instances without a check must stay up before they count as started: a program that exits at once has
- * started, too. An engine that was slow to start them also reports their end late.
+ * How long instances without a check must stay up, to catch programs that exit immediately. Scales with the startup
+ * time, since a slow engine also reports exits late.
  */
 export function steadyMs(startTookMs: number): number {
   return Math.min(Math.max(startTookMs / 2, 1_000), 5_000);
@@ -27,9 +27,9 @@ export function containersOf(seen: Seen): string {
 export type ChangeOutcome =
   | { readonly kind: 'waiting' }
   | { readonly kind: 'done' }
-  /** An instance crashed so often that Skep now waits before it tries again. */
+  /** An instance has crashed often enough to be in restart backoff. */
   | { readonly kind: 'crashed'; readonly lines: readonly string[] }
-  /** Everything that can run is running; the rest has no place. */
+  /** All schedulable instances are running, and the rest cannot be placed. */
   | { readonly kind: 'unplaced'; readonly lines: readonly string[] };
 
 export interface Seen {
@@ -49,7 +49,7 @@ function byIndex(seen: Seen): Map<number, ActualLrp> {
 
 /**
  * Decides whether the request is fulfilled.
- * @param unplacedForMs how long some instance has been without a place, 0 if none is
+ * @param unplacedForMs how long any instance has been unschedulable, or 0 if none is
  */
 export function judge(seen: Seen, unplacedForMs: number): ChangeOutcome {
   const instances = byIndex(seen);
@@ -96,7 +96,7 @@ export function describe(lrp: InstanceView, wanted = Infinity): string {
 export const pullLine = (name: string, cell: string, progress: string): string =>
   `${name} is starting on ${cell}: ${pullingWords(progress)}`;
 
-/** For those who watch a whole LRP: a line, if its pull has come further. */
+/** Returns a progress line if the LRP's image pull has advanced. */
 export function pullNews(before: LrpView | undefined, now: LrpView | undefined): string[] {
   const lineOf = (row: LrpView | undefined) =>
     row?.pull && pullLine(row.pull.name, row.pull.cellId, row.pull.progress);
@@ -149,12 +149,9 @@ export function summarize(name: string, seen: Seen): string {
   return `${name}: ${parts.join(', ')}`;
 }
 
-/**
- * Describes the instances that changed since the last call, and those that disappeared. At the first call it leaves
- * out what is ready.
- */
+/** Describes instances that changed or disappeared since the last call. The first call omits ready instances. */
 export class ChangeReporter {
-  /** By index and presence: the instance's name and what was said of it. */
+  /** Each instance's name and last reported line, keyed by index and presence. */
   readonly #told = new Map<string, { readonly name: string; readonly text: string }>();
   #isFirst = true;
 

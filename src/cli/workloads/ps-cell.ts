@@ -1,4 +1,4 @@
-/** `skep ps --host`: lists the instances on one host, also a lost one. */
+/** `skep ps --host`: lists the instances on a host, even a lost one. */
 import { resolveName } from '../../client/names.ts';
 import { allPages } from '../../client/pages.ts';
 import type { ActualLrp } from '../../model/actual-lrp.ts';
@@ -8,7 +8,7 @@ import { instanceColumns } from '../core/rows.ts';
 import { liveTable } from '../live-table.ts';
 import { findLrp } from '../lookup.ts';
 
-/** @param lrp only its instances */
+/** @param lrp limits the list to this LRP's instances */
 export async function listOnCell(
   cli: Cli,
   host: string,

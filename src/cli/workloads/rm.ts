@@ -1,6 +1,6 @@
 /**
- * `skep rm`: removes LRPs with all their instances. After a restore it also ends containers that the restored state
- * does not know ("strays").
+ * `skep rm`: removes LRPs and all their instances. After a restore, it also stops containers missing from the restored
+ * state ("strays").
  */
 
 import type { LrpView } from '../../api/endpoints.ts';
@@ -24,7 +24,7 @@ import { type PlanFlag, planEnd, printPlans } from './plans.ts';
 
 const lookEveryMs = 1_000;
 
-/** Cells that have not been heard of since a restore: nobody knows what they run. */
+/** Cells that have not connected since a restore, so their containers are unknown. */
 async function unheardCells({ client, signal }: Cli): Promise<readonly string[]> {
   const { lost = [] } = await client.call('listCells', { query: { limit: 1 } }, { signal });
   return lost.flatMap(({ cellId, isUnheard }) => (isUnheard === true ? [cellId] : []));
@@ -56,14 +56,14 @@ export function rmCommand(host: Host): Command {
   return withGlobals(command);
 }
 
-/** What one name means. `isKnown`: the LRP exists, and not only containers that a restored state does not know. */
+/** A resolved removal target. `isKnown` is false if only stray containers exist and the LRP does not. */
 interface Doomed {
   readonly guid: ProcessGuid;
   readonly instances: number;
   readonly isKnown: boolean;
 }
 
-/** Every name is looked up before the first LRP goes. */
+/** Resolves all names before removing anything. */
 async function remove(cli: Cli, names: readonly string[], flags: WaitFlags & PlanFlag): Promise<number> {
   const all: Doomed[] = [];
   for (const name of new Set(names)) all.push(await find(cli, name));
@@ -94,7 +94,7 @@ async function remove(cli: Cli, names: readonly string[], flags: WaitFlags & Pla
   return failed.length === codes.length ? (failed[0] ?? exitCodes.failed) : exitCodes.partial;
 }
 
-/** After a restore there may be containers of an LRP that the state does not know. */
+/** Falls back to stray containers, whose LRP may be missing after a restore. */
 async function find(cli: Cli, name: string): Promise<Doomed> {
   try {
     const { desired } = await findLrp(cli, name);
@@ -139,7 +139,7 @@ function volumesStay(volumes: readonly string[]): string {
     : `Volumes ${names} were kept. To delete their data: skep volume rm VOLUME…`;
 }
 
-/** Waits for the record, and then for the strays on cells that are present. */
+/** Waits for the record to be deleted, then for strays on connected cells to stop. */
 async function untilGone(cli: Cli, { guid, isKnown }: Doomed, timeoutMs: number): Promise<void> {
   const ending = (strays: readonly Stray[]) => strays.filter(({ isAway }) => isAway !== true);
   const left = await follow<readonly Stray[] | undefined>(cli, {

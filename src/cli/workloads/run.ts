@@ -118,8 +118,8 @@ interface Input {
 }
 
 /**
- * Skep stops instances that nobody wants only in an application that is up to date. So one that only people change always
- * is. Another system may keep it up to date: then its record is there.
+ * Skep stops extra instances only in a fresh domain, so create one that never expires. An existing record is left
+ * alone, since another system may be refreshing it.
  */
 async function ensureApplication({ client, signal }: Cli, name: string): Promise<void> {
   const { rows } = await client.call('listDomains', {}, { signal });
@@ -127,7 +127,10 @@ async function ensureApplication({ client, signal }: Cli, name: string): Promise
   await inFlags(client.call('upsertDomain', { params: { name }, body: { ttlSeconds: 0 } }, { signal }));
 }
 
-/** Compose's `run web migrate` would fetch an image `migrate` and run it for ever. A script keeps that meaning. */
+/**
+ * Catches Compose-style `run web migrate`, which would pull an image named `migrate` and run it forever. Scripts get
+ * only a warning.
+ */
 async function askIfService(cli: Cli, { name, image }: Input): Promise<void> {
   const here = await applicationHere(cli);
   if (here === undefined) return;
@@ -168,7 +171,7 @@ async function run(cli: Cli, input: Input): Promise<number> {
   if (flags.standby === true) await planStandby(cli, { domain: defaultDomain, ...body });
   if (app !== undefined) await ensureApplication(cli, app);
   const { desired, notes = [] } = await inFlags(client.call('desireLrp', { body }, { signal }));
-  // The server does not know of the routes that follow.
+  // The server does not know that routes are about to be added.
   for (const note of notes) if (routes.length === 0 || note !== noRouteNote(desired)) cli.warn(note);
   if (flags.standby === true) await keepStandby(cli, name);
   if (port !== undefined) await addRoutes(cli, name, routes, port);

@@ -9,7 +9,7 @@ export function parseUse(kind: SecretKind, text: string): SecretUse {
   const field = `--${kind}`;
   const [head = '', ...rest] = text.split(',');
   const [, name, path] = /^([\w.-]+)(?::(\/.*))?$/s.exec(head) ?? [];
-  // The text is not repeated, because `NAME=VALUE` is the usual mistake.
+  // Do not echo the text, since the usual mistake is passing `NAME=VALUE`.
   if (name === undefined) {
     throw new SkepError(
       'InvalidRequest',
@@ -36,7 +36,9 @@ function optionValue(what: string, option: string, text: string): string | numbe
   return option === 'signal' ? text.toUpperCase().replace(/^(SIG)?/, 'SIG') : text;
 }
 
-/** For `skep update`. What is named gets its newest version. A name alone keeps its options. */
+/**
+ * Merges secrets for `skep update`. Each named secret moves to its latest version, and a bare name keeps its options.
+ */
 export function mergeUses(before: readonly SecretUse[], given: readonly SecretUse[]): SecretUse[] {
   const old = Map.groupBy(before, ({ name }) => name);
   const next = new Map(old);

@@ -7,7 +7,7 @@ test.each([
   ['0.0.0.0:8080:80', { hostPort: 8080, containerPort: 80, protocol: 'tcp' }],
   ['53:5353/udp', { hostPort: 53, containerPort: 5353, protocol: 'udp' }],
   ['127.0.0.1:8080:80', { hostPort: 8080, containerPort: 80, protocol: 'tcp', hostOnly: true }],
-])('-p %s publishes it', (text, published) => {
+])('parses -p %s as a published port', (text, published) => {
   expect(parsePublished(text)).toEqual(published);
 });
 
@@ -45,7 +45,7 @@ test.each<[() => unknown, string, string?]>([
   [() => parseEgress(['none', 'all:0.0.0.0/0']), 'none cannot be combined with other rules'],
   [() => parseEgress(['10.0.0.0/8']), '--egress: "10.0.0.0/8" is not none, or PROTOCOL:RANGE'],
   [() => parseEgress(['tcp:10.0.0.0/8:0']), '--egress: "0" is not a whole number'],
-])('refuses %s: %s', async (parse, message, hint = '') => {
+])('rejects %s: %s', async (parse, message, hint = '') => {
   const refused = await refusal((async () => parse())());
   expect(refused.message).toContain(message);
   expect(refused.hint ?? '').toContain(hint);

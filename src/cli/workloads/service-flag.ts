@@ -1,4 +1,4 @@
-/** Reads what people type about ports and about who may connect. */
+/** Parses the values of port and egress flags. */
 import { SkepError } from '../../base/core/errors.ts';
 import type { EgressRule, ExposedPort, Protocol, PublishedPort } from '../../model/service.ts';
 import { parseWhole, wrongValue } from '../core/quantity.ts';
@@ -24,7 +24,7 @@ export function parsePublished(text: string): PublishedPort {
   };
 }
 
-/** `80`. Its cell publishes it on a free port. */
+/** Parses a bare port such as `80`, which the cell publishes on a free host port. */
 export function parsePort(text: string): number {
   if (/^\d+\/udp$/.test(text)) {
     const [number] = text.split('/');

@@ -1,4 +1,4 @@
-/** The flags that say how others reach an LRP, and what its containers may reach. */
+/** The flags for an LRP's inbound and outbound networking. */
 
 import { SkepError } from '../../base/core/errors.ts';
 import type { PublishedPort } from '../../model/service.ts';
@@ -50,7 +50,7 @@ export function withReachFlags(command: Command): Command {
     );
 }
 
-/** The fields that these flags set. It leaves out what was not given. */
+/** Maps flags to API fields, omitting flags that were not given. */
 export function serviceFieldsOf(flags: ServiceFlags) {
   const { port, expose, service: name, alias: aliases, nameInstances, mayReach, egress } = flags;
   const ports = port?.filter((text) => !text.includes(':')).map(parsePort);
@@ -65,7 +65,7 @@ export function serviceFieldsOf(flags: ServiceFlags) {
   };
   const service = Object.fromEntries(Object.entries(given).filter(([, value]) => value !== undefined));
   return {
-    // `-p 8080:80` alone says nothing about the other kind.
+    // `-p 8080:80` alone leaves bare ports such as `-p 80` unchanged.
     ...(ports === undefined || (ports.length === 0 && publish !== undefined) ? {} : { ports }),
     ...(expose === undefined ? {} : { expose: expose.map(parseExposed) }),
     ...(Object.keys(service).length === 0 ? {} : { service }),

@@ -1,4 +1,4 @@
-/** The flags of `skep run` that say how others reach an LRP. */
+/** Tests the networking flags of `skep run`. */
 import { expect, test } from 'vitest';
 import { buildActual, buildCell } from '../../../test/kit/builders.ts';
 import { cliFixture } from '../../../test/kit/cli/cli-fixture.ts';
@@ -36,7 +36,7 @@ test('each flag sets its field', async () => {
   });
 });
 
-test('--app makes the application, and leaves one alone that another system keeps up to date', async () => {
+test('--app creates the application but leaves an externally managed one unchanged', async () => {
   const name = 'cf';
   await fixture.api.seed({
     puts: [{ key: domainKey(name), value: encode('domain', { v: 1, name, ttlSeconds: 60, updatedAt: 1 }) }],
@@ -59,16 +59,16 @@ test.each([
     ['--egress', 'icmp:10.0.0.0/8:80'],
     '--egress: ports can only be specified when the protocol is tcp or udp',
   ],
-])('refuses %j', async (flags, message) => {
+])('rejects %j', async (flags, message) => {
   expect(await run(...flags)).toMatchObject({ code: 2, err: expect.stringContaining(message) });
 });
 
-test('--allow-from takes a list with commas, as for routes', async () => {
+test('--allow-from accepts a comma-separated list', async () => {
   expect(await run('-p', '8080:80', '--allow-from', '10.0.0.1, 10.1.0.0/16')).toMatchObject({ code: 0 });
   expect(desired()).toMatchObject({ service: { publish: [{ allowFrom: ['10.0.0.1', '10.1.0.0/16'] }] } });
 });
 
-test('an update changes names and published ports, and replaces no instance', async () => {
+test('updates names and published ports without replacing instances', async () => {
   await run('-p', '80', '--alias', 'sql');
   await fixture.seed({
     cells: [buildCell('c-1', { knows: [newFields] })],

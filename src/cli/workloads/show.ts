@@ -1,4 +1,4 @@
-/** `skep show` of an LRP: what its definition sets, and its instances. */
+/** `skep show` for an LRP: prints its non-default settings and its instances. */
 
 import { factsOf, fieldText } from '../../api/updates/definition-diff.ts';
 import { rolloutText } from '../../api/updates/rollout-text.ts';

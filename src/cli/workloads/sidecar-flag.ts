@@ -16,7 +16,9 @@ export function collectSidecars(text: string, before: readonly NamedSidecar[] = 
   return [...before, { name, image }];
 }
 
-/** A sidecar that exists keeps its place and its other fields. Without its digest, the server pins the image again. */
+/**
+ * An existing sidecar keeps its position and other fields. Dropping its digest makes the server pin the image again.
+ */
 export function mergeSidecars(
   before: readonly (NamedSidecar & { readonly imageDigest?: string | undefined })[],
   given: readonly NamedSidecar[],

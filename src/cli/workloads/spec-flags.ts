@@ -1,4 +1,4 @@
-/** The flags of `run` and `task run` that say what to run, and with which limits. */
+/** The flags of `run` and `task run` that define the container and its limits. */
 
 import { messageOf, SkepError, violationsText } from '../../base/core/errors.ts';
 import { someOf } from '../../base/core/text.ts';
@@ -174,14 +174,14 @@ const fieldFlags: Readonly<Record<string, string>> = {
   'login.password': 'the password',
 };
 
-/** An update has the fields of the LRP in `change`, and a schedule in `job`. */
+/** Maps an API field to its flag. Updates nest LRP fields under `change`, and schedules under `job`. */
 function flagOf(field: string): string {
   const name = field.replace(/(\.actions)?\.\d+\b/g, '');
   const own = name.replace(/^(job\.)?change\.|^job\.task\./, '');
   return fieldFlags[name] ?? fieldFlags[own] ?? containerFlagOf(own) ?? secretFlagOf(own) ?? field;
 }
 
-/** Waits for a call. If the server refuses a field, the error names the flag instead. */
+/** Awaits a call and rewrites validation errors to name flags instead of API fields. */
 export async function inFlags<T>(call: Promise<T>, flags: Readonly<Record<string, string>> = {}): Promise<T> {
   try {
     return await call;
@@ -196,7 +196,7 @@ export async function inFlags<T>(call: Promise<T>, flags: Readonly<Record<string
   }
 }
 
-/** The fields that these flags and arguments set. It leaves out what was not given. */
+/** Maps flags and arguments to API fields, omitting those not given. */
 export function specOf({ io, note }: Pick<Cli, 'io' | 'note'>, flags: SpecFlags, args: readonly string[]) {
   const { dir, user, entrypoint } = flags;
   const action = {
@@ -233,7 +233,7 @@ function parseProgram(text: string): string {
 const spaceNote = (program: string): string =>
   `--entrypoint: ${JSON.stringify(program)} is treated as a single executable name, including its spaces. Pass arguments after --`;
 
-/** Reads files first, then flags. A later value of a name replaces the earlier one. */
+/** Reads env files first, then flags. Later values override earlier ones. */
 function environmentOf({ io, note }: Pick<Cli, 'io' | 'note'>, flags: SpecFlags): EnvVar[] {
   const fromFiles = (flags.envFile ?? []).flatMap((path) =>
     parseEnvFile(path, readFile(io, path, '--env-file')),

@@ -1,4 +1,4 @@
-/** `skep start`: starts LRPs again that `skep stop` has stopped. */
+/** `skep start`: starts LRPs that were stopped with `skep stop`. */
 
 import { isAsleep } from '../../api/workloads/autoscale-text.ts';
 import type { DesiredLrp } from '../../model/desired-lrp.ts';
@@ -83,7 +83,7 @@ async function startOne(cli: Cli, desired: DesiredLrp, flags: WaitFlags): Promis
   return await scale(cli, desired.guid, count.instances, flags);
 }
 
-/** If nothing is to start, it says why. */
+/** Returns the instance count to start, or prints why there is nothing to start. */
 async function countToStart(cli: Cli, desired: DesiredLrp): Promise<Count | undefined> {
   const { guid, domain, instances, everyCell } = desired;
   if (instances > 0 || everyCell === true || isAsleep(desired)) {
@@ -103,11 +103,11 @@ function countFor({ autoscale }: DesiredLrp, written = 1): number {
   return Math.min(Math.max(1, written, autoscale.min), autoscale.max);
 }
 
-/** How many instances `skep start` would give it. */
+/** The number of instances `skep start` would run for the LRP. */
 export const countAtStart = async (cli: Cli, lrp: DesiredLrp): Promise<number> =>
   countFor(lrp, (await lastApplied(cli, lrp.domain, lrp.guid))?.instances);
 
-/** Without a revision, the server would answer with what runs now, and that is no instance. */
+/** Requests an explicit revision. Otherwise the server returns the running state, which has zero instances. */
 async function lastApplied(cli: Cli, name: string, guid: string) {
   const revision = (await applicationIfAny(cli, name))?.revision;
   if (revision === undefined) return undefined;

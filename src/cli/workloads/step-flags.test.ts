@@ -9,7 +9,7 @@ import { setupOf, uploadsOf } from './step-flags.ts';
 
 const download = (from: string, more = {}): Step => ({ kind: 'download', from, to: '/app', ...more });
 
-test('the flags make a tree, and a plain command needs no shell', () => {
+test('builds a step tree from the flags and runs plain commands without a shell', () => {
   const flags = {
     download: ['https://a:8443/x.tgz?a=1,b=2:/app', 'http://b/y:/app,sha256=0a'],
     setup: ['pip install  -r x.txt', 'cd /app && make', 'A=1 make'],
@@ -28,14 +28,14 @@ test('the flags make a tree, and a plain command needs no shell', () => {
   );
 });
 
-test('a wrong flag is refused without its URL', () => {
+test('rejects an invalid flag without echoing its URL', () => {
   expect(() => setupOf({ download: ['https://a/s3cret'] })).toThrow(
     /^--download requires a URL and a directory[^3]*$/,
   );
   expect(() => uploadsOf(['https://a/s3cret'])).toThrow(/^--upload requires a file and a URL[^3]*$/);
 });
 
-test('an update replaces the downloads or the commands, and no part of another tree', () => {
+test('an update replaces downloads or commands separately, but not part of a nested tree', () => {
   const after = (setup: Step, given: Record<string, Step>, ...reset: string[]) =>
     changeOf(buildDesired({ setup }), { given, reset, envRm: [], labelRm: [] }).setup;
   const [before, next] = [serial(download('http://a/1'), sh('make')), download('http://a/2')];
@@ -46,7 +46,7 @@ test('an update replaces the downloads or the commands, and no part of another t
   expect(after(tried(before), { setup: next }, 'setup.download', 'setup.run')).toEqual(next);
 });
 
-test('a plan has words for it, and a viewer gets none of them', () => {
+test('a plan describes the setup but hides it from viewers', () => {
   const setup = serial(download('http://a/1', { user: 'app' }), tried(sh('make all')));
   const differences = differencesOf(buildDesired(), buildDesired({ setup }));
   expect(differences.map(differenceText)).toEqual([
@@ -55,7 +55,7 @@ test('a plan has words for it, and a viewer gets none of them', () => {
   expect(differences.map(hiddenDifference).map(differenceText)).toEqual(['set-up (hidden) → (hidden)']);
 });
 
-test('a plan has only the steps that differ, without the login and the query of a URL', () => {
+test('a plan shows only changed steps and redacts URL credentials and query strings', () => {
   const planOf = (...urls: string[]) => {
     const [before, after] = urls.map((url) =>
       buildDesired({ setup: serial(sh('a'), download(url), sh('b')) }),
@@ -70,7 +70,7 @@ test('a plan has only the steps that differ, without the login and the query of 
   ]);
 });
 
-test('a set-up that could only change its own shell is refused', () => {
+test('rejects a setup command that would affect only its own shell', () => {
   for (const line of ['cd /tmp', 'export A=1', '. venv/bin/activate'])
     expect(() => setupOf({ setup: [line] })).toThrow('has no effect on the commands');
 });

@@ -1,4 +1,4 @@
-/** `--download`, `--setup` and `--upload`: the usual trees of steps. */
+/** Builds common step trees from `--download`, `--setup` and `--upload`. */
 
 import { SkepError } from '../../base/core/errors.ts';
 import {
@@ -18,7 +18,7 @@ export interface StepFlags {
   readonly setup?: readonly string[];
 }
 
-/** Commander would quote a value that it refuses, and a URL may hold a secret. So values are parsed later. */
+/** Values are parsed later, because Commander echoes invalid values and a URL may contain a secret. */
 const collect = (text: string, before: readonly string[] = []) => [...before, text];
 
 export const withStepFlags = (command: Command): Command =>
@@ -52,7 +52,7 @@ function parseDownload(text: string): DownloadStep {
   return { kind: 'download', from, to, ...(algorithm && { checksum: `${algorithm}:${sum}` }) };
 }
 
-/** Plain words need no shell, so they also run in an image that has none. */
+/** Simple commands run without a shell, so they work in images that have none. */
 function parseSetup(text: string): RunStep {
   const [path = '', ...args] = text.trim().split(/ +/);
   if (path === '') throw wrong('--setup', "a command such as 'pip install -r requirements.txt'");
@@ -87,8 +87,8 @@ export const uploadsOf = (uploads: readonly string[] | undefined): { readonly ma
     : { main: { kind: 'serial', actions: [{ kind: 'run' }, ...uploads.map(parseUpload)] } };
 
 /**
- * The set-up after `skep update`. Downloads and commands are replaced each by themselves. Null: none.
- * @param removed the kinds of steps that `--no-…` names
+ * Returns the setup after `skep update`, or null if no steps remain. Downloads and commands are replaced independently.
+ * @param removed the step kinds removed with `--no-…`
  */
 export function changedSetup(
   before: Step | undefined,

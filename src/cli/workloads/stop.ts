@@ -54,7 +54,7 @@ export function stopCommand(host: Host): Command {
 interface Stop {
   readonly lrp: DesiredLrp;
   readonly index?: number | undefined;
-  /** Its file says that it runs on every cell, so `skep start` can undo this. */
+  /** Turns off every-cell mode. `skep start` can restore it from the Compose file. */
   readonly leavesEveryCell?: boolean;
 }
 
@@ -80,7 +80,7 @@ async function stopAll(cli: Cli, stops: readonly Stop[], flags: WaitFlags): Prom
   return exitCodes.done;
 }
 
-/** Every name is looked up before the first LRP stops. */
+/** Resolves all names before stopping anything. */
 async function stopsOf(cli: Cli, names: readonly string[], flags: ScopeFlag): Promise<Stop[]> {
   const application = await wholeApplication(cli, names);
   if (application !== undefined) {

@@ -11,13 +11,13 @@ import { type Cli, isData, printData } from '../cli.ts';
 import { listLrps } from '../lookup.ts';
 import { askStory, printStory } from './story.ts';
 
-/** Each story asks the cells for lines and metrics. */
+/** Limited because each timeline queries the cells for logs and metrics. */
 const askedMax = 20;
 
 const servicesOf = async (cli: Cli, application: string): Promise<string[]> =>
   (await listLrps(cli, application)).map(({ desired }) => desired.guid);
 
-/** These LRPs, and the other services of their applications. A site also fails when its database does. */
+/** Adds the other services in these LRPs' applications, since a site also fails when its database does. */
 async function withNeighbours(cli: Cli, guids: readonly string[]): Promise<string[]> {
   const all = new Set(guids);
   for (const guid of guids) {
@@ -34,7 +34,7 @@ async function storiesOf(cli: Cli, guids: readonly string[], at: number): Promis
   return (await Promise.all(asked)).filter((story) => story !== undefined);
 }
 
-/** The whole page of each service that had trouble, and the names of the others. */
+/** Prints the full report for each service that had problems, and only the names of the rest. */
 export async function printStories(
   cli: Cli,
   { kind, name, lrps = [] }: Named,
@@ -62,7 +62,7 @@ export async function printStories(
   say('Events from that time are no longer available', unknown);
 }
 
-/** Below the page of one service, which may have been well itself. */
+/** Mentions sibling services that had problems, since this service itself may have been healthy. */
 export async function printNeighbours(cli: Cli, guid: string, at: number): Promise<void> {
   if (isData(cli)) return;
   const others = (await withNeighbours(cli, [guid])).slice(1);

@@ -1,4 +1,4 @@
-/** `skep why --at` and `skep events` with a time, in this process. */
+/** In-process tests of `skep why --at` and time filters for `skep events`. */
 import { expect, test } from 'vitest';
 import { buildCell } from '../../../test/kit/builders.ts';
 import { cliFixture } from '../../../test/kit/cli/cli-fixture.ts';
@@ -9,7 +9,7 @@ import { screenLines } from './story.ts';
 
 const fixture = cliFixture();
 
-test('a cell needs no time, and an unknown name is still an error', async () => {
+test('explains a cell without --at and rejects an unknown name', async () => {
   await fixture.seed({ cells: [buildCell('a')] });
   fixture.api.opened.push = (...streams) => {
     for (const { cell } of streams) cell.close();
@@ -22,10 +22,10 @@ test('a cell needs no time, and an unknown name is still an error', async () => 
   expect((await fixture.skep(['why', 'b'])).err).toContain('service "b" not found');
 });
 
-test('a time before 1970 is refused in the words of the flag', async () =>
+test('rejects a time before 1970 and names --at', async () =>
   expect((await fixture.skep(['why', 'a', '--at', '0001-01-01T00:00'])).err).toContain('--at'));
 
-test('events of a cell, to the end of the minute that --until names', async () => {
+test("lists a cell's events through the end of the --until minute", async () => {
   const events = [...begun, killed('03:12:04'), runs('03:12:06', 'web/0', 'b'), runs('03:13:00')];
   await fixture.api.seed({
     puts: events.map((one) => ({ key: eventKey(one.at, 'x'), value: encode('event', one) })),
@@ -45,7 +45,7 @@ test('events of a cell, to the end of the minute that --until names', async () =
   expect(JSON.parse(out)).toMatchObject([{ type: 'instance.crashed' }]);
 });
 
-test('a page that is taller than the terminal ends with its conclusion, and lines break between words', () => {
+test('wraps at word boundaries and puts the conclusion last if the page is taller than the terminal', () => {
   const page = [{ text: 'web at 03:12' }, { text: '  web/0 crashed on a' }, { text: '' }, { text: 'More' }];
   const texts = (rows: number) => screenLines(page, { columns: 16, rows }).map(({ text }) => text);
   const conclusion = ['web at 03:12', '  web/0 crashed', '    on a'];

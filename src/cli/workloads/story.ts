@@ -1,4 +1,4 @@
-/** `skep why --at`: prints what happened at a time. */
+/** `skep why --at`: prints what happened at a given time. */
 import type { StoryKind } from '../../api/timeline/story-command.ts';
 import { type PageLine, storyPage } from '../../api/timeline/story-page.ts';
 import type { Story } from '../../api/timeline/story-shapes.ts';
@@ -30,7 +30,7 @@ export async function printStory(cli: Cli, story: Story): Promise<undefined> {
   }
 }
 
-/** The top of a tall page scrolls away, so there the conclusion comes last. */
+/** Moves the conclusion to the end if the top of the page would scroll off screen. */
 export function screenLines(
   page: readonly PageLine[],
   { columns, rows }: Pick<OutStream, 'columns' | 'rows'>,
@@ -45,7 +45,7 @@ export function screenLines(
   return [...lines.slice(gap + 1), { text: '' }, ...lines.slice(0, gap)];
 }
 
-/** A command stays one line, so that it can be copied. */
+/** Never wraps a command, so it can be copied. */
 function wrapped(text: string, columns: number): string[] {
   const end = text.length > columns && !text.startsWith('  skep ') ? text.lastIndexOf(' ', columns) : -1;
   return end <= 4 ? [text] : [text.slice(0, end), ...wrapped(`    ${text.slice(end + 1)}`, columns)];

@@ -1,4 +1,4 @@
-/** `--watch-image` and its options, in this process. */
+/** In-process tests of `--watch-image` and its options. */
 import { expect, test } from 'vitest';
 import { cliFixture } from '../../../test/kit/cli/cli-fixture.ts';
 import type { ProcessGuid } from '../../model/ids.ts';
@@ -7,7 +7,7 @@ const fixture = cliFixture();
 const { skep } = fixture;
 const web = () => fixture.api.replica.state.desired.get('web' as ProcessGuid)?.value;
 
-test('each flag changes only its part, and none makes a new definition', async () => {
+test('each flag changes only its own setting without creating a new definition', async () => {
   const hours = { autoUpdate: '02:00-05:00', timeZone: 'Asia/Tokyo' };
   const steps = [
     ['--auto-update 02:00-05:00 --time-zone Asia/Tokyo', hours],
@@ -29,7 +29,7 @@ test.each([
   ['--auto-update 02:00-05:00 --time-zone Mars/Base', /invalid time zone/],
   ['--time-zone UTC', /requires --auto-update/],
   ['--watch-image-every 5s', /at least a minute/],
-])('%s is refused', async (flags, words) => {
+])('rejects %s', async (flags, words) => {
   const { code, err } = await skep(['run', 'web', 'app:1', '-d', ...flags.split(' ')]);
   expect([code, err, web()]).toEqual([2, expect.stringMatching(words), undefined]);
 });

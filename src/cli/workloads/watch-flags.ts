@@ -35,7 +35,7 @@ export function withWatchResets(command: Command): Command {
     .addOption(new Option('--no-auto-update').hideHelp());
 }
 
-/** The setting with what the flags change. Undefined: they name nothing. Null: none from now on. */
+/** Applies the flags to the setting. Returns undefined if none apply, or null to stop watching. */
 export function watchImageOf(flags: WatchFlags, before?: WatchImage): WatchImage | null | undefined {
   const { watchImage, watchImageEvery, autoUpdate = before?.autoUpdate, timeZone } = flags;
   const hasOptions =

@@ -1,4 +1,4 @@
-/** `skep why`: explains the state of whatever has a name. */
+/** `skep why`: explains the state of any named resource. */
 
 import { type Named, partsOfName } from '../../api/names.ts';
 import type { TraceStep } from '../../api/networking/service-shapes.ts';
@@ -139,7 +139,7 @@ async function tell(cli: Cli, typed: string, { from, kind, at: time = 'now' }: F
   };
   if (typed === here) return await printStories(cli, await findSubject(cli, typed), at);
   try {
-    // The whole name comes first, because it may be that of something removed.
+    // Try the exact name first, since it may belong to a removed resource.
     return await print(parseTarget(typed), kind);
   } catch (error) {
     if (!isUnclearName(error)) throw error;
@@ -150,7 +150,7 @@ async function tell(cli: Cli, typed: string, { from, kind, at: time = 'now' }: F
   }
 }
 
-/** A host or a schedule that only events still know. Throws `error` if the name is neither. */
+/** Finds a host or schedule that exists only in past events. Otherwise throws `error`. */
 async function remembered(cli: Cli, name: string, error: unknown): Promise<Named> {
   if (!(error instanceof SkepError) || error.code !== 'ResourceNotFound') throw error;
   const kind = (await askStory(cli, { name }, cli.io.clock.now()).catch(() => undefined))?.kind;
@@ -158,7 +158,7 @@ async function remembered(cli: Cli, name: string, error: unknown): Promise<Named
   return { kind: kind === 'cell' ? 'host' : kind, name };
 }
 
-/** Undefined: it is no route. `db.shop:5432` may be a TCP route or a service. */
+/** Returns undefined if the name is not a route. `db.shop:5432` may be either a TCP route or a service. */
 async function traceVisit({ client, signal }: Cli, name: string) {
   if (!/^:|^[^/]*\.|:\/\//.test(name)) return undefined;
   const asked = client.call('traceRoute', { query: { name, tryPorts: 'true' } }, { signal });
@@ -172,7 +172,7 @@ async function trace(cli: Cli, to: string, from: string | undefined): Promise<nu
   return await printSteps(cli, await cli.client.call('traceConnection', { query }, { signal: cli.signal }));
 }
 
-/** The exit status is 1 when a connection ends on its way. */
+/** Returns exit status 1 if any step of the connection fails. */
 async function printSteps(cli: Cli, found: { readonly steps: readonly TraceStep[] }): Promise<number> {
   if (isData(cli)) await printData(cli, found);
   else {
@@ -184,7 +184,7 @@ async function printSteps(cli: Cli, found: { readonly steps: readonly TraceStep[
   return found.steps.every(({ ok }) => ok) ? 0 : 1;
 }
 
-/** If nothing has the name, it throws the error about the LRP. */
+/** Rethrows the LRP lookup error if no resource has the name. */
 async function findSubject(cli: Cli, typed: string): Promise<Named> {
   if (typed === here)
     return { kind: 'app', name: await requireApplicationHere(cli, 'specify an application') };

@@ -21,7 +21,7 @@ const chart: LineChart = {
   format: (value) => `${Math.round(value)}%`,
 };
 
-test('a line chart has its values, its scale and its times', () => {
+test('draws the series, scale and time labels', () => {
   const frame = createFrame(60, 12);
   expect(charts.line(canvasOf(frame), chart, theme)).toBe(true);
   const text = frameText(frame);
@@ -42,7 +42,7 @@ test('a line chart has its values, its scale and its times', () => {
   for (const role of ['chart1', 'chart2', 'border'] as const) expect(frame.attrs).toContain(theme.attr(role));
 });
 
-test('steps of the scale that would be written alike are written once', () => {
+test('omits duplicate scale labels', () => {
   const frame = createFrame(60, 12);
   const idle = { ...chart, max: undefined, series: [{ name: 'in', values: [0, 0], colour: 1 as const }] };
   charts.line(canvasOf(frame), idle, theme);
@@ -61,11 +61,11 @@ test('a larger value is drawn higher', () => {
   };
   expect(rowOf(95)).toBeLessThan(rowOf(50));
   expect(rowOf(50)).toBeLessThan(rowOf(5));
-  // One percent is near the bottom, where contrib's gauge drew it as a hundred.
+  // 1% must be near the bottom. blessed-contrib's gauge drew it as 100%.
   expect(rowOf(1)).toBeGreaterThan(7);
 });
 
-describe('where it cannot be drawn nothing is', () => {
+describe('draws nothing when a chart is not possible', () => {
   test.each([
     ['too narrow', 10, 10, theme, chart],
     ['too low', 60, 3, theme, chart],
@@ -79,11 +79,11 @@ describe('where it cannot be drawn nothing is', () => {
   });
 });
 
-test('every size and every value is drawn or refused, and nothing is left behind of a thousand', () => {
+test('handles varied sizes and extreme values for 1,000 draws without leaking widgets', () => {
   const values = [Number.NaN, Number.POSITIVE_INFINITY, -5, 0, 1e12, 0.001];
   let drawn = 0;
   for (let at = 0; at < 1_000; at += 1) {
-    // A new size costs most; one in ten has one.
+    // A new size is expensive, so change it only every tenth draw.
     const frame = createFrame(1 + ((Math.floor(at / 10) * 7) % 120), 1 + (Math.floor(at / 10) % 37));
     const line: LineChart = {
       ...chart,
@@ -97,7 +97,7 @@ test('every size and every value is drawn or refused, and nothing is left behind
   expect(charts.kept).toBeLessThanOrEqual(8);
 }, 30_000);
 
-test.each([5, 12, 30])('a line at the top of the scale is drawn in %i rows', (rows) => {
+test.each([5, 12, 30])('draws a line at the top of the scale in a %i-row chart', (rows) => {
   const frame = createFrame(60, rows);
   charts.line(canvasOf(frame), { ...chart, series: [{ name: '', values: [100, 100], colour: 2 }] }, theme);
   expect(frame.attrs.slice(0, 60)).toContain(theme.attr('chart2'));

@@ -1,6 +1,6 @@
 /**
- * Line charts with blessed-contrib. It plots dots on a hidden canvas, which are then copied to the page in the
- * colours of the theme. We draw the labels ourselves, because it cannot write `1.5G`.
+ * Line charts using blessed-contrib. It plots dots on a hidden canvas, which are copied to the page in the theme's
+ * colours. Labels are drawn here, because it cannot format values like `1.5G`.
  */
 import { EventEmitter } from 'node:events';
 import type { Charts, LineChart } from '../core/page.ts';
@@ -13,14 +13,14 @@ import { type BlessedScreen, blessedScreen } from './library.ts';
 const columnsMin = 24;
 const rowsMin = 5;
 const labelMaxColumns = 12;
-/** Dots of braille in a cell. */
+/** Braille dots per character cell. */
 const dots = { across: 2, down: 4 };
 /** The height that contrib reserves for the time axis. */
 const axisDots = 11;
-/** Widgets of as many sizes are kept: while nothing is resized there are one or two. */
+/** The number of widget sizes to cache. Without resizing, only one or two are used. */
 const widgetsMax = 8;
 
-/** The colours that contrib knows by name stand for roles; the axes are drawn in `white`. */
+/** contrib's named colours are placeholders for theme roles. The axes use `white`. */
 const series = ['red', 'green', 'yellow', 'blue'] as const;
 const axis = 'white';
 const roleOfCode: Readonly<Record<string, Role>> = {
@@ -30,7 +30,7 @@ const roleOfCode: Readonly<Record<string, Role>> = {
   '\x1b[34m': 'chart4',
 };
 
-/** The canvas of drawille: a byte of dots a cell, and the code of the colour it was drawn in last. */
+/** drawille's canvas: one byte of dots per cell, plus the cell's last colour code. */
 interface DotCanvas {
   readonly content: Uint8Array;
   readonly colors: readonly (string | null | undefined)[];
@@ -46,11 +46,11 @@ interface LineWidget {
 type LineFactory = new (options: Readonly<Record<string, unknown>>) => LineWidget;
 
 export interface OpenCharts extends Charts {
-  /** Widgets that are kept: bounded, however many sizes were drawn. */
+  /** The number of cached widgets, which stays bounded. */
   readonly kept: number;
 }
 
-/** Loads contrib's line chart, and nothing else of it: its maps and pictures cost ten times as much. */
+/** Loads only contrib's line chart, since its maps and pictures cost ten times as much to load. */
 export async function openCharts(): Promise<OpenCharts> {
   const contrib = await import('blessed-contrib/lib/widget/charts/line.js');
   const Line = contrib.default as LineFactory;
@@ -89,7 +89,7 @@ export async function openCharts(): Promise<OpenCharts> {
   };
 }
 
-/** blessed's widgets want a screen; this one is drawn by nobody. */
+/** blessed widgets require a screen. This one is never displayed. */
 function unseenScreen(): BlessedScreen {
   const output = Object.assign(new EventEmitter(), {
     columns: 1,
@@ -112,7 +112,7 @@ function draw(widget: LineWidget, canvas: Canvas, chart: LineChart, theme: Theme
   options.xPadding = labels * dots.across;
   options.numYLabels = steps;
   const rows: number[] = [];
-  // Labels of the y axis come first, from the least value on; those of the x axis have no text and are not told.
+  // Record the rows of the y-axis labels, lowest value first. The x-axis labels are empty and ignored.
   widget.ctx.fillText = (text, _, y) => {
     if (text !== '') rows.push(Math.floor(y / dots.down));
   };
@@ -131,7 +131,7 @@ function draw(widget: LineWidget, canvas: Canvas, chart: LineChart, theme: Theme
   );
   copyDots(widget.ctx._canvas, canvas, theme);
   rows.forEach((row, at) => {
-    // A scale so small that two of its steps are written alike: the upper one says nothing.
+    // On a small scale, adjacent labels may be identical, so leave the upper one blank.
     const label = written[at] === written[at - 1] ? '' : clip(written[at] ?? '', labels - 1);
     canvas.text(0, row, fit(label, labels - 1, 'end'), theme.attr('dim'));
   });
@@ -140,14 +140,14 @@ function draw(widget: LineWidget, canvas: Canvas, chart: LineChart, theme: Theme
   canvas.text(canvas.columns - widthOf(chart.to), bottom, chart.to, theme.attr('dim'));
 }
 
-/** A line must have a height: of nothing but zeroes the scale goes to 1. */
+/** Returns the top of the scale, or 1 if all values are zero. */
 function topOf({ max, series: lines }: LineChart): number {
   if (max !== undefined && max > 0) return max;
   const most = Math.max(...lines.flatMap(({ values }) => values).filter(Number.isFinite), 0);
   return most > 0 ? most * 1.1 : 1;
 }
 
-/** As long as the longest, and inside of the scale: what is outside is drawn at its edge. */
+/** Pads a series to `count` values and clamps them to the scale. */
 function aligned(values: readonly number[], count: number, top: number): number[] {
   const held = values.map((value) => (Number.isFinite(value) ? Math.min(top, Math.max(0, value)) : 0));
   return [...Array.from<number>({ length: count - held.length }).fill(held[0] ?? 0), ...held];

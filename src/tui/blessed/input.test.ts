@@ -6,7 +6,7 @@ import { type InputEvent, pastePieceMaxLength } from '../core/screen/input-parse
 import type { Key } from '../core/screen/key.ts';
 import { createInput } from './input.ts';
 
-/** What keyboards send, and what the key is called. */
+/** Byte sequences sent by keyboards, with their key names. */
 const keys: readonly (readonly [bytes: string, name: string])[] = [
   ['a', 'a'],
   ['Z', 'Z'],
@@ -79,7 +79,7 @@ const keys: readonly (readonly [bytes: string, name: string])[] = [
   ['\x1bé', 'alt-é'],
 ];
 
-/** What terminals send unasked or as an answer, and keys of protocols that were not asked for. */
+/** Terminal reports and replies, and keys from protocols that were never enabled. */
 const noise: readonly string[] = [
   '\x1b[I',
   '\x1b[O',
@@ -107,7 +107,7 @@ const noise: readonly string[] = [
 
 const paste = (text: string): string => `\x1b[200~${text}\x1b[201~`;
 
-/** The events of these reads, with time enough between the last and the end for everything that is held. */
+/** Feeds the reads and returns their events, advancing the clock to flush buffered input. */
 async function eventsOf(reads: readonly Uint8Array[], betweenMs = 0): Promise<InputEvent[]> {
   const clock = virtualClock();
   const events: InputEvent[] = [];
@@ -159,7 +159,7 @@ describe('every input, split at every byte', () => {
     expect(await eventsOf(Array.from(bytes, (_, at) => bytes.subarray(at, at + 1)))).toEqual(whole);
   });
 
-  test('the bytes of the keys are what came', async () => {
+  test("preserves each key's raw bytes", async () => {
     for (const [bytes] of keys)
       expect(
         (await eventsOf([bytesOf(bytes)])).map((event) => event.kind === 'key' && event.key.bytes),
@@ -176,7 +176,7 @@ test('every key that an action is bound to can be typed', () => {
 });
 
 describe('Escape followed by anything', () => {
-  /** As an operator sees it where Alt means nothing. */
+  /** Splits an Alt key into Escape and the key, as happens where Alt is unbound. */
   const apart = (key: Key): readonly string[] =>
     key.afterEscape === undefined ? [key.name] : ['escape', ...apart(key.afterEscape)];
   const typed = async (reads: readonly Uint8Array[], betweenMs = 0): Promise<readonly string[]> =>
@@ -185,12 +185,12 @@ describe('Escape followed by anything', () => {
     );
 
   test.each(Array.from({ length: 95 }, (_, code) => String.fromCharCode(0x20 + code)))(
-    'Escape and %j are both keys, with a command behind them too',
+    'parses Escape and %j as two keys, even when a command follows',
     async (character) => {
       const name = character === ' ' ? 'space' : character;
       expect(await typed([bytesOf(`\x1b${character}`)])).toEqual(['escape', name]);
       expect(await typed([bytesOf(`j\x1b\x1b${character}`)])).toEqual(['j', 'escape', 'escape', name]);
-      // `ESC [ :` goes on as a sequence does, and no command is run by half.
+      // `ESC [ :` is parsed as the start of a sequence, so no partial command runs.
       if (character !== '[')
         expect(await typed([bytesOf(`\x1b${character}:sc web`)])).toEqual([
           'escape',
@@ -201,19 +201,19 @@ describe('Escape followed by anything', () => {
   );
 
   test.each(noise.filter((bytes) => bytes.startsWith('\x1b')))(
-    'a report %j takes no Escape with it',
+    'the report %j does not swallow a preceding Escape',
     async (bytes) => {
       expect(await typed([bytesOf(`\x1b${bytes}j`)])).toEqual(['escape', 'j']);
     },
   );
 
-  test('a paste takes no Escape with it', async () => {
+  test('a paste does not swallow a preceding Escape', async () => {
     expect(await typed([bytesOf(`\x1b${paste('x')}j`)])).toEqual(['escape', 'paste', 'j']);
   });
 });
 
 describe('patience', () => {
-  test('a lone Escape is the key after 250 ms, and no sooner', async () => {
+  test('emits a lone Escape after exactly 250 ms', async () => {
     const clock = virtualClock();
     const events: InputEvent[] = [];
     const input = createInput({ clock, emit: (event) => events.push(event) });
@@ -224,7 +224,7 @@ describe('patience', () => {
     expect(summary(events)).toEqual(['escape']);
   });
 
-  test('who has seen that the line is slow waits longer', async () => {
+  test('waits longer after detecting a slow connection', async () => {
     const clock = virtualClock();
     const events: InputEvent[] = [];
     const input = createInput({ clock, emit: (event) => events.push(event) });
@@ -242,7 +242,7 @@ describe('patience', () => {
     expect(summary(events)).toEqual(['up', 'down']);
   });
 
-  test('the mouse is told by buttons, and its wheel', async () => {
+  test('parses mouse button and wheel events', async () => {
     const reports = '\x1b[<0;10;3M\x1b[<32;11;3M\x1b[<0;11;3m\x1b[<64;1;1M\x1b[<65;1;1M';
     expect(summary(await eventsOf([bytesOf(reports)]))).toEqual([
       'press 9,2',
@@ -253,11 +253,11 @@ describe('patience', () => {
     ]);
   });
 
-  test('what follows `ESC [` late is still the arrow', async () => {
+  test('parses an arrow key whose last byte arrives late', async () => {
     expect(summary(await eventsOf([bytesOf('\x1b['), bytesOf('A')], 400))).toEqual(['up']);
   });
 
-  test('a reply that never ends swallows no keys for long', async () => {
+  test('stops swallowing keys when a reply never ends', async () => {
     const clock = virtualClock();
     const events: InputEvent[] = [];
     const input = createInput({ clock, emit: (event) => events.push(event) });
@@ -269,7 +269,7 @@ describe('patience', () => {
     expect(summary(events)).toEqual(['j', 'j']);
   });
 
-  test('what is unfinished is forgotten when the terminal is given away', async () => {
+  test('reset discards incomplete input', async () => {
     const clock = virtualClock();
     const events: InputEvent[] = [];
     const input = createInput({ clock, emit: (event) => events.push(event) });
@@ -282,7 +282,7 @@ describe('patience', () => {
 });
 
 describe('bounds', () => {
-  test('a long paste comes in pieces and whole, however it was split', async () => {
+  test('delivers a long paste intact in chunks, however it was split', async () => {
     const text = 'a🐝'.repeat(pastePieceMaxLength / 2);
     const bytes = bytesOf(paste(text));
     const half = Math.floor(bytes.length / 2);
@@ -293,13 +293,13 @@ describe('bounds', () => {
     }
   });
 
-  test('nothing throws and nothing grows whatever the bytes are', async () => {
+  test('handles random bytes without throwing or buffering indefinitely', async () => {
     const rng = seededRng(4);
     const clock = virtualClock();
     let events = 0;
     const input = createInput({ clock, emit: () => (events += 1) });
     let most = 0;
-    // Bytes that sequences are made of come often.
+    // Favour bytes that occur in escape sequences.
     const likely = bytesOf('\x1b\x1b\x1b[[O]P_^X0123456789;?<>$~ABCDMRuhlm\x07\\\x18 ');
     for (let fed = 0; fed < 100_000; ) {
       const read = Uint8Array.from({ length: 1 + Math.floor(rng.next() * 60) }, () =>

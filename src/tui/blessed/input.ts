@@ -1,7 +1,7 @@
 /**
- * Turns bytes from the terminal into keys and pastes. On slow lines the bytes of an arrow key may arrive one by one,
- * and the first one alone means Escape. So it waits a little. We do not use blessed's own decoder, because it turns
- * such an arrow into Escape, a paste into commands, and replies of the terminal into keys.
+ * Decodes terminal input into keys and pastes. It waits briefly after ESC, since an arrow key may arrive byte by byte
+ * on a slow connection. blessed's decoder would turn such an arrow into Escape, a paste into commands, and terminal
+ * replies into keys.
  */
 import { StringDecoder } from 'node:string_decoder';
 import type { Clock, Timer } from '../../base/clock.ts';
@@ -10,26 +10,26 @@ import { createInputParser, type InputEvent, type Unfinished } from '../core/scr
 export interface InputOptions {
   readonly clock: Clock;
   readonly emit: (event: InputEvent) => void;
-  /** The terminal says in which column its cursor is. */
+  /** Called when the terminal reports the cursor column. */
   readonly onCursor?: (column: number) => void;
   readonly onReply?: (text: string) => void;
 }
 
 export interface Input {
   feed(bytes: Uint8Array): void;
-  /** Forgets what is unfinished: the terminal is somebody else's now. */
+  /** Discards incomplete input when the terminal is handed to another program. */
   reset(): void;
-  /** Characters that are held: bounded. */
+  /** The number of buffered characters, which stays bounded. */
   readonly held: number;
 }
 
 /**
- * How long a lone ESC waits for the rest of a key. The same everywhere: whether the line is slow cannot be known, since
- * `su -` and `sudo` drop the variables of SSH. Once a key has come in parts, twice the time between them counts.
+ * How long a lone ESC waits for the rest of a key. Remote sessions cannot be detected, since `su -` and `sudo` drop the
+ * SSH variables. If a key arrives in parts, the wait grows to twice the gap.
  */
 const escapeHoldMs = 250;
 const escapeHoldMaxMs = 500;
-/** After `ESC [` it is a sequence almost surely, however slow the line; a reply or a paste ends when nothing comes. */
+/** `ESC [` almost certainly starts a sequence, however slow the connection. Unfinished replies and pastes time out. */
 const sequenceHoldMs = 500;
 const replyHoldMs = 1_000;
 const pasteHoldMs = 2_000;
@@ -50,12 +50,12 @@ export function createInput({ clock, emit, onCursor, onReply }: InputOptions): I
 
   function wait(): void {
     const next = parser.unfinished;
-    // A reply has so long in all: else Alt with `]` would swallow whatever is typed after it.
+    // Do not extend a reply's timeout, or Alt-] would swallow everything typed after it.
     if (next === 'reply' && waitingFor === 'reply') return;
     timer?.cancel();
     timer = undefined;
     waitingFor = next;
-    // Who was busy for longer than that has not read yet what came meanwhile: that is done first.
+    // The extra zero-delay timer lets pending input be read first if the event loop was blocked.
     const hold = next === 'escape' ? escapeHold : holds[next ?? 'reply'];
     if (next !== undefined) timer = clock.after(hold, () => (timer = clock.after(0, giveUp)));
   }
@@ -68,12 +68,12 @@ export function createInput({ clock, emit, onCursor, onReply }: InputOptions): I
 
   return {
     feed(bytes) {
-      // `[` or `O` after a lone ESC: an arrow that the line has cut.
+      // `[` or `O` after a lone ESC means an arrow key was split in transit.
       const isCut = waitingFor === 'escape' && (bytes[0] === 0x5b || bytes[0] === 0x4f);
       const now = clock.monotonic();
       if (isCut) escapeHold = Math.min(escapeHoldMaxMs, Math.max(escapeHold, 2 * (now - fedAt)));
       fedAt = now;
-      // A listener may reset this while it is told of an event: what comes after is not ours any more.
+      // A listener may call `reset` during an event, in which case the remaining events are dropped.
       const mine = parser;
       const events = mine.push(decoder.write(Buffer.from(bytes.buffer, bytes.byteOffset, bytes.byteLength)));
       for (const event of events) {

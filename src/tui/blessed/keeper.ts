@@ -6,20 +6,20 @@
 import { spawn, spawnSync } from 'node:child_process';
 
 export interface Keeper {
-  /** The terminal is ours, in raw mode: it is to be restored when we are gone. */
+  /** The UI has the terminal in raw mode, so restore it if this process dies. */
   holds(): void;
-  /** It is as it was found. */
+  /** The terminal is back in its original state. */
   released(): void;
 }
 
-/** Ends what was cut off, then all that `painter.enter` and a console may have switched on. */
+/** Cancels any partial sequence, then resets all modes that `painter.enter` or a console may have enabled. */
 const restore =
   '\\030\\033[m\\017\\033[?1000l\\033[?1002l\\033[?1003l\\033[?1006l\\033[?2004l\\033[?1l\\033>\\033[r\\033[?1049l\\033[?25h\\n';
 const words = 'skep was killed; the terminal has been restored. Press Enter for a prompt.';
 
 /**
- * $1 is how the terminal was found. A shell that has its prompt back already has set modes of its own: they are left
- * alone, which is why they are compared with those that we had.
+ * $1 holds the original terminal settings. They are restored only if ours are still active, since a shell that has
+ * regained its prompt sets its own.
  */
 const script = `
 exec 3<&1
@@ -32,10 +32,10 @@ done
 printf '${restore}${words}\\n'
 `;
 
-/** @param fd a descriptor of the terminal, not in raw mode yet */
+/** @param fd the terminal's file descriptor, before raw mode is enabled */
 export function startKeeper(fd: number): Keeper {
   const found = spawnSync('stty', ['-g'], { stdio: [fd, 'pipe', 'ignore'], encoding: 'utf8' });
-  // Without stty there is nothing to keep; every other way to end restores the terminal without it.
+  // Without stty, skip the keeper. All other exit paths restore the terminal themselves.
   if (found.status !== 0) return keepsNothing;
   const child = spawn('/bin/sh', ['-c', script, 'skep-keeper', found.stdout.trim()], {
     cwd: '/',
@@ -45,7 +45,7 @@ export function startKeeper(fd: number): Keeper {
   const { stdin } = child;
   if (stdin === null) return keepsNothing;
   const tell = (word: string): void => void stdin.write(`${word}\n`);
-  // It may have been killed itself; the terminal is restored without it unless we are as well.
+  // The keeper may have been killed, which matters only if this process is killed too.
   child.on('error', () => undefined);
   stdin.on('error', () => undefined);
   child.unref();

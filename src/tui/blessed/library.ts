@@ -6,7 +6,7 @@ import blessedLibrary from 'blessed';
 
 /** One cell: flags << 18 | foreground << 9 | background, and its character. */
 export type BlessedCell = [attr: number, character: string];
-/** Only lines that are marked are looked at when drawing. */
+/** Only lines marked dirty are redrawn. */
 export type BlessedLine = BlessedCell[] & { dirty: boolean };
 
 export interface BlessedScreen {
@@ -14,20 +14,20 @@ export interface BlessedScreen {
   readonly program: {
     cols: number;
     rows: number;
-    /** It does not show the cursor after drawing then. */
+    /** If true, blessed does not show the cursor after drawing. */
     cursorHidden: boolean;
     flush(): void;
   };
   readonly tput: {
     colors: number;
     brokenACS: boolean;
-    /** `U8`: 1 where the terminal is known to do UTF-8 whatever the locale is. */
+    /** `U8` is 1 if the terminal supports UTF-8 regardless of the locale. */
     readonly numbers: { U8?: number };
-    /** Saves the cursor before drawing, and brings it back after. */
+    /** Save the cursor before drawing and restore it afterwards. */
     sc: () => string;
     rc: () => string;
   };
-  /** Forgets what is there, and clears. */
+  /** Discards the screen buffer and clears the screen. */
   alloc(): void;
   draw(start: number, end: number): void;
   enter(): void;
@@ -38,7 +38,7 @@ export interface BlessedScreen {
   destroy(): void;
 }
 
-/** What blessed would do to the process: it ends it with status 0 at signals. It is made to think that it did so. */
+/** blessed installs process handlers that exit with status 0 on signals. Setting `_bound` makes it skip them. */
 interface Bound {
   _bound?: boolean;
   _exitHandler?: () => void;
@@ -58,13 +58,13 @@ interface Library {
 
 const library = blessedLibrary as unknown as Library;
 
-/** One more than the width of each character of the basic plane; 0 is not looked at yet. */
+/** Caches each BMP character's width plus one. 0 means not computed yet. */
 const widths = new Uint8Array(0x10000);
 const { charWidth } = library.unicode;
-// blessed reads an environment variable for each character that it draws. That took half of the time of a frame.
+// Cache widths: blessed reads an environment variable for every character, which would take half of the frame time.
 library.unicode.charWidth = (text, index = 0) => {
   const code = text.charCodeAt(index);
-  // A tab is as wide as a screen says. Half a character says nothing.
+  // Do not cache tabs, whose width depends on the screen, or surrogate halves.
   if (!(code >= 0x20) || (code >= 0xd800 && code < 0xe000)) return charWidth(text, index);
   const known = widths[code] ?? 0;
   if (known !== 0) return known - 1;
@@ -73,20 +73,20 @@ library.unicode.charWidth = (text, index = 0) => {
   return width;
 };
 
-/** Cells that blessed takes a character for. */
+/** A character's width in cells according to blessed. */
 export const blessedWidth = (character: string): number => library.unicode.charWidth(character);
 
 export interface BlessedScreenOptions {
   readonly input: NodeJS.EventEmitter;
   readonly output: NodeJS.EventEmitter & { readonly columns: number; readonly rows: number };
-  /** One of the descriptions in its own `usr` directory. */
+  /** A terminfo entry bundled in blessed's `usr` directory. */
   readonly terminal: string;
   readonly unicode: boolean;
 }
 
 export function blessedScreen({ input, output, terminal, unicode }: BlessedScreenOptions): BlessedScreen {
   leaveProcessAlone();
-  // The descriptions of the system may be in the newer format, of which blessed makes nonsense: it is to use its own.
+  // Force blessed's bundled terminfo, since it misreads the newer format that the system may use.
   library.tput.ipaths.length = 0;
   return library.screen({
     input,

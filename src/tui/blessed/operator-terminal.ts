@@ -14,8 +14,8 @@ export interface OperatorTerminalOptions {
 }
 
 /**
- * Takes the terminal until `close`.
- * @throws SkepError InvalidRequest with what to use instead, where there is no terminal that could be drawn on
+ * Takes over the terminal until `close`.
+ * @throws SkepError InvalidRequest suggesting alternatives if there is no usable terminal
  */
 export function openOperatorTerminal({ clock, env }: OperatorTerminalOptions): Terminal {
   const { stdin: input, stdout: output } = process;

@@ -1,6 +1,6 @@
 /**
- * Turns a frame into the bytes that show it on the terminal. blessed's screen remembers what was drawn and writes
- * only the differences. It gets no real streams, so it cannot read keys, change modes, or write when it likes.
+ * Converts a frame into terminal output, using blessed's screen to write only the differences. blessed gets no real
+ * streams, so it cannot read keys, change modes or write on its own.
  */
 import { EventEmitter } from 'node:events';
 import { nearestColour } from '../core/screen/colour.ts';
@@ -9,41 +9,41 @@ import type { Size } from '../core/screen/key.ts';
 import { type BlessedLine, type BlessedScreen, blessedScreen, blessedWidth } from './library.ts';
 import type { TerminalProfile } from './profile.ts';
 
-/** Each gives what is to be written. */
+/** `enter`, `leave` and `paint` return the text to write. */
 export interface Painter {
-  /** Alternate screen, cleared, bracketed paste on, cursor hidden. */
+  /** Switches to a cleared alternate screen, enables bracketed paste and hides the cursor. */
   enter(): string;
-  /** All of that undone. */
+  /** Undoes `enter`. */
   leave(): string;
-  /** The frame must not change after, because the next one is compared with it. */
+  /** Do not modify the frame afterwards, because the next one is compared with it. */
   paint(frame: Frame): string;
-  /** The screen has this size now, and what it shows is not known. */
+  /** Sets the screen size and forces a full redraw. */
   resize(size: Size): void;
-  /** What the screen shows is not known: the next frame is written whole. */
+  /** Forces a full redraw of the next frame. */
   invalidate(): void;
   /**
-   * The terminal draws many narrow characters two columns wide, as some do for East Asian text. Only ASCII and wide
-   * characters are drawn from now on.
+   * Draws only ASCII and wide characters from now on. For terminals that render many narrow characters at double width,
+   * as some East Asian ones do.
    */
   avoidNarrow(): void;
-  /** Lets go of blessed's own records of it. */
+  /** Destroys the blessed screen. */
   close(): void;
 }
 
 /** How blessed marks the second cell of a wide character. */
 const secondHalf = '\0';
 const placeholder = '·';
-/** Stands for the terminal's own colour in an attribute, and is the mask of one. */
+/** The attribute value for the terminal's default colour, and also the colour bit mask. */
 const ownColour = 0x1ff;
 
 const escape = '\x1b';
-/** blessed goes to the beginning of each line first, and then to what has changed. */
+/** Matches blessed's redundant move to the start of a line before it moves to the changed cell. */
 const idleMoves = new RegExp(`${escape}\\[\\d+;1H(?=${escape}\\[\\d+;\\d+H)`, 'g');
 
 const show = '\x1b[?25h';
 const hide = '\x1b[?25l';
 const bracketedPaste = { on: '\x1b[?2004h', off: '\x1b[?2004l' };
-/** Whatever was cut off in the middle is ended, and styles and character sets are the usual ones. */
+/** Cancels any partial sequence and resets styles and character sets. */
 const calm = '\x18\x1b[m\x0f';
 
 export const createPainter = (profile: TerminalProfile, size: Size): Painter =>
@@ -53,10 +53,10 @@ class BlessedPainter implements Painter {
   readonly #profile: TerminalProfile;
   readonly #screen: BlessedScreen;
   readonly #reduced: Uint16Array;
-  /** What the screen shows. Undefined: nobody knows. */
+  /** The frame on screen, or undefined if unknown. */
   #last: Frame | undefined;
   #written = '';
-  /** What was said about the cursor last. */
+  /** The last cursor sequence written. */
   #cursor = '';
   #avoidsNarrow = false;
 
@@ -90,7 +90,7 @@ class BlessedPainter implements Painter {
     const { cursor } = frame;
     const wanted = cursor === undefined ? hide : `\x1b[${cursor.y + 1};${cursor.x + 1}H${show}`;
     if (drawn === '' && wanted === this.#cursor) return '';
-    // It does not run along with what is drawn.
+    // Hide the cursor while drawing, so it does not jump around.
     const before = this.#cursor !== hide && drawn !== '' ? hide : '';
     const isHidden = this.#cursor === hide || before !== '';
     this.#cursor = wanted;
@@ -124,7 +124,7 @@ class BlessedPainter implements Painter {
     return taken;
   }
 
-  /** blessed forgets what is there and clears: what is drawn next is written where it is not blank. */
+  /** If the screen contents are unknown, clears them so all non-blank cells are redrawn. */
   #forget(): void {
     if (this.#last !== undefined) return;
     this.#cursor = '';
@@ -158,7 +158,7 @@ class BlessedPainter implements Painter {
     return isChanged;
   }
 
-  /** What blessed may be given: a character that it takes for as many cells as the frame has for it. */
+  /** Returns the character, or a substitute if blessed and the frame disagree about its width. */
   #shown(frame: Frame, at: number, hasNext: boolean): string {
     const character = frame.characters[at] ?? ' ';
     if (character.length === 1 && character >= ' ' && character <= '~') return character;
@@ -181,7 +181,7 @@ class BlessedPainter implements Painter {
   }
 }
 
-/** Most rows stay as they are, and blessed's own lines take ten times as much memory to look at. */
+/** Skips unchanged rows cheaply, since scanning blessed's lines touches ten times as much memory. */
 function isSameRow(frame: Frame, before: Frame, y: number): boolean {
   if (frame.columns !== before.columns) return false;
   const end = (y + 1) * frame.columns;
@@ -199,19 +199,19 @@ function openScreen(
   const { terminal, unicode } = profile;
   const screen = blessedScreen({ input: new EventEmitter(), output, terminal, unicode });
   screen.tput.colors = 256;
-  // Lines as characters, never as letters of another character set.
+  // Draw lines with real characters, never the alternate character set.
   screen.tput.brokenACS = true;
   if (!unicode) screen.tput.numbers.U8 = 0;
-  // Where the cursor is after drawing is said below, for every frame.
+  // `paint` positions the cursor itself for every frame.
   screen.tput.sc = () => '';
   screen.tput.rc = () => '';
-  // It entered as it was made; it is to do so when it is told.
+  // blessed enters the alternate screen on creation. Leave it until `enter` is called.
   screen.leave();
   screen.program.cursorHidden = true;
   return screen;
 }
 
-/** Palette number → the one that is drawn; `ownColour` stays. */
+/** Maps palette numbers to the nearest supported colour. `ownColour` maps to itself. */
 function colourTable(colours: TerminalProfile['colours']): Uint16Array {
   const table = new Uint16Array(512).fill(ownColour);
   if (colours === 0) return table;

@@ -1,4 +1,4 @@
-/** The process under the terminal UI: its signals, its end, and the records of crashes. */
+/** Process integration for the terminal UI: signals, exit and crash reports. */
 
 import { spawn } from 'node:child_process';
 import { mkdirSync, writeFileSync } from 'node:fs';
@@ -11,21 +11,21 @@ import type { Environment } from './profile.ts';
 export type EndSignal = 'SIGTERM' | 'SIGINT' | 'SIGHUP' | 'SIGQUIT';
 
 export interface TerminalHost {
-  /** Calls `run` at each such signal, instead of what it would do; returns what ends that. */
+  /** Handles the signal with `run` instead of the default action. Returns a function that removes the handler. */
   onSignal(name: EndSignal | 'SIGTSTP' | 'SIGCONT', run: () => void): () => void;
-  /** Calls `run` with an error that nobody caught. */
+  /** Calls `run` on an uncaught error. */
   onCrash(run: (error: unknown) => void): () => void;
   onExit(run: () => void): () => void;
-  /** Stops the process and its group, as Ctrl-Z does; does nothing where nobody could continue it. */
+  /** Suspends the process group, as Ctrl-Z does. Has no effect if nothing could resume it. */
   stop(): void;
   exit(status: number): void;
-  /** Whether the terminal is ours now: it must be given back even when the process is killed without a word. */
+  /** Sets whether the UI owns the terminal, which must then be restored even if the process is killed. */
   holds(held: boolean): void;
-  /** Keeps a record of the error; returns the path of it. */
+  /** Writes a crash report and returns its path. */
   recordCrash(error: unknown): string;
-  /** Gives the text to tmux, which passes it on to the terminal it is in; as it comes, it ignores what programs send. */
+  /** Copies text through tmux to the outer terminal. By default, tmux ignores clipboard sequences from programs. */
   copyToTmux(text: string): void;
-  /** To standard error. */
+  /** Writes a line to stderr. */
   say(line: string): void;
 }
 
@@ -73,7 +73,7 @@ export function processHost({ env, now, keeper }: ProcessHostOptions): TerminalH
 
 function copyToTmux(text: string): void {
   const child = spawn('tmux', ['load-buffer', '-w', '-'], { stdio: ['pipe', 'ignore', 'ignore'] });
-  // The sequence was sent as well, and nothing more can be done: an older tmux, or none at this path.
+  // Ignore an old or missing tmux, since the clipboard sequence was also sent.
   child.on('error', () => undefined);
   child.stdin.on('error', () => undefined);
   child.stdin.end(text);
@@ -81,8 +81,8 @@ function copyToTmux(text: string): void {
 }
 
 /**
- * The whole group, as Ctrl-Z does: what started this (sudo, npm) stops with it. A group that nobody could continue is
- * not stopped by this signal, where SIGSTOP would hang it for good.
+ * Suspends the whole group, as Ctrl-Z does, including parents such as sudo or npm. An orphaned group ignores SIGTSTP,
+ * whereas SIGSTOP would hang it forever.
  */
 function stopGroup(): void {
   const handlers = process.listeners('SIGTSTP');
@@ -95,14 +95,14 @@ function stateFolder(env: Environment): string {
   return join(env['XDG_STATE_HOME'] || join(env['HOME'] || homedir(), '.local', 'state'), 'skep');
 }
 
-/** The path, or nothing where it cannot be written. */
+/** Returns the path, or undefined if it cannot be written. */
 function record(path: string, text: string): string | undefined {
   try {
     mkdirSync(join(path, '..'), { recursive: true, mode: 0o700 });
     writeFileSync(path, text, { mode: 0o600 });
     return path;
   } catch {
-    // The next place is tried; the error itself is what matters, and a full disk must not hide it.
+    // Let the caller try the next location. A full disk must not hide the original error.
     return undefined;
   }
 }

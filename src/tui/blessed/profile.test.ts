@@ -1,4 +1,4 @@
-/** What the environment says of a terminal. */
+/** Tests terminal detection from environment variables. */
 import { describe, expect, test } from 'vitest';
 import { profileOf, refusal } from './profile.ts';
 
@@ -14,7 +14,7 @@ describe('refusal', () => {
     expect(refusal(env, streams)).toMatch(reason);
   });
 
-  test('none for what can be drawn on', () => {
+  test('is undefined for supported terminals', () => {
     for (const TERM of ['xterm', 'linux', 'vt100', 'tmux-256color', 'xterm-kitty'])
       expect(refusal({ TERM }, tty)).toBeUndefined();
   });

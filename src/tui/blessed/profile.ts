@@ -1,20 +1,19 @@
 /**
- * What the operator's terminal can do, and how to reach its clipboard. It looks only at the environment: an answer
- * from the terminal may come late and would look like keys. Where the UI cannot run, it says what to use instead.
+ * Detects the terminal's capabilities and clipboard access, and suggests alternatives if the UI cannot run. Uses only
+ * the environment, since a late terminal reply would look like key presses.
  */
 
 import type { Background } from '../core/screen/colour.ts';
 import type { TerminalFeatures } from '../terminal.ts';
 
-// The sequence that puts text on the clipboard of the terminal that the operator sits at, however many SSH
-// connections away (OSC 52), wrapped so that tmux and screen pass it on.
+// OSC 52 sets the clipboard of the user's terminal, even across SSH hops. It is wrapped so tmux and screen pass it on.
 
-/** Bytes of text; what is longer is dropped by terminals without a word (xterm, hterm). */
+/** Terminals such as xterm and hterm silently drop longer text. */
 export const clipboardMaxBytes = 74_994;
-/** screen takes no longer string. */
+/** The maximum string length for GNU screen. */
 const screenChunkLength = 76;
 
-/** Undefined when it is too long. */
+/** Returns undefined if the text is too long. */
 export function clipboardSequence(
   text: string,
   multiplexer: 'tmux' | 'screen' | undefined,
@@ -22,8 +21,8 @@ export function clipboardSequence(
   const bytes = Buffer.from(text, 'utf8');
   if (bytes.length > clipboardMaxBytes) return undefined;
   const sequence = `\x1b]52;c;${bytes.toString('base64')}\x07`;
-  // tmux takes it itself (`set-clipboard on`) or passes it on wrapped (`allow-passthrough on`); both are off at first,
-  // which is why it is told by a command too.
+  // tmux handles the sequence (`set-clipboard on`) or forwards the wrapped one (`allow-passthrough on`). Both are off
+  // by default, so `copyToTmux` is also used.
   if (multiplexer === 'tmux') return `${sequence}\x1bPtmux;\x1b${sequence}\x1b\\`;
   if (multiplexer === 'screen')
     return inChunks(sequence)
@@ -35,9 +34,9 @@ export function clipboardSequence(
 const inChunks = (text: string): string[] => text.match(new RegExp(`[^]{1,${screenChunkLength}}`, 'g')) ?? [];
 
 export interface TerminalProfile extends TerminalFeatures {
-  /** One of the terminal descriptions that blessed brings: it cannot read every format of the system's own. */
+  /** One of blessed's bundled terminfo entries, since it cannot read all system formats. */
   readonly terminal: 'linux' | 'xterm' | 'xterm-256color';
-  /** Multiplexers between here and the operator: what is meant for the outermost terminal is wrapped for them. */
+  /** The multiplexer in use. Sequences for the outer terminal must be wrapped for it. */
   readonly multiplexer: 'tmux' | 'screen' | undefined;
 }
 
@@ -86,7 +85,7 @@ function declaredBackground(env: Environment): Background | undefined {
   return colour === '7' || Number(colour) > 8 ? 'light' : 'dark';
 }
 
-/** Terminals that draw 256 colours whatever their name says. */
+/** Terminals that support 256 colours even without a `-256color` suffix. */
 const capable =
   /256|direct|truecolor|kitty|ghostty|alacritty|foot|wezterm|iterm|konsole|gnome|vte|contour|rio/i;
 
@@ -96,7 +95,7 @@ function coloursOf(env: Environment, term: string): TerminalFeatures['colours'] 
   if (/^vt\d/.test(term) || /-m(ono)?$/.test(term)) return 0;
   if (term.startsWith('linux')) return /16color/.test(term) ? 16 : 8;
   if (env['COLORTERM'] || capable.test(term)) return 256;
-  // What tmux and xterm call themselves without `-256color` has the bright eight too; of the rest it is not known.
+  // xterm, tmux and rxvt support the eight bright colours even without `-256color`. Assume that others do not.
   return /^(xterm|tmux|rxvt)/.test(term) || /16color/.test(term) ? 16 : 8;
 }
 

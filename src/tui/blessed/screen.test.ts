@@ -12,19 +12,19 @@ interface World {
   readonly clock: VirtualClock;
   readonly terminal: Terminal;
   readonly events: TerminalEvent[];
-  /** What was asked of the process and of the input: `exit 143`, `raw`, `cooked`. */
+  /** Calls made to the process and stdin, such as `exit 143`, `raw` and `cooked`. */
   readonly log: string[];
   readonly output: EventEmitter & { columns: number; rows: number };
   type(text: string): void;
   endInput(): void;
   signal(name: string): void;
   crash(error: unknown): void;
-  /** Whether the line takes what is written. */
+  /** Stalls or resumes the terminal's output. */
   stall(stalled: boolean): void;
   written(): string;
 }
 
-/** @param width of a line, in columns, as the terminal answers; null: it does not */
+/** @param width the column width that the terminal reports for a box-drawing character, or null for no reply */
 function open(env: Record<string, string> = {}, width: number | null = 1): World {
   const clock = virtualClock();
   const log: string[] = [];
@@ -112,7 +112,7 @@ function frameOf(text: string): Frame {
 const leftScreen = '\x1b[?1049l';
 
 describe('drawing', () => {
-  test('writes nothing while the line takes nothing, and says when it does again', () => {
+  test('skips drawing while output is stalled and emits drained when it resumes', () => {
     const { terminal, stall, written, events } = open();
     stall(true);
     const before = written();
@@ -124,7 +124,7 @@ describe('drawing', () => {
     expect(written()).toContain('two');
   });
 
-  test('is silent after the end', () => {
+  test('writes nothing after close', () => {
     const { terminal, written } = open();
     terminal.close();
     const before = written();
@@ -136,39 +136,39 @@ describe('drawing', () => {
   });
 });
 
-describe('how wide the terminal draws a line', () => {
+describe('box-drawing character width detection', () => {
   const line = frameOf('─é語');
-  test('is asked first; nothing is drawn before the answer, or its deadline', async () => {
+  test('delays the first frame until the reply or the timeout', async () => {
     const { terminal, clock, written, events, type } = open({}, null);
     expect(written().endsWith('─\x1b[6n')).toBe(true);
     expect(terminal.draw(line)).toBe(false);
     await clock.advance(300);
     expect(events).toEqual([{ kind: 'drained' }]);
     expect(terminal.draw(line)).toBe(true);
-    // Late, it is no key, and it counts.
+    // A late reply still applies and is not treated as a key.
     type('\x1b[2;3R');
     expect(events).toEqual([{ kind: 'drained' }, { kind: 'drained' }]);
     expect(terminal.features.unicode).toBe(false);
   });
-  test('one column: everything is drawn', () => {
+  test('draws all characters if the width is one column', () => {
     const { terminal, written } = open();
     terminal.draw(line);
     expect(written().slice(-40)).toContain('─é語');
     expect(terminal.features.unicode).toBe(true);
   });
-  test('two: only ASCII and what is wide everywhere', () => {
+  test('draws only ASCII and wide characters if the width is two columns', () => {
     const { terminal, written } = open({}, 2);
     terminal.draw(line);
     expect(written().slice(-40)).toContain('??語');
     expect(terminal.features.unicode).toBe(false);
   });
-  test('is not asked where it does not matter', () => {
+  test('is skipped without UTF-8 or on the Linux console', () => {
     for (const env of [{ LANG: 'C' }, { TERM: 'linux' }])
       expect(open(env, null).written()).not.toContain('[6n');
   });
 });
 
-test('a storm of new sizes is told a few times, with the last size last', async () => {
+test('throttles a burst of resizes and ends with the final size', async () => {
   const { clock, output, events, terminal } = open();
   for (let columns = 21; columns <= 120; columns += 1) {
     output.columns = columns;
@@ -181,7 +181,7 @@ test('a storm of new sizes is told a few times, with the last size last', async 
   expect(terminal.size).toEqual({ columns: 120, rows: 4 });
 });
 
-test('a terminal that does not know its size is 80 by 24', async () => {
+test('defaults to 80x24 when the terminal reports no size', async () => {
   const { clock, output, terminal } = open();
   Object.assign(output, { columns: 0, rows: 0 });
   output.emit('resize');
@@ -189,13 +189,13 @@ test('a terminal that does not know its size is 80 by 24', async () => {
   expect(terminal.size).toEqual({ columns: 80, rows: 24 });
 });
 
-describe('the end', () => {
+describe('shutdown', () => {
   test.each([
     ['SIGTERM', 143],
     ['SIGINT', 130],
     ['SIGHUP', 129],
     ['SIGQUIT', 131],
-  ])('%s restores the terminal, says so, and ends who does not go', async (name, exit) => {
+  ])('%s restores the terminal, emits ended and forces an exit after 3 s', async (name, exit) => {
     const { clock, signal, events, log, written } = open();
     signal(name);
     signal(name);
@@ -208,7 +208,7 @@ describe('the end', () => {
     expect(log).toContain(`exit ${exit}`);
   });
 
-  test('who goes by itself is not made to', async () => {
+  test('does not force an exit after close', async () => {
     const { clock, signal, terminal, log } = open();
     signal('SIGTERM');
     terminal.close();
@@ -217,13 +217,13 @@ describe('the end', () => {
     expect(clock.pendingTimers).toBe(0);
   });
 
-  test('a closed line is as a hang-up', () => {
+  test('treats the end of input as SIGHUP', () => {
     const { endInput, events } = open();
     endInput();
     expect(events).toEqual([{ kind: 'ended', exit: 129 }]);
   });
 
-  test('an error that nobody caught is recorded, after the terminal was restored', () => {
+  test('restores the terminal, then records an uncaught error', () => {
     const { crash, log, written } = open();
     crash(new Error('why'));
     expect(written()).toContain(leftScreen);
@@ -232,8 +232,8 @@ describe('the end', () => {
   });
 });
 
-describe('somebody else has the terminal', () => {
-  test('it is lent as it was found; what is typed meanwhile is not ours', async () => {
+describe('sharing the terminal with another program', () => {
+  test('lend restores the terminal and ignores input until it is returned', async () => {
     const { terminal, written, type, events, log } = open();
     terminal.draw(frameOf('first'));
     const result = await terminal.lend(() => {
@@ -252,7 +252,7 @@ describe('somebody else has the terminal', () => {
     expect(written().slice(before)).toContain('first');
   });
 
-  test('keys of the borrower that signal the whole group end nothing; Ctrl-Z stops the group', async () => {
+  test('while lent, ignores SIGINT and SIGQUIT and suspends the group on Ctrl-Z', async () => {
     const { terminal, signal, events, log } = open();
     const result = await terminal.lend(() => {
       signal('SIGINT');
@@ -267,7 +267,7 @@ describe('somebody else has the terminal', () => {
     expect(events.at(-1)).toEqual({ kind: 'ended', exit: 130 });
   });
 
-  test('who must go while it is lent goes', async () => {
+  test('ends on SIGTERM while lent', async () => {
     const { terminal, signal, events } = open();
     await terminal.lend(() => {
       signal('SIGTERM');
@@ -276,13 +276,13 @@ describe('somebody else has the terminal', () => {
     expect(events).toEqual([{ kind: 'ended', exit: 143 }]);
   });
 
-  test('it is taken back when the borrower fails', async () => {
+  test('reclaims the terminal when the other program fails', async () => {
     const { terminal, log } = open();
     await expect(terminal.lend(() => Promise.reject(new Error('no editor')))).rejects.toThrow('no editor');
     expect(log.at(-1)).toBe('held');
   });
 
-  test('handed over, every byte goes through, and new sizes are told', async () => {
+  test('handOver passes through raw bytes and resizes', async () => {
     const { terminal, type, output, clock, written, events } = open();
     const seen: string[] = [];
     await terminal.handOver(async (wire) => {
@@ -301,7 +301,7 @@ describe('somebody else has the terminal', () => {
     expect(events).toEqual([{ kind: 'resize', size: { columns: 33, rows: 4 } }]);
   });
 
-  test('suspended, it is the shell’s until the process is continued', async () => {
+  test('suspend releases the terminal until SIGCONT', async () => {
     const { terminal, signal, log, events, clock } = open();
     terminal.suspend();
     expect(log.slice(-3)).toEqual(['cooked', 'released', 'stop']);
@@ -311,7 +311,7 @@ describe('somebody else has the terminal', () => {
     expect(events).toEqual([{ kind: 'resize', size: { columns: 20, rows: 4 } }]);
   });
 
-  test('where nobody could continue it, it goes on by itself', async () => {
+  test('resumes automatically if the process could not be suspended', async () => {
     const { terminal, clock, log } = open();
     terminal.suspend();
     await clock.advance(100);
@@ -340,13 +340,13 @@ describe('copy', () => {
     );
   });
 
-  test('is given to tmux by a command as well, which ignores the sequence unless it is told not to', () => {
+  test('also runs a tmux command, since tmux ignores the sequence by default', () => {
     const { terminal, log } = open({ TMUX: '/tmp/tmux' });
     terminal.copy('web/0');
     expect(log.at(-1)).toBe('tmux web/0');
   });
 
-  test('is refused where it would be dropped without a word', () => {
+  test('returns false when the terminal would silently drop the text', () => {
     const { terminal } = open();
     expect(terminal.copy('x'.repeat(clipboardMaxBytes))).toBe(true);
     expect(terminal.copy('é'.repeat(clipboardMaxBytes / 2 + 1))).toBe(false);
@@ -354,7 +354,7 @@ describe('copy', () => {
   });
 });
 
-test('a title has no control characters, and none is set on the Linux console', () => {
+test('strips control characters from the title and sets none on the Linux console', () => {
   const { terminal, written } = open();
   terminal.title('a\x07\x1b[2Jb');
   expect(written()).toContain('\x1b]0;a  [2Jb\x07');

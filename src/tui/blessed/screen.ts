@@ -1,6 +1,6 @@
 /**
- * The operator's terminal: it gives keys and pastes, shows frames, and can be lent to an editor or a console. However
- * the process ends, the terminal is restored; for SIGKILL, keeper.ts does that.
+ * The operator's terminal: emits keys and pastes, draws frames, and can be lent to an editor or console. It is restored
+ * however the process exits, with keeper.ts covering SIGKILL.
  */
 import type { Clock, Timer } from '../../base/clock.ts';
 import type { Background } from '../core/screen/colour.ts';
@@ -15,7 +15,7 @@ import type { TerminalProfile } from './profile.ts';
 import { clipboardSequence } from './profile.ts';
 import type { Writer } from './writer.ts';
 
-/** What is used of the stream of keys. */
+/** The parts of stdin that are used. */
 export interface TerminalInput {
   setRawMode(raw: boolean): unknown;
   on(event: 'data', listener: (bytes: Uint8Array) => void): unknown;
@@ -26,7 +26,7 @@ export interface TerminalInput {
   pause(): unknown;
 }
 
-/** What is used of the stream that is drawn on, besides the writer: how large it is. */
+/** The parts of stdout used for its size. Output goes through the writer. */
 export interface TerminalOutput {
   readonly columns: number;
   readonly rows: number;
@@ -37,7 +37,7 @@ export interface TerminalOutput {
 export interface TerminalParts {
   readonly input: TerminalInput;
   readonly output: TerminalOutput;
-  /** Made here, because it tells when the line is closed. */
+  /** A factory, because the writer needs a callback for when the terminal closes. */
   readonly makeWriter: (onClosed: () => void) => Writer;
   readonly profile: TerminalProfile;
   readonly clock: Clock;
@@ -45,37 +45,39 @@ export interface TerminalParts {
 }
 
 const exits: Readonly<Record<EndSignal, number>> = { SIGTERM: 143, SIGINT: 130, SIGHUP: 129, SIGQUIT: 131 };
-/** As after SIGHUP: that is how a closed line is told mostly. */
+/** The same status as SIGHUP, which usually signals a closed terminal. */
 const closedLineExit = 129;
 const crashExit = 70;
 
 const resizeEveryMs = 50;
-/** Who was told that it ended and has not gone by then is made to. */
+/** The process is forced to exit this long after the `ended` event. */
 const endMaxMs = 3_000;
-/** A stop that nobody could have undone did not happen: then it continues. */
+/** If the suspend had no effect, resume after this long. */
 const stopSettleMs = 100;
 
 const backgroundQuestion = '\x1b]11;?\x1b\\';
-/** Draws a line and asks where the cursor is. The answer from the first row would look like Shift-F3. */
+/**
+ * Draws a box character and queries the cursor position. Uses row 2, since a reply for row 1 would look like Shift-F3.
+ */
 const widthQuestion = '\x1b[2;1H─\x1b[6n';
-/** Nothing is drawn until the answer is there, or this time is over. A later answer counts, too. */
+/** How long to delay drawing for the reply. A later reply still applies. */
 const widthAnswerMs = 300;
 
-/** Buttons, and moves with a button held; as numbers, for any width. */
+/** Reports button presses and drags in SGR encoding, which works at any terminal width. */
 const mouseReports = { on: '\x1b[?1002h\x1b[?1006h', off: '\x1b[?1006l\x1b[?1002l' };
 
 const titleMaxLength = 200;
 const title = { save: '\x1b[22;0t', restore: '\x1b[23;0t' };
 /**
- * What a program that had the terminal may have left behind: mouse, focus and paste reports, its own screen. Nothing of
- * it moves the cursor of the shell's screen.
+ * Resets modes that another program may have left on: mouse, focus and paste reporting, and the alternate screen. Does
+ * not move the shell's cursor.
  */
 const cleared =
   '\x18\x1b[!p\x1b[?1000l\x1b[?1002l\x1b[?1003l\x1b[?1004l\x1b[?1005l\x1b[?1006l\x1b[?1015l\x1b[?2004l\x1b[?1047l\x1b[?25h\x1b[m';
 
 type Holder = 'us' | 'borrower' | 'wire' | 'shell' | 'nobody';
 
-/** Takes the terminal until `close`. Throws what the streams throw when they are none. */
+/** Takes over the terminal until `close`. Throws if the streams are not a terminal. */
 export const openTerminal = (parts: TerminalParts): Terminal => new OperatorTerminal(parts);
 
 class OperatorTerminal implements Terminal {
@@ -94,7 +96,7 @@ class OperatorTerminal implements Terminal {
   #isWidthKnown = false;
   #hasEnded = false;
   #hasMouse = false;
-  /** The window's own title waits in the terminal. */
+  /** The original window title is saved on the terminal's title stack. */
   #isTitleSaved = false;
   #wireInput: (bytes: Uint8Array) => void = () => undefined;
   #wireResize: (size: Size) => void = () => undefined;
@@ -204,7 +206,7 @@ class OperatorTerminal implements Terminal {
   }
 
   close(): void {
-    // Who was told that it ended has heard, and goes.
+    // The caller is shutting down, so a forced exit is not needed.
     this.#endTimer?.cancel();
     this.#close();
   }
@@ -236,7 +238,7 @@ class OperatorTerminal implements Terminal {
     this.#tell({ kind: 'drained' });
   }
 
-  /** The Linux console would print it. */
+  /** The Linux console would print the title as text. */
   get #hasTitle(): boolean {
     return this.features.terminal === 'xterm-256color';
   }
@@ -261,11 +263,11 @@ class OperatorTerminal implements Terminal {
     if (this.#holder === 'nobody') return;
     this.#holder = 'us';
     this.#take();
-    // Everything is to be drawn anew, and the size may be another.
+    // Force a full redraw, since the size may also have changed.
     this.#listener({ kind: 'resize', size: this.#size });
   }
 
-  /** Gives the screen back, but not the keys. */
+  /** Releases the screen but keeps reading input. */
   #leave(next: Holder): void {
     this.#holder = next;
     this.#widthTimer?.cancel();
@@ -361,7 +363,7 @@ class OperatorTerminal implements Terminal {
     input.on('data', onData);
     input.on('end', onEnd);
     input.on('close', onEnd);
-    // Stays: an error that comes after all is over must not end the process.
+    // Never removed, so an error after closing cannot crash the process.
     input.on('error', onEnd);
     output.on('resize', onResize);
     this.#undo.push(() => {
@@ -378,19 +380,19 @@ class OperatorTerminal implements Terminal {
     for (const [name, exit] of Object.entries(exits) as [EndSignal, number][])
       this.#undo.push(
         host.onSignal(name, () => {
-          // Keys of a terminal that is lent: they reach our whole group, and mean the editor.
+          // While the terminal is lent, these signals reach the whole process group but are meant for the editor.
           if (this.#holder === 'borrower' && (name === 'SIGINT' || name === 'SIGQUIT')) return;
           this.#end(exit);
         }),
       );
     this.#undo.push(
       host.onSignal('SIGTSTP', () => {
-        // The editor stops itself; the shell has its terminal back only when the whole group stops.
+        // The editor suspends itself, but the shell regains the terminal only if the whole group stops.
         if (this.#holder === 'borrower') host.stop();
         else this.suspend();
       }),
       host.onSignal('SIGCONT', () => {
-        // Also when somebody else stopped it, without a word: the shell has had the terminal meanwhile.
+        // Also reclaim the terminal after an external SIGSTOP, since the shell used it in the meantime.
         if (this.#holder === 'shell' || this.#holder === 'us') this.#takeBack();
       }),
       host.onCrash((error) => this.#crash(error)),
@@ -399,7 +401,7 @@ class OperatorTerminal implements Terminal {
   }
 }
 
-/** A terminal that does not know its size says 0. */
+/** A terminal of unknown size reports 0. */
 function sizeOf({ columns, rows }: TerminalOutput): Size {
   return columns > 0 && rows > 0 ? { columns, rows } : { columns: 80, rows: 24 };
 }

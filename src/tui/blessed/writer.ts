@@ -7,15 +7,15 @@ import type { Clock, Timer } from '../../base/clock.ts';
 
 export interface Writer {
   write(data: string | Uint8Array): void;
-  /** The terminal has not taken all that was written. */
+  /** True while output is still buffered. */
   readonly busy: boolean;
   /** Bytes written so far. */
   readonly written: number;
-  /** Called each time it has taken everything after having been busy. */
+  /** Called whenever the buffered output drains. */
   onDrained(listener: () => void): void;
-  /** Resolves when the terminal has taken everything, or will take nothing any more. */
+  /** Resolves once all output is flushed or the terminal closes. */
   taken(): Promise<void>;
-  /** Drops what was not taken and writes this at once, waiting a little if it must: the last words. */
+  /** Discards buffered output and writes this final data synchronously, waiting briefly if needed. */
   last(data: string): void;
   close(): void;
 }
@@ -24,14 +24,14 @@ const retryMs = 5;
 const lastWordsMaxMs = 300;
 
 export interface WriterOptions {
-  /** A descriptor of the terminal. */
+  /** The terminal's file descriptor. */
   readonly fd: number;
   readonly clock: Clock;
-  /** Told once when the line is closed. */
+  /** Called once when the terminal closes. */
   readonly onClosed: () => void;
 }
 
-/** Opens the terminal once more; `close` it. */
+/** Reopens the terminal. The caller must `close` the writer. */
 export const ttyWriter = (options: WriterOptions): Writer => new TtyWriter(options);
 
 class TtyWriter implements Writer {
@@ -93,20 +93,20 @@ class TtyWriter implements Writer {
     if (this.#own !== undefined) closeSync(this.#own);
   }
 
-  /** False when the terminal takes no more now. */
+  /** Writes buffered output. Returns false if the write would block. */
   #push(): boolean {
     for (let next = this.#pending[0]; next !== undefined; next = this.#pending[0]) {
       const taken = this.#attempt(next);
       if (taken === undefined) return false;
       this.#written += taken;
-      // Nothing is left when the line was closed.
+      // The buffer is empty if the terminal closed during the write.
       if (this.busy && taken < next.length) this.#pending[0] = next.subarray(taken);
       else this.#pending.shift();
     }
     return true;
   }
 
-  /** Bytes taken; undefined when none can be now. */
+  /** Returns the bytes written, or undefined if the write would block. */
   #attempt(bytes: Buffer): number | undefined {
     try {
       return writeSync(this.#target, bytes);
@@ -142,12 +142,12 @@ class TtyWriter implements Writer {
   }
 }
 
-/** The same terminal through a description of our own; undefined where it belongs to somebody else (after `su`). */
+/** Reopens the terminal in non-blocking mode. Returns undefined if another user owns it, as after `su`. */
 function reopen(fd: number): number | undefined {
   try {
     return openSync(`/proc/self/fd/${fd}`, constants.O_WRONLY | constants.O_NONBLOCK | constants.O_NOCTTY);
   } catch {
-    // Written to blocking then, as every other program does.
+    // Fall back to blocking writes.
     return undefined;
   }
 }

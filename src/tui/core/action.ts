@@ -2,26 +2,26 @@
 import type { PageKind } from './subject.ts';
 
 export interface Action {
-  /** One or two words, for the line of keys. */
+  /** One or two words for the key hint bar. */
   readonly hint: string;
   /** A sentence, for help and docs. */
   readonly help: string;
   /** The default keys. Hints show the first. */
   readonly keys: readonly string[];
   /**
-   * On which pages the keys are bound, if the page names the action. Absent: everywhere. Empty: wherever a row or its
-   * thing has the action.
+   * The pages where the keys are bound, if the page lists the action. If absent, they are bound everywhere. If empty,
+   * wherever a row or its resource offers the action.
    */
   readonly pages?: readonly PageKind[];
   /** The action changes the cluster. Read-only mode refuses it. */
   readonly changes?: true;
-  /** What a user needs for it, if that is not the right to change. */
+  /** The required permission, if it is not write access. */
   readonly right?: 'console';
-  /** The word that does the same when typed after `:`. */
+  /** The equivalent `:` command. */
   readonly command?: string;
 }
 
-/** An action that changes something. By default it belongs to rows and things. */
+/** Defines a mutating action, by default bound on rows and resources that offer it. */
 export const change = (
   keys: readonly string[],
   hint: string,

@@ -21,7 +21,7 @@ import { updateActions } from './updates/update-actions.ts';
 import { volumeActions } from './volumes/volume-actions.ts';
 
 const table = {
-  // Everywhere.
+  // Global.
   command: { hint: 'command', help: 'Enter a command; Tab to complete', keys: [':'] },
   filter: {
     hint: 'filter',
@@ -101,7 +101,7 @@ const table = {
   openRoutes: { hint: 'routes', help: 'Go to routes', keys: ['7'] },
   openPages: { hint: 'more', help: 'List all pages', keys: ['0'] },
 
-  // Moving.
+  // Navigation.
   up: { hint: 'up', help: 'Move up one row', keys: ['up', 'k'], pages: scrolled },
   down: { hint: 'down', help: 'Move down one row', keys: ['down', 'j'], pages: scrolled },
   left: { hint: 'left', help: 'Scroll left, or collapse a branch', keys: ['left', 'h'], pages: scrolled },
@@ -248,7 +248,7 @@ const table = {
     pages: ofRows,
   },
 
-  // Changing.
+  // Changes and consoles.
   shell: {
     hint: 'shell in a pane',
     help: 'Open a shell in a pane',
@@ -380,7 +380,7 @@ export const actionIds = Object.keys(table) as readonly ActionId[];
 /** What every page with a cursor can do. */
 export const moving: readonly ActionId[] = ['up', 'down', 'pageUp', 'pageDown', 'top', 'bottom'];
 
-/** How a list can be sorted. */
+/** Actions for sorting a list. */
 export const sorting: readonly ActionId[] = [
   'sortLeft',
   'sortRight',
@@ -403,7 +403,7 @@ export const tabling: readonly ActionId[] = [
   'columns',
 ];
 
-/** What a page can do that also scrolls sideways. */
+/** Navigation actions for pages that also scroll horizontally. */
 export const scrolling: readonly ActionId[] = [
   'up',
   'down',

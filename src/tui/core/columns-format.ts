@@ -14,7 +14,7 @@ export interface TimeWriting {
   readonly times: Settings['times'];
 }
 
-/** Numbers stand at the right edge of their column, so that equal digits are below each other. */
+/** Numeric columns are right-aligned so their digits line up. */
 export const isNumeric = (format: ColumnFormat): boolean =>
   format === 'count' || format === 'mb' || format === 'percent' || format === 'age' || format === 'until';
 
@@ -32,7 +32,7 @@ export function valueText(
   if (id === 'message' && typeof value === 'string') return String(values['why'] || briefly(value));
   const whole = of === undefined ? undefined : values[of];
   if (typeof value === 'number' && typeof whole === 'number')
-    // What has completed is not missing.
+    // Hide the ratio when completed, so instances do not appear to be missing.
     return whole === 0 || values['state'] === 'completed'
       ? ''
       : `${formatCount(value)}/${formatCount(whole)}`;
@@ -43,7 +43,7 @@ export function valueText(
 export const imageName = (image: string): string =>
   image.slice(image.lastIndexOf('/') + 1).replace(/@.*$/, '');
 
-/** The text of a value. An unknown value is a dash, so that nobody takes it for zero or for empty. */
+/** Formats a value. Unknown values are shown as a dash to distinguish them from zero or empty. */
 export function formatValue(value: Scalar | undefined, format: ColumnFormat, time: TimeWriting): string {
   if (value === null || value === undefined) return '-';
   if (typeof value === 'boolean') return value ? 'yes' : 'no';
@@ -62,7 +62,7 @@ export function formatValue(value: Scalar | undefined, format: ColumnFormat, tim
   }
 }
 
-/** `1,204`; from a million on `1.2M`. A number is never cut, because without its end it is a different number. */
+/** Formats a count as `1204`, `12,345` or `1.2M`. Numbers are never truncated, since that would change their value. */
 export function formatCount(count: number): string {
   if (Math.abs(count) >= 1_000_000) return `${(count / 1_000_000).toFixed(1)}M`;
   if (!Number.isInteger(count)) return count.toFixed(1);
@@ -97,10 +97,10 @@ export function formatTime(at: number, times: Settings['times']): string {
   return `${month}-${dayOfMonth} ${hours}:${minutes}:${seconds}`;
 }
 
-/** The width of a time, for each way to write it. */
+/** The column width for each time format. */
 const timeWidth: Readonly<Record<Settings['times'], number>> = { age: 5, local: 14, utc: 15 };
 
-/** The columns, with the width that times need now. */
+/** Adjusts age columns for the current time format. */
 export function columnsFor(columns: readonly ViewColumn[], times: Settings['times']): readonly ViewColumn[] {
   if (times === 'age') return columns;
   const width = timeWidth[times];

@@ -6,7 +6,7 @@ import type { ViewColumn } from '../../api/views/view-columns.ts';
 
 import { isNumeric } from './columns-format.ts';
 
-/** The gap before a column. Numbers stand at the right of their column, so one blank is enough. */
+/** The gap before a column. Numbers are right-aligned, so one space is enough. */
 const gapBefore = ({ format, bar }: ViewColumn): number => (isNumeric(format) && bar !== true ? 1 : 2);
 
 /** Width of a bar together with its number. */
@@ -32,7 +32,7 @@ export interface ColumnRoom {
   readonly skip: number;
 }
 
-/** Places the columns in their order, without overlaps, inside the room. */
+/** Lays out the columns in order within the available width. */
 export function placeColumns(columns: readonly ViewColumn[], room: ColumnRoom): readonly PlacedColumn[] {
   const kept = room.wide ? scrolled(columns, room.skip) : withoutThoseWithNoRoom(columns, room);
   const widths = room.wide ? kept.map((column) => wanted(column, room)) : sharedWidths(kept, room);
@@ -61,9 +61,8 @@ function wanted({ id, title, width: [min, max] }: ViewColumn, { contents }: Colu
 }
 
 /**
- * The least width of a column. Names and numbers are useless when they are cut, so they ask for their full width, names
- * for up to a third of the room. A sentence is useful without its end. It always asks for the same width, because
- * otherwise columns would come and go with the text.
+ * A column's minimum width. Numbers and names need their full width, with identifying names capped at a third of the
+ * table. Sentences can be truncated and use a fixed minimum, so columns do not come and go as the text changes.
  */
 function least(column: ViewColumn, room: ColumnRoom): number {
   const [min] = column.width;
@@ -75,7 +74,7 @@ function least(column: ViewColumn, room: ColumnRoom): number {
   return Math.max(Math.min(all, nameColumns), min, column.title.length);
 }
 
-/** A name that does not identify the row asks for at most this width. */
+/** Caps the minimum width of name columns that do not identify the row. */
 const nameColumns = 32;
 /** A column that may be wider than this holds sentences. */
 const sentenceColumns = 60;
@@ -99,8 +98,8 @@ function withoutThoseWithNoRoom(columns: readonly ViewColumn[], room: ColumnRoom
 }
 
 /**
- * Shares the room. First, every column gets its least width; then come the bars, then names and numbers. Sentences get
- * the rest, so the last column is always at the right edge.
+ * Distributes the width: minimums first, then bars, then names and numbers. Sentences get the rest, so the table
+ * reaches the right edge.
  */
 function sharedWidths(columns: readonly ViewColumn[], room: ColumnRoom): readonly number[] {
   const widths = columns.map((column) => least(column, room));

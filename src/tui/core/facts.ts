@@ -7,7 +7,7 @@ import type { LogLine } from './logs/log-buffer.ts';
 import type { Data, Want } from './page.ts';
 import { problemText } from './subject.ts';
 
-/** By the id of each want: its newest answer, and why it has broken. */
+/** The latest response and error of each feed, keyed by want ID. */
 export interface Facts {
   readonly answers: Readonly<Record<string, unknown>>;
   readonly problems: Readonly<Record<string, string>>;
@@ -21,7 +21,7 @@ export const samplesMax = 120;
 /** More lines than the largest terminal shows. */
 const linesMax = 300;
 
-/** Adds the data of a feed. If the feed has broken, its earlier data stays, with the reason. */
+/** Merges in data from a feed. If the feed failed, records the error and keeps its earlier data. */
 export function factsWith(facts: Facts, want: string, data: Data): Facts {
   const broken = (text: string): Facts => ({ ...facts, problems: { ...facts.problems, [want]: text } });
   if (data.kind === 'broken') return broken(problemText(data.error));
@@ -35,8 +35,8 @@ export function factsWith(facts: Facts, want: string, data: Data): Facts {
 }
 
 /**
- * The new answer of a feed; undefined when nothing changes.
- * @param before what the feed has sent so far
+ * Returns the feed's new value, or undefined if it is unchanged.
+ * @param before the feed's data so far
  */
 function answerAfter(before: unknown, data: Exclude<Data, { kind: 'broken' }>): unknown {
   switch (data.kind) {
@@ -75,11 +75,11 @@ function picked({ answers, problems }: Facts, idOf: (id: string) => string | fal
 export const factsUnder = (facts: Facts, scope: string, as = scope): Facts =>
   picked(facts, (id) => id.startsWith(scope) && as + id.slice(scope.length));
 
-/** Forgets what nobody wants any more, because it would be old when somebody wants it again. */
+/** Drops data that is no longer subscribed to, because it would be stale on resubscribing. */
 export const factsFor = (facts: Facts, wants: readonly Want[]): Facts =>
   picked(facts, (id) => wants.some((want) => want.id === id) && id);
 
-/** The oldest comes first. */
+/** Returns a feed's samples, oldest first. */
 export const samplesOf = ({ answers }: Facts, want: string): readonly StatsSample[] =>
   (answers[want] ?? []) as readonly StatsSample[];
 
@@ -93,8 +93,8 @@ export const rowsOf = (facts: Facts, want: string): readonly ViewRow[] =>
   (viewOf(facts, want)?.rows ?? []).filter((row) => typeof row !== 'string');
 
 /**
- * Why the data of these wants may be old; '' when it is current. Missing measurements do not count, because they are
- * drawn as dashes.
+ * Returns why these feeds may be stale, or '' if they are current. Stats errors are ignored, because missing samples
+ * are drawn as dashes.
  */
 export function problemOf({ problems }: Facts, wants: readonly Want[]): string {
   return (

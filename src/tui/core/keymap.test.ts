@@ -1,4 +1,4 @@
-/** The keys: each has one meaning, changes that make no sense are refused. */
+/** Tests that each key has one meaning and that invalid bindings are rejected. */
 
 import { describe, expect, test } from 'vitest';
 import { type ActionId, actionIds, actions } from './actions.ts';
@@ -13,7 +13,7 @@ const at = (kind: ResourceKind, key: string, changes: KeyChanges = {}) =>
     keymapOf(changes).keymap.keysOf,
   ).get(key);
 
-/** Actions that mean the same on different things, and so may share a key. */
+/** Equivalent actions on different resources, which may share a key. */
 const meanings: Readonly<Record<string, readonly ActionId[]>> = {
   'copy the name': ['copy', 'copyCell'],
   'open a shell in a pane': ['shell', 'hostShell'],
@@ -41,7 +41,7 @@ test('each key has one meaning', () => {
   expect(twice).toEqual([]);
 });
 
-test('no default key hides an action of a thing', () => {
+test('no default key shadows a resource action', () => {
   const hidden = actionIds.flatMap((id) =>
     kindsWith(id).flatMap((kind) =>
       actions[id].keys.filter((key) => at(kind, key) !== id).map(() => `${kind} ${id}`),
@@ -50,7 +50,7 @@ test('no default key hides an action of a thing', () => {
   expect(hidden).toEqual([]);
 });
 
-describe('changes of the operator', () => {
+describe('custom key bindings', () => {
   test.each<[KeyChanges, ResourceKind, string, ActionId | undefined]>([
     [{ scale: ['f5'], shell: ['f5'] }, 'service', 'f5', 'scale'],
     [{ scale: ['f5'], shell: ['f5'] }, 'instance', 'f5', 'shell'],
@@ -63,11 +63,11 @@ describe('changes of the operator', () => {
     [{ appDown: ['z'] }, 'application', 'z', 'appDown'],
     [{ standbyOff: ['S'] }, 'volume', 'S', 'standbyOff'],
     [{ moveVolume: ['m'], volumeMetrics: ['M'] }, 'volume', 'm', 'moveVolume'],
-  ])('%j of release 0.2.0 still holds on a %s', (changes, kind, key, action) => {
+  ])('%j from release 0.2.0 still works on a %s', (changes, kind, key, action) => {
     expect([keymapOf(changes).problems, at(kind, key, changes)]).toEqual([[], action]);
   });
 
-  test('are refused with the reason when they make no sense; the default stays', () => {
+  test('rejects invalid bindings with a reason and keeps the default', () => {
     const { keymap, problems } = keymapOf({ scael: ['x'], up: ['f5'], down: ['f5'] });
     expect(problems).toEqual([
       expect.stringContaining('scael'),
@@ -76,7 +76,7 @@ describe('changes of the operator', () => {
     expect(keymap.keysOf('down')).toEqual(['down', 'j']);
   });
 
-  test('may move the prefix of the consoles, to a key that no program is typed to with', () => {
+  test('allows changing the console prefix, but only to a supported Ctrl combination', () => {
     expect(keymapOf({ panes: ['ctrl-^', 'f9'] }).keymap.keysOf('panes')).toEqual(['ctrl-^', 'f9']);
     for (const panes of [[], ['p'], ['f9'], ['ctrl-m'], ['ctrl-left']]) {
       const { keymap, problems } = keymapOf({ panes });

@@ -1,4 +1,4 @@
-/** The keys of each action: the defaults with the operator's changes. A key that the operator chose beats a default. */
+/** Key bindings: the defaults merged with the operator's overrides, which take precedence. */
 import { type ActionId, actionIds, actions } from './actions.ts';
 import { controlByteOf } from './screen/key.ts';
 import type { PageKind } from './subject.ts';
@@ -54,7 +54,7 @@ export const formerKeys: Readonly<Partial<Record<ActionId, string>>> = {
 
 const acts = (action: ActionId, page: PageKind): boolean => actions[action].pages?.includes(page) ?? true;
 
-/** When two actions have the same key, that of the page comes before one that works everywhere. */
+/** When two actions share a key, the page-specific one takes precedence over the global one. */
 const rank = (action: ActionId): number => (actions[action].pages === undefined ? 1 : 0);
 
 export function keymapOf(changes: KeyChanges = {}): { keymap: Keymap; problems: readonly string[] } {
@@ -76,15 +76,13 @@ export function keymapOf(changes: KeyChanges = {}): { keymap: Keymap; problems: 
   return { keymap: { keysOf: (action) => keys.get(action) ?? [] }, problems };
 }
 
-/** The first key of `panes` is the prefix of the panes. It must be a key that can lead out of a console. */
+/** The first key of `panes` is the pane prefix, so it must be a key that can be intercepted inside a console. */
 function prefixProblem(action: ActionId, [first]: readonly string[]): string | undefined {
   if (action !== 'panes' || (first !== undefined && controlByteOf(first) !== undefined)) return undefined;
   return `panes: the first key listed is the prefix for console shortcuts, so it must be a Ctrl combination such as ctrl-^ (got ${first ?? 'none'})`;
 }
 
-/**
- * Names another action for which the operator chose the same key on the same page.
- */
+/** Returns an error if the operator bound the same key to another action on the same page. */
 function clashOf(keys: ReadonlyMap<ActionId, readonly string[]>, action: ActionId): string | undefined {
   for (const key of (keys.get(action) ?? []).filter((one) => isChosen(action, one))) {
     for (const other of actionIds) {
@@ -107,11 +105,14 @@ function clashOf(keys: ReadonlyMap<ActionId, readonly string[]>, action: ActionI
 
 const isChosen = (action: ActionId, key: string): boolean => !actions[action].keys.includes(key);
 
-/** On their rows, these two had their keys also in release 0.2.0, whose printed keymap names `shell: [s]` too. */
+/**
+ * These two actions already won their keys on their rows in release 0.2.0, even though its printed keymap also lists
+ * `shell: [s]`.
+ */
 export const hasKeptKey = (action: ActionId | undefined): boolean =>
   action === 'scale' || action === 'backUp';
 
-/** Which of these actions each key means. The earlier action gets a key that two have. */
+/** Maps keys to the offered actions. On a tie, the earlier action wins. */
 export function bind(offered: Iterable<ActionId>, keysOf: Keymap['keysOf']): ReadonlyMap<string, ActionId> {
   const bound = new Map<string, ActionId>();
   for (const action of offered) {

@@ -1,4 +1,4 @@
-/** The usual things that a key does. */
+/** Common key handlers. */
 
 import { commandText } from '../../base/core/advice.ts';
 import type { Does, Effect, Page } from './page.ts';
@@ -9,7 +9,7 @@ export const copies =
   (text: string, what = text) =>
   (): readonly Effect[] => [{ do: 'copy', text, what }];
 
-/** Begins a command, which the operator completes. */
+/** Prefills the command prompt for the operator to complete. */
 export const prompts = (text: string) => (): readonly Effect[] => [{ do: 'prompt', text }];
 
 export const warn = (text: string, hint?: string): readonly Effect[] => [

@@ -1,4 +1,4 @@
-/** Which instances a request for output is about. */
+/** Tests which instances a log request matches. */
 import { expect, test } from 'vitest';
 import { buildActual } from '../../../test/kit/builders.ts';
 import { isAsked, type LogRequest } from './log-request.ts';

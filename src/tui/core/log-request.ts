@@ -24,7 +24,7 @@ export function instanceStateNote(instance: ActualLrp): string {
 export const mayHaveWritten = (instance: ActualLrp): boolean =>
   instance.crashCount > 0 && !neverRan(lastCrash(instance));
 
-/** Which output a logs page wants. */
+/** Specifies which output a logs page shows. */
 export interface LogRequest {
   /** An LRP means all of its instances, also new ones. An instance is `web/0`, and a task is its guid. */
   readonly target: { readonly lrp: string } | { readonly instance: string } | { readonly task: string };
@@ -34,11 +34,11 @@ export interface LogRequest {
   readonly application?: string | undefined;
   /** Only this sidecar. Absent: all containers. */
   readonly sidecar?: string | undefined;
-  /** Only instances that run this definition. During an update, an instance and its replacement have one name. */
+  /** Only instances that run this definition. During an update, an instance and its replacement share a name. */
   readonly definition?: number | undefined;
-  /** How many of the last lines of each instance to begin with. */
+  /** Number of recent lines to load initially per instance. */
   readonly tail: number;
-  /** For a pane: follows fewer instances, stops a flood of lines, and leaves out unneeded notes. */
+  /** For panes: follows fewer instances, limits log floods and omits nonessential notes. */
   readonly isBrief?: true | undefined;
   /** Nothing older than this, in milliseconds since 1970. */
   readonly since?: number | undefined;
@@ -46,21 +46,21 @@ export interface LogRequest {
   readonly previous: boolean;
 }
 
-/** Whether the request is about this instance of its LRP. */
+/** Whether the request matches this instance of its LRP. */
 export function isAsked({ target, definition }: LogRequest, instance: ActualLrp): boolean {
   if (definition !== undefined && (instance.definition ?? 1) !== definition) return false;
   return !('instance' in target) || target.instance === instanceName(instance.guid, instance.index);
 }
 
-// A logs page keeps its lines when its feed starts again, because somebody returned to it or refreshed everything. The
-// functions below ask for what was written meanwhile, and drop lines that come a second time.
+// A logs page keeps its lines when its feed restarts after navigation or a refresh. The functions below request the
+// missed lines and drop duplicates.
 
-/** Lines of different cells arrive a little out of order. So the last seconds are read a second time. */
+/** Lines from different cells arrive slightly out of order, so the last few seconds are reread. */
 const overlapMs = 10_000;
-/** As many lines as the page can keep. In practice the time limits them. */
+/** The page's buffer capacity. In practice, `since` is the tighter limit. */
 const resumeLines = 100_000;
 
-/** For each source, the time of its newest line and all texts that it wrote at that time. */
+/** For each source, the timestamp of its newest line and the text of every line with that timestamp. */
 export type LogResume = ReadonlyMap<string, { readonly at: number; readonly texts: ReadonlySet<string> }>;
 
 export function resumeOf(buffer: LogBuffer): LogResume {
@@ -74,7 +74,7 @@ export function resumeOf(buffer: LogBuffer): LogResume {
   return newest;
 }
 
-/** A request that leaves no gap after the lines that are there. Without any lines it stays the same. */
+/** Returns a request that resumes after the buffered lines without a gap. Unchanged if the buffer is empty. */
 export function requestAfter(request: LogRequest, buffer: LogBuffer): LogRequest {
   let newest = Number.NEGATIVE_INFINITY;
   for (const { at, stream } of linesOf(buffer)) if (stream !== 'note') newest = Math.max(newest, at);
@@ -82,9 +82,7 @@ export function requestAfter(request: LogRequest, buffer: LogBuffer): LogRequest
   return { ...request, since: newest - overlapMs, tail: resumeLines };
 }
 
-/**
- * The lines that are really new. Once a source has written something newer than `resume` knows, all its lines are new.
- */
+/** Filters out duplicate lines. Once a source is past its `resume` timestamp, all its lines are new. */
 export function freshLines(
   resume: LogResume,
   lines: readonly LogLine[],

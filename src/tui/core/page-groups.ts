@@ -37,5 +37,5 @@ export const scrolled: Group = [
 ];
 export const texts: Group = ['text', 'instance', 'task', 'drain', 'logs'];
 
-/** The action belongs to rows and things, and to no page. */
+/** For actions that belong to rows and resources rather than to a page. */
 export const ofRows: Group = [];

@@ -1,7 +1,7 @@
 /**
- * The interface between pages and the rest of the terminal UI. A page is a value: it says which data it wants, answers
- * an event with its next value and with effects, and draws itself. It does no I/O. Dialogs are pages that are drawn
- * over another one.
+ * The interface between pages and the rest of the terminal UI. A page is an immutable value that declares the data it
+ * needs, handles an event by returning its next value and effects, and draws itself. It does no I/O. A dialog is a page
+ * drawn over another.
  */
 
 import type { ConsoleInfo } from '../../api/cells/console-shapes.ts';
@@ -42,7 +42,7 @@ import type { EndedUpdate } from './updates/running.ts';
 export type Want =
   | { readonly kind: 'view'; readonly id: string; readonly query: ViewQuery }
   | {
-      /** Asks a route at once, and again `everyMs` after each answer. */
+      /** Calls a route immediately, and again `everyMs` after each response. */
       readonly kind: 'poll';
       readonly id: string;
       readonly route: RouteName;
@@ -51,13 +51,13 @@ export type Want =
     }
   | { readonly kind: 'stats'; readonly id: string; readonly target: StatsTarget }
   | { readonly kind: 'logs'; readonly id: string; readonly request: LogRequest }
-  /** Answers once. */
+  /** A one-off query of stored logs. */
   | { readonly kind: 'storedLogs'; readonly id: string; readonly ask: StoredAsk }
   /** Events as they happen, of one subject or of all. The last 50 come first. */
   | { readonly kind: 'events'; readonly id: string; readonly subject?: string | undefined }
-  /** The forwards of this UI, as an answer. */
+  /** This UI's port forwards, delivered as `answer` data. */
   | { readonly kind: 'forwards'; readonly id: string }
-  /** The console sessions on the cells that hold the subject, or on all cells. The cells are asked again and again. */
+  /** Polls the console sessions on the subject's cells, or on all cells. */
   | { readonly kind: 'consoles'; readonly id: string; readonly subject?: Subject | undefined };
 
 export type StatsTarget =
@@ -69,28 +69,31 @@ export type Data =
   | { readonly kind: 'view'; readonly message: ViewMessage }
   | { readonly kind: 'answer'; readonly value: unknown }
   | { readonly kind: 'stats'; readonly sample: StatsSample }
-  /** `anew`: the feed has started again, and sends the earlier lines a second time. */
+  /** `anew` means that the feed restarted and is resending earlier lines. */
   | { readonly kind: 'logs'; readonly lines: readonly LogLine[]; readonly anew?: boolean }
   | { readonly kind: 'storedLogs'; readonly answer: StoredAnswer }
   | { readonly kind: 'events'; readonly events: readonly (ClusterEvent & { readonly id: string })[] }
   | {
       readonly kind: 'consoles';
       readonly consoles: readonly ConsoleInfo[];
-      /** Cells that did not answer, and their reasons. */
+      /** Cells that did not respond, with the reasons. */
       readonly silent: readonly { readonly cell: string; readonly reason: string }[];
       /** Sessions that are open in panes here. */
       readonly own: readonly string[];
     }
-  /** The feed has broken, and is started again automatically. The page keeps what it shows, and says how old it is. */
+  /** The feed failed and restarts automatically. The page keeps its data and shows its age. */
   | { readonly kind: 'broken'; readonly error: ErrorBody };
 
 export type PageEvent =
-  /** Somebody pressed a bound key or typed a command. The page gets only actions that it names in `actions`. */
+  /** A bound key was pressed or a command was typed. A page only receives the actions it lists in `actions`. */
   | { readonly kind: 'action'; readonly action: ActionId }
   /** A key that has no action on this page. Dialogs use it as typed text. */
   | { readonly kind: 'key'; readonly key: Key }
   | { readonly kind: 'paste'; readonly text: string }
-  /** A click or a drag, never the wheel. The position counts from the top left of the page. `control`: see `Click`. */
+  /**
+   * A click or drag, never the wheel. The position is relative to the page's top left corner. For `control`, see
+   * `Click`.
+   */
   | {
       readonly kind: 'mouse';
       readonly mouse: Mouse;
@@ -101,30 +104,29 @@ export type PageEvent =
   /** The result of the effect with that id. */
   | { readonly kind: 'answer'; readonly id: string; readonly value: unknown }
   | { readonly kind: 'failed'; readonly id: string; readonly error: ErrorBody }
-  /** The filter has changed. Also sent while somebody is typing it after `/`. */
+  /** The filter changed. Also sent while it is being typed after `/`. */
   | { readonly kind: 'filter'; readonly text: string }
   | { readonly kind: 'resized' }
   /** The page is on top again, because a dialog was closed or the operator went back. */
   | { readonly kind: 'shown' }
-  /** Another page was in front, so the feeds of this list have rested. Its data is old until they answer. */
+  /** The list's feeds were paused while another page was in front. Its data is stale until they respond. */
   | { readonly kind: 'resumed' }
   /** Sent once a second while the page is on top. */
   | { readonly kind: 'tick' };
 
 /**
- * Something that a page asks for once. The page chooses the `id`, and the answer carries it. A page that is closed gets
- * no answer.
+ * A one-off request from a page. The page chooses the `id`, which the response echoes. Closed pages get no response.
  */
 export type Effect =
   | { readonly do: 'open'; readonly page: Page }
   | { readonly do: 'replace'; readonly page: Page }
   | { readonly do: 'back' }
   | { readonly do: 'dialog'; readonly dialog: Page }
-  /** Closes the dialog that asks for this. */
+  /** Closes the dialog that returned this effect. */
   | { readonly do: 'close' }
   | CallEffect
   | FindEffect
-  /** Answers after `ms` milliseconds. */
+  /** Responds after `ms` milliseconds. */
   | { readonly do: 'wait'; readonly id: string; readonly ms: number }
   | {
       readonly do: 'flash';
@@ -132,43 +134,45 @@ export type Effect =
       readonly text: string;
       readonly hint?: string | undefined;
     }
-  /** Copies the text to the clipboard of the operator's terminal, by OSC 52. The message names `what` was copied. */
+  /** Copies text to the terminal's clipboard using OSC 52. `what` describes it in the confirmation message. */
   | { readonly do: 'copy'; readonly text: string; readonly what: string }
   /** Opens a shell in an instance, or the program `args`, in a pane or on the whole screen. */
   | {
       readonly do: 'console';
-      /** With it, the end of the command in the pane is the answer. */
+      /** If set, the page gets a response when the command in the pane exits. */
       readonly id?: string;
       readonly open: ConsoleRequest;
       /** More consoles, to be opened side by side with this one. */
       readonly beside?: readonly ConsoleRequest[] | undefined;
     }
-  /** Goes to the pane that has this session. */
+  /** Focuses the pane with this session. */
   | { readonly do: 'focusConsole'; readonly session: string }
-  /** Ends a console session on its cell. The answer comes when it has ended. */
+  /** Ends a console session on its cell, and responds once it has ended. */
   | { readonly do: 'endConsole'; readonly id: string; readonly session: string }
-  /** A message says how it went. With `id`, the page gets an answer, and only the page gets a refusal. */
+  /**
+   * Starts a port forward and shows the outcome. With `id`, the page gets a response, and errors go only to the page.
+   */
   | { readonly do: 'forward'; readonly id?: string; readonly request: ForwardRequest }
   | { readonly do: 'endForward'; readonly local: number }
-  /** Opens the text in the operator's editor. The answer is the saved text, or `undefined` when nothing was changed. */
+  /** Opens the text in the operator's editor. Responds with the saved text, or `undefined` if it is unchanged. */
   | { readonly do: 'edit'; readonly id: string; readonly text: string; readonly suffix: string }
-  /** Writes a file into the directory of dumps. The answer is its path. */
+  /** Writes a file to the dumps directory and responds with its path. */
   | { readonly do: 'save'; readonly id: string; readonly name: string; readonly text: string }
   | { readonly do: 'setting'; readonly change: Partial<Settings> }
-  /** Puts a command into the last line. The operator can change it before Enter runs it. */
+  /** Prefills the command prompt. The operator can edit the command before running it. */
   | { readonly do: 'prompt'; readonly text: string }
   /** Runs a command line, as if it were typed after `:`. */
   | { readonly do: 'command'; readonly line: string }
-  /** Does an action, as if its key were pressed. The help page uses this. */
+  /** Triggers an action as if its key had been pressed. Used by the help page. */
   | { readonly do: 'action'; readonly action: ActionId }
-  /** Goes to the cluster of another context, and closes everything of this one. */
+  /** Switches to another context, closing everything from the current cluster. */
   | { readonly do: 'context'; readonly name: string }
   | { readonly do: 'suspend' }
   | { readonly do: 'quit' };
 
 export type FlashLevel = 'info' | 'warn' | 'error';
 
-/** Asks what typed names mean. The answer has a `Thing` for each. */
+/** Resolves typed names. The response has a `Resource` for each. */
 export interface FindEffect {
   readonly do: 'find';
   readonly id: string;
@@ -176,17 +180,17 @@ export interface FindEffect {
   readonly question: NameQuestion;
 }
 
-/** One call of the API. */
+/** An API call. */
 export interface CallEffect {
   readonly do: 'call';
   readonly id: string;
   readonly route: RouteName;
   readonly input: unknown;
-  /** The call changes the cluster. Read-only mode refuses it. */
+  /** Whether the call modifies the cluster. Such calls are rejected in read-only mode. */
   readonly changes: boolean;
 }
 
-/** Makes an API call. The compiler checks the input against the route. */
+/** Creates an API call effect, with the input type-checked against the route. */
 export function call<N extends RouteName>(
   id: string,
   route: N,
@@ -196,12 +200,12 @@ export function call<N extends RouteName>(
   return { do: 'call', id, route, input, changes };
 }
 
-/** Makes a want that asks a route again and again. The compiler checks the input against the route. */
+/** Creates a `Want` that polls a route, with the input type-checked against the route. */
 export function poll<N extends RouteName>(id: string, route: N, input: RouteInput<N>, everyMs: number): Want {
   return { kind: 'poll', id, route, input, everyMs };
 }
 
-/** Makes a want for the first rows of a list that the server sorts. */
+/** Creates a `Want` for the first rows of a server-sorted list. */
 export function viewWant(id: string, query: Omit<ViewQuery, 'window'>, count = windowRowsMax): Want {
   return { kind: 'view', id, query: { ...query, window: { start: 0, count } } };
 }
@@ -221,11 +225,11 @@ export interface ConsoleRequest {
   readonly task?: boolean | undefined;
   /** Opens a shell on the host of the cell `target`, not in a container. */
   readonly host?: boolean | undefined;
-  /** The program to run. Absent: the best shell that the container has. */
+  /** The program to run. Defaults to the best shell available in the container. */
   readonly args?: readonly string[] | undefined;
   /** `command` runs `skep` itself with `args`, on this machine. */
   readonly kind: 'shell' | 'attach' | 'command';
-  /** An existing session to return to. With `watch`, it is only shown. */
+  /** An existing session to reattach to. With `watch`, it is view-only. */
   readonly session?: string | undefined;
   readonly watch?: boolean | undefined;
   /** Uses the whole screen instead of a pane. */
@@ -235,10 +239,10 @@ export interface ConsoleRequest {
 /** What the operator can change while the UI runs. Those marked "Saved" are written to the state file. */
 export interface Settings {
   readonly readOnly: boolean;
-  /** Logs, charts and reasons show this moment, and nothing can be changed. Absent: now. */
+  /** If set, logs, charts and explanations show this point in time, and changes are disabled. */
   readonly at?: Millis | undefined;
   readonly theme: string;
-  /** How times are written: as an age, by this host's clock, or in UTC. */
+  /** How times are displayed: as an age, in local time or in UTC. */
   readonly times: 'age' | 'local' | 'utc';
   /** Shows all columns, even if they do not fit. The table then scrolls sideways. */
   readonly wide: boolean;
@@ -251,7 +255,7 @@ export interface Settings {
 }
 
 export interface ViewSettings {
-  /** Ids of the columns, in order. Absent: as in api/views/view-columns.ts. */
+  /** Column IDs in display order. The defaults are in api/views/view-columns.ts. */
   readonly columns?: readonly string[] | undefined;
   readonly sort?: { readonly column: string; readonly descending: boolean } | undefined;
 }
@@ -261,11 +265,11 @@ export interface Connection {
   readonly server: string;
   readonly state: 'connecting' | 'connected' | 'lost';
   readonly since: Millis;
-  /** Why the UI has no connection, or why the data of the server may be old; '' when all is well. */
+  /** Why the UI is disconnected or the server's data may be stale. Empty when healthy. */
   readonly reason: string;
 }
 
-/** What a page knows about its surroundings when it answers an event. */
+/** The context available to a page when it handles an event. */
 export interface PageContext {
   readonly now: Millis;
   /** See `DrawContext`. */
@@ -278,7 +282,7 @@ export interface PageContext {
   readonly connection?: Connection | undefined;
   /** The newest status of the cluster; absent before the first answer. */
   readonly status?: Status | undefined;
-  /** How updates have ended while the UI was open, the newest last. */
+  /** The outcomes of updates that finished while the UI was open, oldest first. */
   readonly ended?: readonly EndedUpdate[] | undefined;
 }
 
@@ -297,7 +301,7 @@ export interface DrawContext extends PageContext {
   readonly keysOf?: ((action: ActionId) => readonly string[]) | undefined;
 }
 
-/** Line charts of blessed-contrib behind one wrapper (src/tui/blessed/charts.ts). */
+/** A wrapper around blessed-contrib's line charts (src/tui/blessed/charts.ts). */
 export interface Charts {
   /**
    * Draws the chart, but not its title. Returns false when the canvas is too small or there are no values. The page
@@ -318,17 +322,17 @@ export interface LineChart {
   readonly from: string;
   readonly to: string;
   readonly max?: number | undefined;
-  /** How a value on the y axis is written. */
+  /** Formats a y-axis value. */
   readonly format: (value: number) => string;
 }
 
-/** The answer of a page to an event: its next value, and the effects that it asks for. */
+/** The result of handling an event: the page's next value and any effects. */
 export interface Turn {
   readonly page: Page;
   readonly effects?: readonly Effect[] | undefined;
 }
 
-/** What a key does. A text says why it does nothing now; such a key has no hint. */
+/** A key handler, or a string explaining why the key is disabled. Disabled keys get no hint. */
 export type Does = (() => readonly Effect[]) | string;
 export type Keys = Readonly<Partial<Record<ActionId, Does>>>;
 
@@ -336,69 +340,71 @@ export type Keys = Readonly<Partial<Record<ActionId, Does>>>;
 export interface Row extends ViewRow {
   readonly severity?: Severity | undefined;
   readonly resource?: Resource | undefined;
-  /** For completion, if it has no thing. */
+  /** The name used for completion if the row has no resource. */
   readonly name?: string;
-  /** Actions besides those of its thing. */
+  /** Actions in addition to those of the row's resource. */
   readonly keys?: Keys;
-  /** The key of the row above it in a tree. */
+  /** The key of the parent row in a tree. */
   readonly parent?: string | undefined;
   /** The style of its name while it is healthy. */
   readonly role?: Role;
-  /** The colour of its meters. Absent: by their level. */
+  /** The colour of the row's meters. By default, it depends on their level. */
   readonly meterRole?: Role;
   /** The tree lines that are drawn over its indentation. */
   readonly guide?: string;
-  /** It begins folded, and its children are asked for when it is unfolded. */
+  /** The row starts collapsed, and its children are loaded when it is expanded. */
   readonly isLazy?: true;
-  /** By column: what to sort by, where the value is a text such as `38M`. */
+  /** Sort values by column, for formatted values such as `38M`. */
   readonly order?: Readonly<Record<string, number | undefined>>;
-  /** For the pane. */
+  /** The lines to show in the details pane. */
   details?(): readonly TextLine[];
 }
 
-/** What a list tells the panes beside it. */
+/** What a list exposes to its adjacent panes. */
 export interface Outline {
   /** The row under the cursor; undefined while it is not loaded. */
   readonly row: Row | undefined;
   readonly hasBroken?: boolean;
-  /** How many screen rows the whole list needs. 0 when it is empty, undefined while nobody knows. */
+  /** Screen rows needed for the whole list: 0 if it is empty, undefined until it has loaded. */
   readonly rows: number | undefined;
 }
 
 export interface Page {
   readonly kind: PageKind;
   /**
-   * Tells this page from others of its kind, such as `instances(web)`. Also the name of the file when the page is
+   * Distinguishes this page from others of its kind, such as `instances(web)`. Also the file name when the page is
    * saved.
    */
   readonly crumb: string;
-  /** Shown at the right of the tabs, such as `instances of web`. The list of a tab does not show it. */
+  /** Shown to the right of the tabs, such as `instances of web`. Hidden for a tab's own list. */
   readonly title: string;
   /** The current filter, as typed. */
   readonly filter: string;
-  /** Shown behind the title: which part is visible, such as `/shop 2 of 15`. Absent: only the filter is shown. */
+  /** Status text shown after the title, such as `/shop 2 of 15`. By default, only the filter is shown. */
   place?(context: PageContext): string;
   /** Why `/` does nothing here, and what to press instead. Absent when the page has a filter. */
   readonly noFilter?: string | undefined;
-  /** True while the page needs letters as text, for example in a field of a dialog. Then letters do no actions. */
+  /** True while the page takes text input, such as in a dialog field. Letters then do not trigger actions. */
   readonly typing: boolean;
   readonly wants: readonly Want[];
   /** The actions that are possible now, in the order of the hints. */
   actions(context: PageContext): readonly ActionId[];
-  /** What the page or its selected row is about. Its actions work here, unless `actions` or `keys` name them. */
+  /**
+   * The resource of the page or its selected row. Its actions are available unless `actions` or `keys` override them.
+   */
   readonly resource?: Resource | undefined;
   readonly marked?: readonly Resource[] | undefined;
   /** The actions of the selected row that do not change the page. */
   readonly keys?: Keys | undefined;
-  /** Other hints for keys that do something unusual on this page. */
+  /** Hint overrides for keys that behave differently on this page. */
   readonly hintWords?: Readonly<Partial<Record<ActionId, string>>> | undefined;
-  /** Actions without a hint, because now they would only say why they are impossible. */
+  /** Actions whose hints are hidden because they are currently unavailable. */
   readonly quiet?: readonly ActionId[] | undefined;
-  /** Keys that the page handles itself, for the line of keys: `['Tab', 'choose']`. */
+  /** Hints for keys that the page handles itself: `['Tab', 'choose']`. */
   readonly ownKeys?: readonly (readonly [key: string, does: string])[] | undefined;
   on(event: PageEvent, context: PageContext): Turn;
   draw(canvas: Canvas, context: DrawContext): void;
-  /** The `skep` command that does or shows the same as the page or its selected row. */
+  /** The `skep` command equivalent to the page or its selected row. */
   command(context: PageContext): string;
   /** The page as lines without a frame, for Ctrl-S and `--plain`. Escape them before they reach the terminal. */
   lines(context: PageContext): readonly string[];

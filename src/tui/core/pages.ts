@@ -1,4 +1,4 @@
-/** The functions that make pages. Pages use this table to open each other, and do not import each other. */
+/** Page factories. Pages open each other through this table instead of importing each other. */
 
 import type { StoryQuestion } from '../../api/timeline/story-command.ts';
 import type { DefinitionView, RolloutView } from '../../api/updates/rollout-routes.ts';
@@ -15,9 +15,9 @@ export interface ListRequest {
   readonly scope?: NonNullable<ViewQuery['scope']> | undefined;
   /** The text after `/`. */
   readonly filter?: string | undefined;
-  /** Key of the first row under the cursor. */
+  /** Key of the initially selected row. */
   readonly cursor?: string | undefined;
-  /** The order at first. */
+  /** The initial sort order. */
   readonly sort?: ViewQuery['sort'];
 }
 
@@ -33,7 +33,7 @@ export interface PageFactories {
   cell(id: string): Page;
   instance(subject: InstanceSubject): Page;
   task(guid: string): Page;
-  /** A description of the subject, as text that stays current. */
+  /** A live text description of the subject. */
   describe(subject: Subject): Page;
   /** The records of the subject as YAML or JSON. The action `raw` switches between them. */
   raw(subject: Subject): Page;
@@ -41,17 +41,16 @@ export interface PageFactories {
   tree(subject?: Subject): Page;
   /** Why the subject does not run, or why it runs where it runs. For a cell: what cannot be placed there. */
   why(subject: Subject): Page;
-  /** The same for every kind of thing. */
+  /** Like `why`, but for any kind of resource. */
   reasons(resource: Resource): Page;
-  /** What happened at a time. */
+  /** The timeline around a point in time. */
   story(question: StoryQuestion): Page;
-  /** The same text about several subjects, one below the other. */
+  /** The same view of several subjects, stacked on one page. */
   several(what: 'describe' | 'raw' | 'why', subjects: readonly Subject[]): Page;
   /**
-   * The instances of a service, and where a connection to it ends.
+   * A service's instances and the trace of a connection to it.
    * @param to such as `db:5432`
-   * @param from the
-   * application of the program that connects
+   * @param from the client's application
    */
   service(guid: string, to: string, from: string): Page;
   /** Charts of the last hour, day or month. */
@@ -67,7 +66,7 @@ export interface PageFactories {
 
   /** The images of one cell, or of all. */
   images(cell?: string): Page;
-  /** The routes to these LRPs. None: all routes. */
+  /** The routes to these LRPs, or all routes if `guids` is empty. */
   routes(guids: readonly string[], filter?: string): Page;
   /** The services, instances and volumes of an application. */
   application(name: string): Page;
@@ -80,17 +79,17 @@ export interface PageFactories {
   // Dialogs: pages of kind `dialog`, opened with the effect `dialog`. They always get at least one target, and all
   // targets have the same kind.
   /**
-   * Takes LRPs. `amount` is the text after `:scale web`, such as `5`, `+2`, `-1` or `x2`. Absent: the field begins with
-   * the current number.
+   * Scales LRPs. `amount` is the text after `:scale web`, such as `5`, `+2`, `-1` or `x2`. It defaults to the current
+   * count.
    */
   scaleDialog(targets: readonly Target[], amount?: string): Page;
-  /** Takes LRPs or instances. */
+  /** Restarts LRPs or instances. */
   restartDialog(targets: readonly Target[]): Page;
-  /** Takes LRPs, and scales them to no instances. */
+  /** Scales LRPs to zero. */
   stopDialog(targets: readonly Target[]): Page;
   /** Removes LRPs, replaces instances, cancels or deletes tasks. */
   deleteDialog(targets: readonly Target[]): Page;
-  /** Takes cells. */
+  /** The targets are cells. */
   drainDialog(targets: readonly Target[]): Page;
   cordonDialog(targets: readonly Target[]): Page;
   uncordonDialog(targets: readonly Target[]): Page;
@@ -99,11 +98,11 @@ export interface PageFactories {
    * plan before it changes anything.
    */
   editDialog(target: Target): Page;
-  /** Asks for another image of an LRP. */
+  /** Prompts for an LRP's new image. */
   imageDialog(target: Target): Page;
   variableDialog(target: Target): Page;
   /** Updates an LRP to an earlier definition. */
   rollbackDialog(guid: string, to: number): Page;
-  /** Ends an update in progress, and returns to the definition before. */
+  /** Cancels an update in progress and rolls back to the previous definition. */
   abortDialog(guid: string, rollout: RolloutView): Page;
 }

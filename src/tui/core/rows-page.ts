@@ -1,4 +1,4 @@
-/** Makes a list whose rows come from answers of the API. */
+/** Creates a list whose rows are built from API responses. */
 import type { ListSpec, Source } from './lists/list-spec.ts';
 import { listPage } from './lists/view-page.ts';
 import type { Page } from './page.ts';
@@ -6,7 +6,7 @@ import type { PaneRoom } from './split/layout.ts';
 import { splitPage } from './split/split-page.ts';
 
 export interface RowsSpec<T> extends Source<T>, Omit<ListSpec, 'request' | 'source' | 'complete'> {
-  /** Absent: its rows have nothing to show in a pane. */
+  /** The size of the details pane. Omit if the rows have no details. */
   readonly pane?: PaneRoom;
 }
 

@@ -51,7 +51,7 @@ export type Subject =
   | { readonly kind: 'instance'; readonly guid: string; readonly index: number }
   | { readonly kind: 'task'; readonly guid: string };
 
-/** What charts of the past can be about. `instance` also stands for a whole LRP. */
+/** The subject of a metric history chart. `instance` also covers a whole LRP. */
 export interface MetricSubject {
   readonly kind: SeriesKind | 'task';
   readonly name: string;
@@ -84,14 +84,17 @@ export function seriesOf(subject: Subject): MetricSubject {
   return { kind: kinds[subject.kind], name: subjectName(subject) };
 }
 
-/** The instance that `web/2` names. Lists call an instance that is being replaced `web/2/suspect`; that works, too. */
+/**
+ * Parses an instance name such as `web/2`. Also accepts the form that lists use during replacement, such as
+ * `web/2/suspect`.
+ */
 export function instanceNamed(name: string): InstanceSubject | undefined {
   const [, guid, index] = /^([^/]+)\/(\d{1,9})(?:\/[a-z]+)?$/.exec(name) ?? [];
   if (guid === undefined || index === undefined) return undefined;
   return { kind: 'instance', guid, index: Number(index) };
 }
 
-/** The message, and after a colon what to do about it, if known. */
+/** Formats an error as `message: hint`, or just the message if there is no hint. */
 export function problemText({
   message,
   hint,
@@ -108,5 +111,5 @@ const stateNames: Readonly<Record<string, string>> = {
   UNPLACED: 'WAITING',
 };
 
-/** The word that people read for a state of the API. */
+/** Returns the display name of an API state. */
 export const stateName = (state: string): string => stateNames[state] ?? state;

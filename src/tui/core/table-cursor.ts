@@ -3,9 +3,9 @@ import type { ActionId } from './actions.ts';
 import { grouped } from './columns-format.ts';
 
 export interface Viewport {
-  /** Place of the cursor. The first row is 0. */
+  /** Zero-based index of the cursor row. */
   readonly at: number;
-  /** Place of the first visible row. */
+  /** Index of the first visible row. */
   readonly top: number;
 }
 
@@ -20,7 +20,7 @@ export function settled({ at, top }: Viewport, count: number, visible: number): 
   return { at: place, top: Math.max(0, Math.min(inSight, count - visible)) };
 }
 
-/** The position after a moving action; undefined when the action moves nothing. */
+/** Returns the position after a navigation action, or undefined for any other action. */
 export function moved(
   action: ActionId,
   { at, top }: Viewport,

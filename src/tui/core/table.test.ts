@@ -1,4 +1,4 @@
-/** A table draws only what is seen, lets nothing through that is not a glyph, and says more than colour says. */
+/** Tests that a table draws only visible rows, escapes unsafe characters and does not rely on colour alone. */
 
 import { describe, expect, test } from 'vitest';
 import { roleTheme } from '../../../test/kit/tui/screen-text.ts';
@@ -46,15 +46,15 @@ const draw = (table: TableView, size = { columns: 80, rows: 6 }, now: number = t
 };
 
 describe('rows', () => {
-  test('are asked for only when they are seen', () => {
+  test('are only requested when visible', () => {
     const asked: number[] = [];
     draw(view([], { count: 250_000, top: 1_000, rowAt: (place) => void asked.push(place) }));
     expect(asked).toEqual([1_000, 1_001, 1_002, 1_003, 1_004]);
   });
-  test('that have not come yet are told from empty ones', () => {
+  test('show a placeholder until they are loaded', () => {
     expect(frameText(draw(view([row('web/0'), undefined]))).split('\n')[2]).toBe('   …');
   });
-  test('with hostile names stay in their columns and bring no control character', () => {
+  test('with malicious names stay aligned and contain no control characters', () => {
     const names = [
       '\u001b]0;evil\u0007\u001b[2J',
       '🐝🐝🐝🐝',
@@ -69,7 +69,7 @@ describe('rows', () => {
     for (let y = 1; y <= names.length; y += 1)
       expect(frame.characters.slice(y * 80 + at, y * 80 + at + 7).join('')).toBe('RUNNING');
   });
-  test('say by a sign what is marked, what is bad and what has changed', () => {
+  test('use symbols to show that they are marked, unhealthy or changed', () => {
     const changes = new Map([['web/1', 0]]);
     const rows = [row('web/0'), row('web/1', { state: 'CRASHED', crashes: 12 })];
     const text = frameText(draw(view(rows, { changes, isMarked: (key) => key === 'web/1' })));
@@ -90,15 +90,15 @@ describe('the reason', () => {
     const table = view([row], { columns, severityOf });
     return frameText(draw(table, { columns: width, rows: 2 })).split('\n')[1] ?? '';
   };
-  test('takes the place of figures that a row does not have, or that do not count', () => {
+  test('replaces the metrics if they are missing or the row has failed', () => {
     expect(line(lrp('bad', {}))).toMatch(/^ ✗ web +0\/2 {8}a reason$/);
     expect(line(lrp('bad', metrics))).toMatch(/^ ✗ web +0\/2 {8}a reason$/);
     expect(line(lrp('ok', {}))).toMatch(/^ ✓ web +0\/2 {8}a reason$/);
   });
-  test('stands beside figures that count', () => {
+  test('appears beside the metrics of a row with a warning', () => {
     expect(line(lrp('warn', metrics))).toMatch(/^ ! web +0\/2 +31 +420M +57 {2}a reason$/);
   });
-  test('leaves the figures of a host in trouble', () => {
+  test('does not replace the metrics of an unhealthy host', () => {
     const host = {
       key: 'host-b',
       values: {
@@ -112,14 +112,14 @@ describe('the reason', () => {
     expect(line(host, hosts)).toMatch(/42% +- +98% .*disk 98% full$/);
     expect(line(host, hosts, 132)).toContain('━━━━╸──────  42%');
   });
-  test('and the name are the last to lose room', () => {
+  test('is kept with the name when a narrow table drops columns', () => {
     const text = line(lrp('warn', metrics), list, 50);
     expect(text).toMatch(/^ ! web +0\/2 .*a reason$/);
     expect(text).not.toContain('420M');
   });
 });
 
-test('a number is never cut, and a name is cut visibly', () => {
+test('never truncates a number, and truncates names with an ellipsis', () => {
   const rows = [row('a-name-that-is-far-longer-than-there-is-room-for/0', { crashes: 1_234_567 })];
   const contents = contentWidths(columns, [row('x', { crashes: 1_234_567 }), ...rows], {}, time);
   const text = frameText(draw(view(rows, { contents }), { columns: 60, rows: 3 }));
@@ -127,7 +127,7 @@ test('a number is never cut, and a name is cut visibly', () => {
   expect(text.includes('CRASHES')).toBe(text.includes('1.2M'));
 });
 
-test('an age is not cut when it grows and nothing comes meanwhile', () => {
+test('does not truncate an age that grows between updates', () => {
   const rows = [row('web/0', { since: time.now - 59_000 })];
   const contents = contentWidths(columns, rows, {}, time);
   expect(frameText(draw(view(rows, { contents })))).toContain('<1m');
@@ -135,7 +135,7 @@ test('an age is not cut when it grows and nothing comes meanwhile', () => {
   expect(frameText(later)).toContain(' 2m');
 });
 
-test('columns do not sway: widths only grow', () => {
+test('column widths never shrink', () => {
   const wide = contentWidths(columns, [row('a-rather-long-name/0')], {}, time);
   expect(contentWidths(columns, [row('b/0')], wide, time)).toEqual(wide);
 });
@@ -147,15 +147,15 @@ test.each([
   [{ at: 5, top: 5 }, 0, 10, { at: 0, top: 0 }],
   [{ at: 3, top: 9 }, 4, 10, { at: 3, top: 0 }],
   [{ at: 1, top: 0 }, 9, 1, { at: 1, top: 1 }],
-])('%o among %i in %i rows settles at %o', (viewport, count, visible, wanted) => {
+])('settles %o with %i rows and %i visible at %o', (viewport, count, visible, wanted) => {
   expect(settled(viewport, count, visible)).toEqual(wanted);
 });
 
-test('what does not move says so', () => {
+test('moved returns undefined for a non-navigation action', () => {
   expect(moved('describe', { at: 0, top: 0 }, 10, 5)).toBeUndefined();
 });
 
-test('says which part of a list is seen, and nothing when that is all of it', () => {
+test('positionText shows the visible range, or nothing if all rows are visible', () => {
   const seen = { top: 11, visible: 23, matched: 250_000, total: 250_000 };
   expect(positionText(seen)).toBe('12-34 of 250,000');
   expect(positionText({ ...seen, matched: 1_204 })).toBe('12-34 of 1,204');
@@ -164,7 +164,7 @@ test('says which part of a list is seen, and nothing when that is all of it', ()
   expect(positionText({ ...seen, top: 0, matched: 15, total: 15 })).toBe('');
 });
 
-describe('a table of rows that are all here', () => {
+describe('a locally built table', () => {
   const names = ['alpha', 'beta', 'gamma', 'delta'];
   const rows = names.map((name) => ({ key: name, values: { name } }));
   const content = { columns: [localColumn('name', 'NAME', 1, [5, 20])], rows, none: '' };

@@ -1,6 +1,6 @@
 /**
- * Draws a table: each row has a sign, a name, and metrics, or the reason why there are no metrics. It asks only for the
- * visible rows, so a table of 250,000 rows costs as much as one of five.
+ * Draws a table whose rows have a status icon, a name, and either metrics or the reason they are missing. It only reads
+ * visible rows, so 250,000 rows cost the same as five.
  */
 import type { Severity, ViewColumn } from '../../api/views/view-columns.ts';
 import type { ViewRow } from '../../api/views/view-shapes.ts';
@@ -26,16 +26,16 @@ export interface TableView {
   readonly skip: number;
   readonly count: number;
   readonly top: number;
-  /** Place of the cursor; -1: no cursor. */
+  /** Index of the cursor row, or -1 for no cursor. */
   readonly at: number;
   /** Undefined while the row is not loaded. */
   rowAt(place: number): Row | undefined;
   isMarked(key: string): boolean;
-  /** How well the row is; the sign shows it. Absent: the rows have no sign. */
+  /** Returns the severity for a row's status icon. If omitted, rows have no icon. */
   readonly severityOf?: ((row: ViewRow) => Severity | undefined) | undefined;
-  /** The text of the column `why`; '' when there is nothing to say. Absent: the value of the row. */
+  /** Returns the text of the `why` column, or '' for none. Defaults to the row's own value. */
   readonly reasonOf?: ((row: ViewRow) => string) | undefined;
-  /** `true`: a reason that the row of the cursor cuts stands below in full. */
+  /** If true, the selected row's reason is shown in full below the table when it is truncated. */
   readonly explains?: boolean | undefined;
   /** Keys of the rows whose state has just changed. */
   readonly changes?: ReadonlyMap<string, unknown> | undefined;
@@ -46,7 +46,7 @@ export interface TableStyle extends TimeWriting {
   readonly theme: Theme;
 }
 
-/** Width of the cursor, the sign, and a blank, where a mark may stand. */
+/** Width of the cursor, the status icon and the mark indicator. */
 const gutter = 3;
 
 /** How many rows of the table fit on a canvas with this many rows. */
@@ -67,8 +67,8 @@ export function drawTable(canvas: Canvas, view: TableView, style: TableStyle): v
 const reasonRowsMax = 4;
 
 /**
- * The end of a long reason is often what helps. So that of the cursor's row stands in the last lines, if its row cuts
- * it. There it covers other rows only in a high list that continues below, and never the cursor.
+ * Draws the selected row's truncated reason at the bottom, since its end is often the useful part. It only covers other
+ * rows in a tall list that continues below, and never the cursor.
  */
 function drawWholeReason(
   canvas: Canvas,
@@ -100,17 +100,14 @@ function drawTitles(canvas: Canvas, view: TableView, placed: readonly PlacedColu
     const indent = isNumeric(column.format) && !isBar(at) ? width - widthOf(title) : 0;
     const end = canvas.text(gutter + x + indent, 0, title, attr);
     canvas.link(gutter + x + indent, end, 0, { control: `sort ${column.id}` });
-    // Behind every column is a blank, where the arrow fits.
+    // Every column is followed by a space, which fits the arrow.
     canvas.text(end, 0, arrow, theme.attr('key'));
   }
   const last = placed.at(-1)?.column;
   if (view.wide && last !== view.columns.at(-1)) canvas.text(canvas.columns - 1, 0, '>', theme.attr('key'));
 }
 
-/**
- * The direction as the operator reads it. The newest row has the smallest age, so the arrow of ages is the other way
- * round.
- */
+/** Returns the sort arrow. It is inverted for ages, because the newest row has the smallest age. */
 function sortArrow(sort: Sort, column: ViewColumn, { glyphs }: Theme): string {
   const rises = sort.descending === (column.format === 'age' && column.isMoment !== true);
   return rises ? glyphs.ascending : glyphs.descending;
@@ -139,7 +136,7 @@ function drawRow(
   const isMarked = view.isMarked(row.key);
   if (severity !== undefined) {
     const attr = theme.attr(severity);
-    // A warning or error sign keeps its colour in the row of the cursor.
+    // A warning or error icon keeps its colour in the selected row.
     canvas.text(
       1,
       0,
@@ -208,7 +205,7 @@ interface PlacedReason {
   readonly columns: number;
 }
 
-/** The reason stands in its own column. It also covers the metrics if the row has none, or if it is broken. */
+/** Positions the reason in its column, extending it over the metrics if they are missing or the row has failed. */
 function placedReason(
   view: TableView,
   row: ViewRow,
@@ -222,7 +219,7 @@ function placedReason(
   const first = placed.findIndex(({ column }) => givesWay(column));
   const metrics = first < 0 ? [] : placed.slice(first, to);
   const isUnknown = metrics.every(({ column }) => !givesWay(column) || row.values[column.id] == null);
-  // But the bars of a host stay, because its load is often the reason.
+  // Keep a host's bars, because its load is often the cause.
   const isReplaced = isUnknown || (severity === 'bad' && !metrics.some(({ column }) => column.bar === true));
   const from = text !== '' && metrics.length > 0 && isReplaced ? first : to;
   const before = placed[from - 1];
@@ -234,7 +231,7 @@ const isFigure = ({ format }: ViewColumn): boolean => format === 'percent' || fo
 
 const givesWay = (column: ViewColumn): boolean => isFigure(column) || column.givesWay === true;
 
-/** Draws a value, and returns the column behind it. */
+/** Draws a value and returns the column after it. */
 function drawValue(canvas: Canvas, row: ViewRow, at: PlacedColumn, style: TableStyle, attr: Attr): number {
   const { column, x, width } = at;
   const whole = valueText(row.values, column, style);

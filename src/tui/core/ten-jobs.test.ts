@@ -1,4 +1,4 @@
-/** What an operator does most, typed byte by byte: none of it may need more keys than in k9s, nor than it needs today. */
+/** Types common operator tasks byte by byte. None may take more keystrokes than in k9s, or than it does today. */
 import { expect, test } from 'vitest';
 import { driveTui, type TuiApp } from '../../../test/kit/tui/tui-app.ts';
 import { now, viewData } from '../../../test/kit/tui/tui-data.ts';
@@ -9,19 +9,19 @@ import type { ListRequest } from './pages.ts';
 
 interface Job {
   readonly job: string;
-  /** The cursor is on this row. */
+  /** The starting list and cursor row. */
   readonly from: ListRequest;
   readonly keys: string;
-  /** Not counted: the name of what is removed. */
+  /** The name typed to confirm a removal. Not included in the keystroke count. */
   readonly confirmation?: string;
-  /** Keys in k9s, from the operator who counted them. */
+  /** Keystrokes needed in k9s. */
   readonly k9s: number;
-  /** What is there when it is done. */
+  /** Returns the actual and expected results. */
   readonly done: (app: TuiApp) => readonly [is: unknown, wanted: unknown];
 }
 
 const crumb = ({ model }: TuiApp) => model.stack.at(-1)?.page.crumb;
-/** How much the server is asked to change. */
+/** Counts the mutating API calls. */
 const calls = ({ effects }: TuiApp) =>
   effects.filter((each) => 'effect' in each && each.effect.do === 'call' && each.effect.changes).length;
 const sortedBy = ({ model }: TuiApp) =>

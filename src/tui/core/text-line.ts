@@ -4,18 +4,18 @@ import type { Severity } from '../../api/views/view-columns.ts';
 import { isPlain, wrap } from './screen/text.ts';
 import type { Role } from './screen/theme.ts';
 
-/** A line with its role. `key` stands before the text, in its own column and colour. */
+/** A styled line. `key` appears before the text, in its own column and colour. */
 export interface TextLine {
   readonly text: string;
   readonly role?: Role | undefined;
   readonly key?: string | undefined;
   /** The line is part of a table. It is cut at the edge, never wrapped. */
   readonly table?: boolean | undefined;
-  /** Signs that replace a blank of the text, each with its own colour. Only for lines of tables. */
+  /** Coloured status icons drawn over spaces in the text. Only for table lines. */
   readonly signs?: readonly { readonly at: number; readonly severity: Severity }[] | undefined;
 }
 
-/** Breaks a line. Its later parts keep the indent, and stand behind an empty key. */
+/** Wraps a line. Continuation lines keep the indent and have an empty key. */
 export function wrapLine(line: TextLine, columns: number, keyColumns: number): readonly TextLine[] {
   const room = Math.max(10, columns - (line.key === undefined ? 0 : keyColumns));
   if (line.table === true || (line.text.length <= room && isPlain(line.text))) return [line];

@@ -1,4 +1,4 @@
-/** Pages of text: what their feeds bring, how they scroll, wrap, search and filter. */
+/** Tests text pages: feeds, scrolling, wrapping, search and filtering. */
 
 import { describe, expect, test } from 'vitest';
 import { drivePage } from '../../../test/kit/tui/page-driver.ts';
@@ -23,7 +23,7 @@ const many = (count: number): readonly TextLine[] =>
   Array.from({ length: count }, (_, i) => ({ text: `line ${i}${i % 10 === 7 ? ' Seven' : ''}` }));
 
 describe('scrolling', () => {
-  test('stops at both ends, and says how much is below', () => {
+  test('stops at both ends and shows how many lines are below', () => {
     const { act } = text(many(30));
     expect(act('up')[0]).toBe(' line 0');
     expect(act()[4]).toMatch(/25 more/);
@@ -33,7 +33,7 @@ describe('scrolling', () => {
     expect(act('pageUp')[0]).toBe(' line 21');
     expect(act('top')[0]).toBe(' line 0');
   });
-  test('sideways ends where the longest line does', () => {
+  test('stops horizontally at the end of the longest line', () => {
     const { act } = text([{ text: `${'x'.repeat(60)}END` }]);
     expect(act('right')[0]).toMatch(/^ x+…$/);
     for (let i = 0; i < 20; i += 1) act('right');
@@ -43,7 +43,7 @@ describe('scrolling', () => {
 });
 
 describe('finding', () => {
-  test('what was typed is highlighted and gone to, n and N go round', () => {
+  test('jumps to the first match, and n and N wrap around', () => {
     const { driver, act } = text(many(30));
     driver.send({ kind: 'filter', text: 'seven' });
     expect(act()[0]).toBe(' line 7 Seven');
@@ -65,15 +65,15 @@ describe('finding', () => {
     expect(driver.page.filter).toBe('');
     expect(driver.send({ kind: 'action', action: 'escape' })).toEqual([{ do: 'back' }]);
   });
-  test('a match in the name of a field counts', () => {
+  test('matches field names', () => {
     const { driver, act } = text([...many(9), { key: 'image', text: 'busybox' }]);
     driver.send({ kind: 'filter', text: 'IMAGE' });
     expect(act('highlight')[0]).toMatch(/^ image: +busybox$/);
   });
 });
 
-describe('what it draws', () => {
-  test('long values are wrapped beside their name, tables are cut', () => {
+describe('rendering', () => {
+  test('wraps long values beside their key and truncates tables', () => {
     const { act } = text([
       { key: 'a'.repeat(60), text: 'one two three four' },
       { text: `${'col '.repeat(30)}`, table: true },
@@ -83,18 +83,18 @@ describe('what it draws', () => {
     expect(second).toMatch(/^ +four$/);
     expect(third).toMatch(/…$/);
   });
-  test('escapes of a workload are text, whatever their length', () => {
+  test('neutralizes escape sequences, even in very long text', () => {
     const hostile = `\u001b[2J\u001b]52;c;AAAA\u0007${'メ'.repeat(10_000)}`;
     const { act } = text([{ key: hostile, text: hostile }]);
     expect(act('down', 'right').join('\n')).not.toContain('\u001b');
   });
-  test('before the first answer it says so', () => {
+  test('shows a loading message until the first response', () => {
     const { driver, act } = text([]);
     expect(act()[0]).toBe(' loading "t" from the cluster');
     driver.send({ kind: 'data', want: 'lrp', data: { kind: 'answer', value: {} } });
     expect(act()[0]).toBe(' no information available');
   });
-  test('a copy is the whole text, wherever it is scrolled to', () => {
+  test('copies the whole text regardless of the scroll position', () => {
     const { driver, act } = text(many(30));
     act('bottom');
     const [copy] = driver.send({ kind: 'action', action: 'copy' });
@@ -103,7 +103,7 @@ describe('what it draws', () => {
   });
 });
 
-test('a feed that broke says why until it answers again; events come once', () => {
+test('shows a feed error until the feed recovers, and deduplicates events', () => {
   const page = textPage({
     crumb: 'c',
     title: 't',

@@ -1,4 +1,4 @@
-/** A page of text that scrolls, wraps, searches and filters. It makes its text again whenever new data comes. */
+/** A text page that scrolls, wraps, searches and filters. Its text is regenerated whenever new data arrives. */
 
 import { type ActionId, scrolling } from './actions.ts';
 import { type Facts, factsFor, factsWith, noFacts } from './facts.ts';
@@ -10,22 +10,22 @@ import { type PageKind } from './subject.ts';
 import { type TextLine, wrapLine } from './text-line.ts';
 import { waitingText } from './waiting.ts';
 
-/** Describes a text page. `Facts` are the newest answers of its feeds, by the id of the want. */
+/** Describes a text page. `Facts` holds the latest response of each feed, by want ID. */
 export interface TextSpec {
-  /** The kind whose keys work on the page. Absent: `text`. */
+  /** Selects the page's key bindings. Defaults to `text`. */
   readonly kind?: PageKind | undefined;
   readonly crumb: string;
   readonly title: string;
   readonly wants: readonly Want[];
-  /** Feeds that depend on what the others have said. */
+  /** Feeds that depend on the responses of other feeds. */
   moreWants?(facts: Facts): readonly Want[];
   resource?(facts: Facts): Resource;
-  /** Makes the lines. While a feed has not answered, its lines are missing or say so. */
+  /** Builds the lines. Lines for a feed that has not responded are omitted or show a placeholder. */
   lines(facts: Facts, context: PageContext): readonly TextLine[];
   command(context: PageContext): string;
   /** Actions that only this page has, and what each one does. Their hints come first. */
   readonly more?: Readonly<Partial<Record<ActionId, PageAction>>> | undefined;
-  /** Other hints for keys whose effect depends on what is known. */
+  /** Hint overrides for keys whose effect depends on the data. */
   hintWords?(facts: Facts): Page['hintWords'];
   /** What the page is about, for completion after `:`. */
   readonly names?: readonly string[] | undefined;
@@ -39,14 +39,14 @@ interface State {
   readonly left: number;
   readonly wrap: boolean;
   readonly filter: string;
-  /** Hides the lines that do not match. Otherwise, matches are only marked. */
+  /** Hides non-matching lines instead of only highlighting matches. */
   readonly hides: boolean;
 }
 
 /** Width of the column with the keys. A longer key is cut. */
 const keyMax = 22;
 
-/** @param facts what the page before this one already knew */
+/** @param facts data carried over from the previous page */
 export function textPage(spec: TextSpec, facts = noFacts): Page {
   return pageOf(spec, { facts, top: 0, left: 0, wrap: true, filter: '', hides: false });
 }
@@ -58,7 +58,7 @@ function pageOf(spec: TextSpec, state: State): Page {
     title: spec.title,
     filter: state.filter,
     typing: false,
-    // Until somebody searches, the keys of its thing are more useful.
+    // Until there is a search, the resource's key hints are more useful.
     quiet: spec.resource && state.filter === '' ? [...textActions, 'enter'] : [],
     wants: wantsOf(spec, state.facts),
     resource: spec.resource?.(state.facts),
@@ -201,7 +201,7 @@ function found(state: State, spec: TextSpec, context: PageContext, step: -1 | 0 
 
 function draw(spec: TextSpec, state: State, canvas: Canvas, context: DrawContext): void {
   const { theme } = context;
-  // Ages are counted by the cluster's clock.
+  // Compute ages using the cluster's clock.
   const lines = laidOut(spec, state, { ...context, now: context.now + context.skewMs });
   for (const [y, line] of lines.slice(state.top, state.top + canvas.rows).entries()) {
     const role = line.role ?? 'text';
@@ -228,7 +228,7 @@ function draw(spec: TextSpec, state: State, canvas: Canvas, context: DrawContext
     canvas.text(canvas.columns - 12, canvas.rows - 1, ` ${below} more `.padStart(11), theme.attr('dim'));
 }
 
-/** Says that the filter hides everything. Otherwise, an empty page looks like a cluster that does not answer. */
+/** Explains an empty page, so a filter that hides everything is not mistaken for an unresponsive cluster. */
 const emptyText = (spec: TextSpec, { facts, filter, hides }: State, context: PageContext): string =>
   hides && filter !== ''
     ? 'no matching lines'
@@ -250,7 +250,7 @@ function highlight(
   let drawn = 0;
   for (let at = lower.indexOf(wanted); at >= 0; at = lower.indexOf(wanted, drawn)) {
     from += widthOf(text.slice(drawn, at));
-    // Of a long line, only the beginning is on the screen.
+    // The rest of a long line is off screen.
     if (from >= canvas.columns) return;
     drawn = at + wanted.length;
     const columns = widthOf(text.slice(at, drawn));

@@ -1,4 +1,4 @@
-/** A page that begins anew when the operator sets another time. */
+/** A page that is recreated when the operator selects a different time. */
 import type { Page } from './page.ts';
 
 /** @param make gets undefined for the present */

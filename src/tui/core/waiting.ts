@@ -1,10 +1,10 @@
-/** What a page says until its first answer: what it waits for, from whom, and what is known about the delay. */
+/** A page's loading message: what it is waiting for, from which server, and any known cause of the delay. */
 import { formatClock } from './columns-format.ts';
 import type { PageContext } from './page.ts';
 
 /**
  * @param what such as `the routes`
- * @param problem why the last try has failed
+ * @param problem the error from the last attempt
  */
 export function waitingText({ connection, settings }: PageContext, what: string, problem = ''): string {
   const { server = 'the cluster', state, since = 0, reason = '' } = connection ?? {};

@@ -1,6 +1,6 @@
 /**
- * The terminal emulator of a pane, with xterm: bytes of a workload go in, cells come out. Nothing that the program
- * prints goes anywhere else.
+ * A pane's xterm-based terminal emulator, which turns workload output into screen cells. The raw output goes nowhere
+ * else.
  */
 import { Unicode11Addon } from '@xterm/addon-unicode11';
 import xterm from '@xterm/headless';
@@ -13,14 +13,14 @@ import { OutputFilter } from './output-filter.ts';
 import { drawScreen, findLine, plainLine, ScrollCounter } from './screen.ts';
 
 const scrollbackLines = 2_000;
-/** So much may wait to be parsed before the stream is read no further. */
+/** Maximum unparsed output before reading from the stream pauses. */
 const pendingMaxBytes = 256 * 1024;
-/** xterm parses a piece at once: small ones let keys and frames in between. */
+/** xterm parses each chunk synchronously, so small chunks keep input and drawing responsive. */
 const pieceBytes = 4_096;
 const titleMaxChars = 200;
 
 const cursorVisible = 25;
-/** More marks and joiners on one character are an attack on memory. */
+/** Limits the combining marks and joiners per character, to prevent memory exhaustion. */
 const pileOfMarks = /([\p{M}\p{Cf}]{16})[\p{M}\p{Cf}]+/gu;
 
 /** @param depth how many colours the operator's terminal has */
@@ -69,7 +69,10 @@ class XtermPane implements PaneEmulator {
     this.#followCursor();
   }
 
-  /** xterm knows whether the cursor is hidden and does not tell. Every handler answers false: xterm's work follows. */
+  /**
+   * Tracks cursor visibility, which xterm does not expose. The handlers return false so that xterm's own handling still
+   * runs.
+   */
   #followCursor(): void {
     const { parser } = this.#terminal;
     const mode = (isOn: boolean) => (params: readonly (number | number[])[]) => {
@@ -101,7 +104,7 @@ class XtermPane implements PaneEmulator {
     this.#pending += text.length;
     this.#terminal.write(text, () => {
       this.#pending -= text.length;
-      // xterm finishes what it was given after it is disposed of.
+      // xterm finishes queued writes even after it is disposed.
       if (this.#closed) return;
       this.#scrolled.update();
       this.#onChange();
@@ -120,7 +123,7 @@ class XtermPane implements PaneEmulator {
   reset(): void {
     this.#filter = new OutputFilter(this.#terminal.rows);
     this.#decoder = new TextDecoder();
-    // In its turn after what still waits: the end of an open sequence, a full reset, no scrollback.
+    // Queued after pending output: cancel any open sequence, do a full reset and clear the scrollback.
     this.#writePiece('\u0018\u001bc\u001b[3J');
   }
 
@@ -167,7 +170,7 @@ class XtermPane implements PaneEmulator {
     for (let y = 0; y < buffer.length; y += 1) {
       const line = buffer.getLine(y);
       const text = line === undefined ? '' : plainLine(line);
-      // A line that was broken at the edge is one line again.
+      // Rejoin wrapped lines.
       if (line?.isWrapped === true && lines.length > 0) lines.push((lines.pop() ?? '') + text);
       else lines.push(text);
     }

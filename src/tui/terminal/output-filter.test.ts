@@ -38,7 +38,7 @@ const cases: readonly (readonly [string, string, string])[] = [
   ['letters with the lead byte of C1', 'café ±', 'café ±'],
 ];
 
-describe('what the filter lets through', () => {
+describe('OutputFilter', () => {
   test.each(cases)('%s', (_name, input, expected) => {
     expect(filtered(input)).toBe(expected);
   });
@@ -48,7 +48,7 @@ describe('what the filter lets through', () => {
   });
 });
 
-test('a title that never ends and a sequence that never ends take no memory and give nothing', () => {
+test('discards the excess of an oversized title or control sequence', () => {
   const filter = new OutputFilter(24);
   const payload = bytesOf('9'.repeat(65_536));
   expect(textOf(filter.push(bytesOf('\x1b]0;')))).toBe('');
@@ -59,7 +59,7 @@ test('a title that never ends and a sequence that never ends take no memory and 
   expect(textOf(filter.push(bytesOf('mok')))).toBe('ok');
 });
 
-test('whatever comes, no C1 control, no string but a title and no unbounded count is left', () => {
+test('never outputs C1 controls, non-title control strings or unbounded counts', () => {
   const piece = fc.oneof(
     fc.constantFrom(
       '\x1b',

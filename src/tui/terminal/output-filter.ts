@@ -1,7 +1,7 @@
 /**
- * Makes the output of a workload harmless for the emulator. Without this, `CSI 2147483647 L` keeps xterm 6 busy for
- * an hour, a title of 9 MB for six seconds, and a repeat after many accents needs gigabytes. So numbers are limited,
- * repeats are written out, and other strings than titles are dropped, as are window reports.
+ * Sanitizes workload output for the emulator. Unfiltered, `CSI 2147483647 L` blocks xterm 6 for an hour, a 9 MB title
+ * for six seconds, and a repeat after many accents uses gigabytes. So numbers are capped, repeats are expanded, and
+ * window reports and non-title strings are dropped.
  */
 
 type State = 'ground' | 'escape' | 'csi' | 'osc' | 'string' | 'oscEscape' | 'stringEscape';
@@ -10,29 +10,29 @@ const esc = 0x1b;
 const bell = 0x07;
 const cancel = 0x18;
 const substitute = 0x1a;
-/** First byte of U+0080 to U+00BF in UTF-8: the C1 controls among them are sequences to xterm. */
+/** The UTF-8 lead byte of U+0080 to U+00BF. That range includes the C1 controls, which xterm treats as sequences. */
 const c1Lead = 0xc2;
 
-/** A sequence with more than this is none that a program means. */
+/** No legitimate sequence is longer than this. */
 const csiMaxBytes = 256;
-/** A title's; more of it is cut off. */
+/** Longer titles are truncated. */
 const oscMaxBytes = 512;
 const numberMax = 9_999;
 /** Repeats beyond a screen line are a mistake or an attack. */
 const repeatMax = 1_000;
-/** Lines inserted, deleted or scrolled: each costs xterm a walk through the scrollback. */
+/** Sequences that insert, delete or scroll lines. xterm walks the scrollback for each line. */
 const lineFinals = new Set(['L', 'M', 'S', 'T'].map((final) => final.charCodeAt(0)));
 const repeatFinal = 0x62;
-/** Reports and changes of the window: size, title, position. */
+/** Window reports and operations: size, title and position. */
 const windowFinal = 0x74;
 
 export class OutputFilter {
-  /** Rows of the screen: no sequence can move more lines than that. */
+  /** The screen height, which caps how many lines a sequence can move. */
   rows: number;
   #state: State = 'ground';
   #held: number[] = [];
   #last: number[] = [];
-  /** A lead byte that waits for what follows, across chunks. */
+  /** Whether a lead byte is waiting for its continuation, possibly in the next chunk. */
   #lead = false;
   #out: number[] = [];
   #parts: Uint8Array[] = [];
@@ -41,7 +41,7 @@ export class OutputFilter {
     this.rows = rows;
   }
 
-  /** What may be written of the chunk; what is not complete yet comes with a later one. */
+  /** Returns the sanitized chunk. Incomplete sequences are held until a later chunk. */
   push(chunk: Uint8Array): Uint8Array {
     this.#parts = [];
     for (let at = 0; at < chunk.length; ) {
@@ -87,7 +87,7 @@ export class OutputFilter {
     }
   }
 
-  /** C1 controls are dropped: nobody writes them in UTF-8, and xterm would take them for sequences. */
+  /** Drops C1 controls. Programs do not use them in UTF-8, and xterm would treat them as sequences. */
   #afterLead(byte: number): void {
     this.#lead = false;
     if (byte >= 0x80 && byte <= 0x9f) return;
@@ -99,7 +99,7 @@ export class OutputFilter {
     }
   }
 
-  /** A byte between two sequences. */
+  /** Handles a byte outside any sequence. */
   #begin(byte: number): void {
     if (byte === esc) this.#state = 'escape';
     else if (byte === c1Lead) this.#lead = true;
@@ -126,7 +126,7 @@ export class OutputFilter {
     } else if (byte === cancel || byte === substitute) {
       this.#state = 'ground';
     } else if (byte < 0x20) {
-      // Controls inside of a sequence are obeyed as if they came before it.
+      // Control characters inside a sequence take effect as if they preceded it.
       this.#out.push(byte);
     } else if (byte >= 0x40 && byte <= 0x7e) {
       this.#state = 'ground';
@@ -172,7 +172,7 @@ export class OutputFilter {
     this.#escape(byte);
   }
 
-  /** Of the operating system commands only those that name the window remain. */
+  /** Keeps only the OSC sequences that set the window title. */
   #endTitle(): void {
     this.#state = 'ground';
     if ((this.#held[0] ?? 0) < 0x30 || (this.#held[0] ?? 0) > 0x32 || this.#held[1] !== 0x3b) return;
@@ -187,7 +187,7 @@ export class OutputFilter {
   }
 }
 
-/** Up to the next byte that may begin a sequence. */
+/** Returns the index of the next byte that may start a sequence. */
 function plainEnd(chunk: Uint8Array, from: number): number {
   for (let at = from; at < chunk.length; at += 1) {
     const byte = chunk[at];

@@ -1,6 +1,5 @@
 /**
- * Draws the screen of an emulator on a canvas, marks what a search finds, and keeps the numbers of lines stable while
- * output continues.
+ * Draws an emulator's screen on a canvas, highlights search matches, and keeps line numbers stable as output scrolls.
  */
 import type { IBuffer, IBufferCell, IBufferLine, IMarker, Terminal } from '@xterm/headless';
 import { type ColourDepth, ownColour, paletteColour, trueColour } from '../core/consoles/panes-terminal.ts';
@@ -9,7 +8,7 @@ import { type Attr, attrOf, type Canvas } from '../core/screen/frame.ts';
 import { glyphsOf } from '../core/screen/text.ts';
 import type { Theme } from '../core/screen/theme.ts';
 
-/** The next line from there, in that direction, that holds the text; undefined when none does. */
+/** Returns the next line containing `search`, starting at `from` in the direction of `step`, or undefined. */
 export function findLine(buffer: IBuffer, search: string, from: number, step: 1 | -1): number | undefined {
   if (search === '') return undefined;
   for (let y = from; y >= 0 && y < buffer.length; y += step) {
@@ -19,7 +18,7 @@ export function findLine(buffer: IBuffer, search: string, from: number, step: 1 
   return undefined;
 }
 
-/** Where on the line the text is. */
+/** Yields the position and width of each match in the line. */
 function* matchesIn(line: IBufferLine, search: string): Generator<{ x: number; columns: number }> {
   const text = folded(line.translateToString(true), search);
   let at = text.indexOf(search);
@@ -47,11 +46,11 @@ function columnsOf(line: IBufferLine): number[] {
   return columns;
 }
 
-// Counts the lines that have left the scrollback for good, so that a line keeps its number while output continues:
-// who reads in the scrollback is not moved. xterm does not tell; a marker that moves with the text does.
+// Counts lines dropped from the scrollback, so line numbers and the scroll position stay stable during output. xterm
+// does not expose this, so it is derived from a marker that moves with the text.
 
 export class ScrollCounter {
-  /** Lines that came before the oldest one that is kept. */
+  /** Number of lines dropped before the oldest remaining one. */
   before = 0;
   readonly #terminal: Terminal;
   #marker: IMarker | undefined;
@@ -61,11 +60,11 @@ export class ScrollCounter {
     this.#terminal = terminal;
   }
 
-  /** After every piece of output. */
+  /** Call after each chunk of output. */
   update(): void {
     const marker = this.#marker;
     if (marker === undefined || marker.isDisposed) {
-      // Everything that was there has gone: at least so many lines.
+      // The marker itself was dropped, so at least this many lines are gone.
       if (marker !== undefined) this.before += this.#line + 1;
     } else {
       this.before += Math.max(0, this.#line - marker.line);
@@ -74,7 +73,7 @@ export class ScrollCounter {
     this.#renew();
   }
 
-  /** At the cursor, where it lasts longest. The alternate screen has no scrollback to follow. */
+  /** Moves the marker to the cursor, where it survives longest. The alternate screen has no scrollback to track. */
   #renew(): void {
     const { buffer } = this.#terminal;
     if (buffer.active.type === 'alternate') return;
@@ -143,7 +142,10 @@ function drawLine(canvas: Canvas, y: number, line: IBufferLine, scratch: IBuffer
 
 const glyphWidth = (character: string): number => glyphsOf(character)[0]?.width ?? 1;
 
-/** Frames and blocks for terminals without UTF-8; anything else that is not ASCII is a question mark there. */
+/**
+ * ASCII fallbacks for box-drawing and block characters on terminals without UTF-8. Other non-ASCII characters become
+ * `?`.
+ */
 const ascii: Readonly<Record<string, string>> = Object.fromEntries([
   ...Array.from('─━═╌╍┄┅╴╶', (glyph) => [glyph, '-']),
   ...Array.from('│┃║╎╏┆┇╵╷', (glyph) => [glyph, '|']),
@@ -153,12 +155,12 @@ const ascii: Readonly<Record<string, string>> = Object.fromEntries([
   ...Array.from('·•', (glyph) => [glyph, '.']),
 ]);
 
-/** Characters are looked at once: a screen has few different ones. */
+/** Results are cached, since a screen has few distinct characters. */
 const knownMax = 4_096;
 const knownMaxLength = 8;
 const known = new Map<string, string>();
 
-/** The character that is safe to draw in place of a cell's. */
+/** Returns a safe character to draw for a cell's contents. */
 function drawable(characters: string, width: number): string {
   if (characters.length > knownMaxLength) return '·';
   const key = width + characters;
@@ -200,5 +202,5 @@ function colourOf(isTrue: boolean, isPalette: boolean, colour: number, depth: Co
   return isPalette ? paletteColour(colour, depth) : ownColour;
 }
 
-/** What is written on a line, without what is blank at its end. */
+/** Returns a line's text without trailing whitespace. */
 export const plainLine = (line: IBufferLine): string => line.translateToString(true);

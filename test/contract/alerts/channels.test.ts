@@ -1,4 +1,4 @@
-/** What real HTTP and SMTP servers get from each kind of channel. */
+/** Tests what each channel kind sends to real HTTP and SMTP servers. */
 import { createHmac } from 'node:crypto';
 import { createServer } from 'node:net';
 import os from 'node:os';
@@ -16,7 +16,7 @@ const never = new AbortController().signal;
 const tls = await privateTls();
 const { ca, ...shown } = tls;
 
-/** `sent`, or why not. Its time stands still, so a busy machine misses no deadline. */
+/** Returns `sent` or the error message. The clock is frozen, so a busy machine cannot cause a timeout. */
 const send = (target: AlertTarget, message = anAlert(), clock = virtualClock()): Promise<string> =>
   nodeSender(clock)
     .send(target, message, never)
@@ -25,7 +25,7 @@ const send = (target: AlertTarget, message = anAlert(), clock = virtualClock()):
 const hostile = 'a\r\nBcc: x@example.com\r\n\r\n.\r\n=?utf-8?q?=0A?= \u001b[2J\u0000 ü 🙂';
 
 describe('HTTP', () => {
-  test('a webhook is signed as Standard Webhooks says; a retry has the same id and a new time', async () => {
+  test('signs webhooks per Standard Webhooks, with the same ID and a new timestamp on retry', async () => {
     const { host, calls } = await httpReceiver();
     const key = Buffer.alloc(32, 7);
     const target = {
@@ -53,7 +53,7 @@ describe('HTTP', () => {
     [':tk_abc@', 'Bearer tk_abc'],
     ['me:p%23w@', `Basic ${btoa('me:p#w')}`],
     ['', undefined],
-  ])('ntfy behind a proxy, with the login "%s"', async (login, authorization) => {
+  ])('publishes to ntfy behind a proxy with the credentials "%s"', async (login, authorization) => {
     const { host, calls } = await httpReceiver();
     await send({ kind: 'ntfy', url: `http://${login}${host}/ntfy/ops?priority=urgent&tags=prod&email=a` });
     expect(
@@ -71,7 +71,7 @@ describe('HTTP', () => {
       'content allowed_mentions flags',
     ],
     ['/hooks/abc', '/hooks/abc', 'text'],
-  ])('the chat at %s gets its own form', async (path, called, fields) => {
+  ])('uses the matching chat payload format for %s', async (path, called, fields) => {
     const { host, calls } = await httpReceiver();
     await send({ kind: 'slack', url: `http://${host}${path}` });
     expect(calls.map(({ url, body }) => [url, Object.keys(JSON.parse(body)).join(' ')])).toEqual([
@@ -79,13 +79,13 @@ describe('HTTP', () => {
     ]);
   });
 
-  test('a heartbeat says nothing about the cluster', async () => {
+  test('a heartbeat contains no cluster data', async () => {
     const { host, calls } = await httpReceiver();
     await send({ kind: 'heartbeat', url: `http://${host}/push/abc?status=up` });
     expect(calls).toMatchObject([{ method: 'GET', url: '/push/abc?status=up', body: '' }]);
   });
 
-  test('HTTPS needs a known CA, or the one of the channel', async () => {
+  test("HTTPS requires a trusted CA or the channel's own CA", async () => {
     const { host, calls } = await httpReceiver(undefined, shown);
     const target = { kind: 'webhook', url: `https://${host}/` } as const;
     expect(await send(target)).toContain('add the channel with --ca FILE');
@@ -96,12 +96,12 @@ describe('HTTP', () => {
   test.each([
     [200, 'sent'],
     [500, `the endpoint returned status 500: ${'x '.repeat(100).trim()}…`],
-  ])('an answer with status %i that never ends is not read to its end', async (status, outcome) => {
+  ])('stops reading an endless response with status %i', async (status, outcome) => {
     const { host } = await httpReceiver((response) => response.writeHead(status).write('x '.repeat(1e6)));
     expect(await send({ kind: 'webhook', url: `http://${host}/` })).toBe(outcome);
   });
 
-  test('a refusal whose body does not come still has its status and its Retry-After', async () => {
+  test('reports the status and Retry-After even if the error body stalls', async () => {
     const { host } = await httpReceiver((response) =>
       response.writeHead(503, { 'retry-after': '5' }).write('x'),
     );
@@ -112,7 +112,7 @@ describe('HTTP', () => {
     });
   });
 
-  test('an answer that repeats the request shows no token and no password', async () => {
+  test('redacts tokens and passwords echoed in a response', async () => {
     const { host } = await httpReceiver((response, { url, headers }) =>
       response.writeHead(403).end(`no ${url?.toUpperCase()} ${headers.authorization} for p#w`),
     );
@@ -121,7 +121,7 @@ describe('HTTP', () => {
     );
   });
 
-  test('a closed port and a port without TLS are named', async () => {
+  test('explains a closed port and a port without TLS', async () => {
     const [port] = await freePorts(1);
     expect(await send({ kind: 'slack', url: `http://127.0.0.1:${port}/x` })).toBe('connection refused');
     const { host } = await httpReceiver();
@@ -133,7 +133,7 @@ describe('mail', () => {
   test.each([
     ['host-a', 'alerts.example.com'],
     ['host-a.example.org', 'host-a.example.org'],
-  ])('the host %s greets as %s', async (name, greeting) => {
+  ])('the host %s identifies itself as %s', async (name, greeting) => {
     const hostname = vi.spyOn(os, 'hostname').mockReturnValue(name);
     onTestFinished(() => hostname.mockRestore());
     const greetings: string[] = [];
@@ -151,7 +151,7 @@ describe('mail', () => {
   const withLogin = (host: string, scheme = 'smtp') =>
     ({ kind: 'mail', url: `${scheme}://me%40example.com:s3%23cret@${host}` }) as const;
 
-  test.each(['smtp', 'smtps'])('%s with a login and a private CA', async (scheme) => {
+  test.each(['smtp', 'smtps'])('sends over %s with credentials and a private CA', async (scheme) => {
     const { host, mails, logins } = await smtpReceiver({ ...shown, secure: scheme === 'smtps' });
     expect(await send({ ...withLogin(host, scheme), ca })).toBe('sent');
     expect(logins).toEqual(['me@example.com:s3#cret']);
@@ -166,7 +166,7 @@ describe('mail', () => {
     ]);
   });
 
-  test('no password goes to a server without STARTTLS, of an unknown CA, or with another name', async () => {
+  test('never sends the password without STARTTLS, or with an untrusted CA or a mismatched hostname', async () => {
     const plain = await smtpReceiver({ disabledCommands: ['STARTTLS'] });
     expect(await send(withLogin(plain.host))).toContain('rejected STARTTLS');
     const unknown = await smtpReceiver(shown);
@@ -177,7 +177,7 @@ describe('mail', () => {
     expect([plain, unknown, other].flatMap(({ logins, mails }) => [...logins, ...mails])).toEqual([]);
   });
 
-  test('a relay without a login may have any certificate, unless the channel has a CA', async () => {
+  test('accepts any certificate from an unauthenticated relay, unless the channel has a CA', async () => {
     const { host, mails } = await smtpReceiver(shown);
     const target = { kind: 'mail', url: `smtp://${host}`, to } as const;
     expect(await send(target)).toBe('sent');
@@ -187,7 +187,7 @@ describe('mail', () => {
     ]);
   });
 
-  test('a refused login does not show the password', async () => {
+  test('redacts the password in an authentication error', async () => {
     const { host } = await smtpReceiver({
       ...shown,
       onAuth: ({ password }, _session, done) => done(new Error(`wrong: ${password} ${btoa(password ?? '')}`)),
@@ -197,7 +197,7 @@ describe('mail', () => {
     );
   });
 
-  test('one refused recipient fails a test, but not an alert that the others got', async () => {
+  test('one rejected recipient fails a test message, but not an alert that others received', async () => {
     const { host } = await smtpReceiver({
       ...shown,
       onRcptTo: ({ address }, _session, done) => done(address === to[0] ? null : new Error('unknown user')),
@@ -212,7 +212,7 @@ describe('mail', () => {
     );
   });
 
-  test('no text of a user becomes a header, a recipient or the end of the mail', async () => {
+  test('user text cannot inject headers or recipients, or end the message', async () => {
     const { host, mails } = await smtpReceiver(shown);
     const target = { kind: 'mail', url: `smtp://${host}`, to } as const;
     for (const message of [anAlert(), alertFullOf(hostile)]) await send(target, message);
@@ -223,7 +223,7 @@ describe('mail', () => {
     expect(wild?.text).toMatch(/UTC\n$/);
   });
 
-  test('a greeting that never ends is not read to its end', async () => {
+  test('stops reading an endless SMTP greeting', async () => {
     const { host } = await listening(createServer((socket) => socket.write('220-x\r\n'.repeat(50_000))));
     expect(await send({ kind: 'mail', url: `smtp://${host}`, to })).toMatch(/exceeds|too (long|large)/i);
   });

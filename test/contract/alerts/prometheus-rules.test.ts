@@ -1,4 +1,4 @@
-/** The shipped rules under the real `promtool test rules`. */
+/** Tests the bundled Prometheus rules with the real `promtool test rules`. */
 import { spawnSync } from 'node:child_process';
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -13,12 +13,15 @@ const noPromtool = spawnSync('promtool', ['--version']).error && 'promtool is no
 interface Case {
   readonly code: string;
   readonly severity: string;
-  /** When it must fire exactly one alert. */
+  /** The evaluation time at which exactly one alert must be firing. */
   readonly at: string;
   readonly alert?: string;
 }
 
-/** Two servers report each problem for 16 minutes. No alert may fire in the first moment, or after the end. */
+/**
+ * Simulates two servers reporting each problem for 16 minutes. No alert may fire at the very start or after the problem
+ * ends.
+ */
 function promtool(cases: readonly Case[]): string {
   const firing = 'ALERTS{alertstate="firing", subject!=""}';
   const series = cases.flatMap(({ code, severity }) =>
@@ -59,10 +62,13 @@ const conditions: readonly (readonly [ProblemCode, severity: string, alert: stri
   ['route.errors', 'error', 'SkepRouteErrors', '20s'],
 ];
 
-test.skipIf(because(noPromtool))('each condition fires its alert when it has lasted, and ends it', () => {
-  const cases = conditions.map(([code, severity, alert, at]) => ({ code, severity, alert, at }));
-  expect(promtool(cases)).toContain('SUCCESS');
-});
+test.skipIf(because(noPromtool))(
+  'each alert fires once its condition persists, and resolves afterwards',
+  () => {
+    const cases = conditions.map(([code, severity, alert, at]) => ({ code, severity, alert, at }));
+    expect(promtool(cases)).toContain('SUCCESS');
+  },
+);
 
 test.skipIf(because(noPromtool))('every problem fires exactly one alert', () => {
   const haveOwnMetrics = ['leader.none', 'state.stale', 'server.agent'];

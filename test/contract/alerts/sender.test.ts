@@ -1,4 +1,4 @@
-/** What the AlertSender port promises: of the fake, and of the adapter with each kind of channel. */
+/** The AlertSender contract, tested against the fake and against the real adapter for each channel kind. */
 import { createServer } from 'node:net';
 import { describe, expect, test } from 'vitest';
 import type { ChannelKind } from '../../../src/api/alerts/channel-url.ts';
@@ -21,7 +21,7 @@ interface Channel {
   readonly target: AlertTarget;
   /** How many messages the receiver has accepted. */
   taken(): number;
-  /** The receiver has been asked, and the sender still waits. */
+  /** True if the request has reached the receiver and the sender is still waiting. */
   isWaiting(): boolean;
 }
 
@@ -125,7 +125,7 @@ describe.each([...withHttp, ['mail', overSmtp]])('%s', (_name, open) => {
     expect([await outcome, channel.taken()]).toEqual([undefined, 1]);
   });
 
-  test('gives up on a silent receiver at the deadline, and disconnects', async () => {
+  test('times out and disconnects if the receiver does not respond', async () => {
     const { clock, channel, outcome } = await begin(open, { does: 'hang' });
     await until(() => channel.isWaiting());
     await clock.advance(sendDeadlineMs);
@@ -133,7 +133,7 @@ describe.each([...withHttp, ['mail', overSmtp]])('%s', (_name, open) => {
     await until(() => !channel.isWaiting());
   });
 
-  test('stops with the reason of its signal, and disconnects', async () => {
+  test('rejects with the abort reason and disconnects', async () => {
     const { channel, stop, outcome } = await begin(open, { does: 'hang' });
     await until(() => channel.isWaiting());
     stop.abort(new Error('the term is over'));
@@ -141,7 +141,7 @@ describe.each([...withHttp, ['mail', overSmtp]])('%s', (_name, open) => {
     await until(() => !channel.isWaiting());
   });
 
-  test('reports a refusal without the token', async () => {
+  test('reports a rejection without leaking the token', async () => {
     const { channel, outcome } = await begin(open, { does: 'refuse' });
     expect(await outcome).toBeInstanceOf(SendError);
     expect(await outcome).toHaveProperty('retryAfterMs', undefined);
@@ -151,12 +151,12 @@ describe.each([...withHttp, ['mail', overSmtp]])('%s', (_name, open) => {
 });
 
 describe.each(withHttp)('%s', (_name, open) => {
-  test('passes Retry-After on', async () => {
+  test('reports the Retry-After delay', async () => {
     const { outcome } = await begin(open, { does: 'refuse', retryAfterMs: 90_000 });
     expect(await outcome).toHaveProperty('retryAfterMs', 90_000);
   });
 
-  test('follows no redirect', async () => {
+  test('does not follow redirects', async () => {
     const { channel, outcome } = await begin(open, { does: 'redirect' });
     expect(await outcome).toHaveProperty('message', expect.stringContaining('redirect'));
     expect(channel.taken()).toBe(0);

@@ -1,4 +1,4 @@
-/** Console sessions in real containers: what a person sees, leaves and comes back to. */
+/** Tests console sessions in real containers, including detaching and reattaching. */
 import { afterAll, afterEach, beforeAll, expect, test, vi } from 'vitest';
 import { Consoles } from '../../../src/agent/console/consoles.ts';
 import type { ConsoleEvent } from '../../../src/agent/console/events.ts';
@@ -71,14 +71,14 @@ const commands = async (container = idle): Promise<string> => docker('top', cont
 const untilGone = (words: string): Promise<void> =>
   eventually(async () => expect(await commands()).not.toContain(words));
 
-test('a login shell has the right size in its first command', async () => {
+test('a login shell has the correct terminal size from its first command', async () => {
   newConsoles();
   const console = open([], { size: { columns: 101, rows: 31 } });
   await console.type('stty size; echo $TERM\r');
   expect(await sees(console, /xterm-256color/)).toMatch(/^31 101$/m);
 });
 
-test('a command has the right size when it asks at once', async () => {
+test('a command sees the correct terminal size immediately', async () => {
   newConsoles();
   for (let i = 0; i < 5; i++) {
     const console = open(['stty', 'size'], { size: { columns: 90 + i, rows: 33 } });
@@ -87,7 +87,7 @@ test('a command has the right size when it asks at once', async () => {
   }
 });
 
-test('a resize reaches the program, and its exit status comes back', async () => {
+test('forwards resizes to the program and returns its exit status', async () => {
   newConsoles();
   const console = open(['sh']);
   await sees(console, prompt);
@@ -99,7 +99,7 @@ test('a resize reaches the program, and its exit status comes back', async () =>
   expect(consoles.list()).toEqual([]);
 });
 
-test('vi is left and found again as it was', async () => {
+test('restores the vi screen on reattach', async () => {
   newConsoles();
   const first = open([]);
   await sees(first, prompt);
@@ -116,7 +116,7 @@ test('vi is left and found again as it was', async () => {
   await sees(again, /normal/);
 });
 
-test('what was written while nobody looked is there, at the size of who comes', async () => {
+test("shows output written while detached, at the new client's size", async () => {
   newConsoles();
   const first = open(['sh']);
   await sees(first, prompt);
@@ -132,7 +132,7 @@ test('what was written while nobody looked is there, at the size of who comes', 
   await sees(again, /^12 50$/m);
 });
 
-test('two clients see the same; who only watches cannot type', async () => {
+test('clients share one screen, and a watcher cannot type', async () => {
   newConsoles();
   const one = open(['sh']);
   await sees(one, prompt);
@@ -152,7 +152,7 @@ test('two clients see the same; who only watches cannot type', async () => {
   expect(consoles.list()[0]).toMatchObject({ clients: 3, columns: 80, rows: 24 });
 });
 
-test('closing ends everything that was begun, also what ignores the hang-up', async () => {
+test("closing kills all of the session's processes, even those that ignore SIGHUP", async () => {
   newConsoles();
   const console = open(['sh']);
   await sees(console, prompt);
@@ -180,7 +180,7 @@ test('an instance that stops ends its consoles with the reason', async () => {
   );
 });
 
-test('a container without any shell is refused with what to do instead', async () => {
+test('rejects a container without a shell and suggests an alternative', async () => {
   const bare = await runContainer('sleep', '3600');
   await docker('exec', '-u', '0', bare.id, 'sh', '-c', 'cd /bin && rm -f ash bash busybox sh');
   newConsoles(bare);
@@ -195,14 +195,14 @@ test('a container without any shell is refused with what to do instead', async (
   expect(console.output()).toBe('');
 });
 
-test('what an agent left that was killed is ended by the next one', async () => {
+test('the next agent ends sessions left behind by a killed agent', async () => {
   newConsoles();
   const left = open(['sleep', '7773'], {});
   await eventually(() => expect(left.session).not.toBe(''));
   await eventually(async () => expect(await commands()).toContain('sleep 7773'));
   const dead = { consoles, stop };
   newConsoles();
-  // As in each pass of a cell. A sweep that wrongly finds nothing never looks at this container again.
+  // Sweep repeatedly, as a cell does. A sweep that wrongly finds nothing never checks this container again.
   await eventually(async () => {
     await consoles.sweep([idle]);
     expect(await commands()).not.toContain('sleep 7773');
@@ -211,7 +211,7 @@ test('what an agent left that was killed is ended by the next one', async () => 
   await dead.consoles.done;
 });
 
-test('a process that is just starting another program is not overlooked', async () => {
+test('does not miss a process in the middle of an exec', async () => {
   const { id } = await runContainer('sleep', '3600');
   const again = 'exec /bin/sh -c "$AGAIN"';
   await docker('exec', '-d', '-e', `AGAIN=${again}`, id, 'sh', '-c', again);

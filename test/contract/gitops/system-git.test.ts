@@ -1,4 +1,4 @@
-/** Debian's git and ssh against a real git server, with the real process that reads the files. */
+/** Tests Debian's git and ssh against a real Git server, using the real reader subprocess. */
 import { randomBytes } from 'node:crypto';
 import { once } from 'node:events';
 import { mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
@@ -35,7 +35,7 @@ const gitWith = (options: Partial<SystemGitOptions> = {}) =>
     ...options,
   });
 
-/** In place of the reader, which takes a second to start. Its answer is `code`. */
+/** Stubs the reader, which takes a second to start. The stub returns the result of evaluating `code`. */
 function readerThatSays(code: string) {
   const file = server.at('reader.cjs');
   const finding = `{ severity: 'note', file: '', line: 0, key: '', text: String(${code}) }`;
@@ -79,7 +79,7 @@ test('reads a commit over SSH, with the usual modes under any umask, and leaves 
   expect([readdirSync(server.at('skep data')), keys().owners()]).toEqual([[], []]);
 });
 
-test('the reader reaches no other file, not through a link either, and can write and start nothing', async () => {
+test('the reader cannot read outside files, even through symlinks, write files or spawn processes', async () => {
   writeFileSync(server.at('private'), 'of the server');
   server.push({ out: { link: server.at('private') }, here: { link: '.' }, up: { link: 'here/../key' } });
   const acts = [
@@ -97,7 +97,7 @@ test('the reader reaches no other file, not through a link either, and can write
   expect(findings[0]?.text.split(',')).toEqual([no, no, server.at('private'), 'here/../key', no, no, '0']);
 });
 
-test('refuses a mount that holds a submodule, or a file of Git LFS or git-crypt', async () => {
+test('rejects a mount that contains a submodule, or a Git LFS or git-crypt file', async () => {
   const pointer = `version https://git-lfs.github.com/spec/v1\noid sha256:${'a'.repeat(64)}\nsize 9\n`;
   const mounts = '    volumes: [./theme:/a:ro, ./www:/b:ro, ./www2:/c:ro, ./app.ini:/d:ro]\n';
   const first = server.push({ 'compose.yaml': web(mounts), 'www/logo.png': pointer, 'www2/a': 'b' });
@@ -131,7 +131,7 @@ test.each([[[]], [['-m', 'Release']]])(
   },
 );
 
-test('tells a forced push from one of several commits', async () => {
+test('distinguishes a force push from a push of several commits', async () => {
   const git = gitWith(readerThatSays('0'));
   const [first] = ['1', '2', '3'].map((a) => server.push({ a }));
   const { commit, isRewritten } = await git.read(source, request, first, signal);
@@ -145,14 +145,14 @@ test.each([
   ['a download', () => ({ big: randomBytes(400_000) })],
   ['files that compress well', () => ({ big: Buffer.alloc(400_000) })],
   ['many files', () => Object.fromEntries(Array.from({ length: 21 }, (_, at) => [`f${at}`, '']))],
-])('refuses a huge repository: %s', async (_what, files) => {
+])('rejects an oversized repository: %s', async (_what, files) => {
   server.push(files());
   const git = gitWith({ limits: { bytes: 200_000, files: 20 } });
   await expect(git.read(source, request, undefined, signal)).rejects.toMatchObject({ code: 'TooLarge' });
   expect(readdirSync(server.at('skep data'))).toEqual([]);
 });
 
-test('says what is wrong with a repository that is gone, a branch, a key and a host key', async () => {
+test('explains a missing repository or branch, a bad key and a changed host key', async () => {
   server.push({ a: '' });
   const git = gitWith();
   const other = await git.keyPair(undefined, 'x', signal);
@@ -165,7 +165,7 @@ test('says what is wrong with a repository that is gone, a branch, a key and a h
   expect(await git.keyPair(other.key.trim().replaceAll('\n', '\r\n'), 'x', signal)).toEqual(other);
 });
 
-test('ssh gets its key from memory, and the next agent deletes what a killed one has left', async () => {
+test('keeps the SSH key in memory and cleans up keys left by a killed agent', async () => {
   const [silent, stop] = [createServer(), new AbortController()];
   const url = `ssh://root@127.0.0.1:${await server.listen(silent)}/a`;
   const asking = gitWith().headOf({ ...source, url }, stop.signal);
@@ -180,7 +180,7 @@ test('ssh gets its key from memory, and the next agent deletes what a killed one
   expect(keys().owners()).toEqual([]);
 });
 
-test('gives up on a slow server, and ends its ssh', async () => {
+test('times out on a slow server and stops ssh', async () => {
   const silent = createServer((socket) => socket.resume());
   const url = `ssh://root@127.0.0.1:${await server.listen(silent)}/a`;
   const closed = once(silent, 'connection').then(([socket]) => once(socket as Socket, 'close'));
@@ -189,7 +189,7 @@ test('gives up on a slow server, and ends its ssh', async () => {
   await closed;
 });
 
-test('logs in over HTTPS with a token that no command line has, and follows no redirect', async () => {
+test('authenticates over HTTPS without putting the token on a command line, and does not follow redirects', async () => {
   const commit = server.push({ a: '' });
   const token = { user: 'git', value: 'very-secret' };
   const https = { ...(await server.overHttps('git:very-secret')), branch: 'main', hostKeys: [], token };

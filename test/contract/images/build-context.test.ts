@@ -1,4 +1,4 @@
-/** The hash of a context counts exactly the files that Docker copies. */
+/** Tests that the build context hash covers exactly the files that Docker copies. */
 import { execFileSync } from 'node:child_process';
 import * as fs from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -15,7 +15,7 @@ test.each([
   'd\n! d/keep\n./src/../a\nx[^1]',
   '*\n!src\nsrc/t\n!d/e/keep',
   'd/**\n!d/e\n*/*.go',
-])('.dockerignore with %j', async (rules) => {
+])('hashes the files that Docker copies with the .dockerignore rules %j', async (rules) => {
   const top = fs.mkdtempSync(join(tmpdir(), 'skep-context-'));
   onTestFinished(() => fs.rmSync(top, { recursive: true }));
   const [context, out] = [join(top, 'context'), join(top, 'out')];

@@ -1,4 +1,4 @@
-/** The program as scripts/build.ts makes it: no node_modules beside it, every part found from any folder. */
+/** Tests that the bundle from scripts/build.ts works without node_modules and from any directory. */
 import { execFile } from 'node:child_process';
 import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -27,7 +27,7 @@ const verbs = [
 ];
 let api: ApiServer;
 
-/** The built program, from a folder that is not its own. */
+/** Runs the built program from an unrelated directory. */
 const skep = async (args: readonly string[]): Promise<string> => {
   const env = { ...process.env, SKEP_SERVER: api.socketPath };
   return (await run(process.execPath, [join(folder, 'skep.mjs'), ...args], { cwd: tmpdir(), env })).stdout;
@@ -41,7 +41,7 @@ afterAll(async () => {
   await api.close();
 });
 
-test('speaks to a cluster, in every format', async () => {
+test('queries a cluster in each output format', async () => {
   expect(await skep(['run', 'web', 'busybox', '-n', '0', '-o', 'name'])).toMatch(/^web\n/);
   expect(await skep(['ps'])).toMatch(/^web +0\/0 +stopped/m);
   expect(JSON.parse(await skep(['ps', '-o', 'json']))).toHaveLength(1);
@@ -49,18 +49,18 @@ test('speaks to a cluster, in every format', async () => {
   expect(await skep(['events', 'web'])).toMatch(/lrp\.desired/);
 });
 
-test.each([...verbs, 'events', 'version', 'agent', 'dev'])('finds the parts of %s', async (verb) => {
+test.each([...verbs, 'events', 'version', 'agent', 'dev'])('loads the chunks for %s', async (verb) => {
   expect(await skep([verb, '--help'])).toContain(`Usage: skep ${verb}`);
 });
 
-test('leaves out what only an engine behind SSH would need', () => {
+test('does not bundle the ssh2 library', () => {
   const parts = readdirSync(folder).filter((file) => file.endsWith('.mjs.map'));
   const text = parts.map((file) => readFileSync(join(folder, file), 'utf8')).join('');
-  // The maps name the sources of each part.
+  // The source maps list each chunk's sources.
   expect(text).toContain('docker-modem/lib/modem.js');
   expect(text).not.toContain('ssh2/lib');
 });
 
-test('brings what its packages read from disk', () => {
+test('includes the native pty module', () => {
   expect(existsSync(join(folder, `pty-linux-${process.arch}.node`))).toBe(true);
 });

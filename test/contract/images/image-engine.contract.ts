@@ -31,7 +31,7 @@ export function imageEngineContract(engine: () => ImageEngine): void {
   const found = async (...images: string[]) =>
     (await engine().copies(images, signal)).copies.map(({ layers }) => layers);
 
-  test('a loaded image is found by its digest after its tag has moved, and is saved as it came', async () => {
+  test('finds a loaded image by digest after its tag has moved, and saves it unchanged', async () => {
     const one = await sampleImage();
     const two = await sampleImage(one.top);
     expect(await engine().name(one.content, one.names, signal)).toBeUndefined();
@@ -51,7 +51,7 @@ export function imageEngineContract(engine: () => ImageEngine): void {
     expect(await found(tag)).toEqual([[digestOf(one.top)]]);
   });
 
-  test('an image is loaded without the layers of its base, and stays whole', async () => {
+  test('loads a complete image without resending its base layers', async () => {
     const one = await sampleImage();
     const two = await sampleImage(one.top);
     await engine().load(one.content, one.names, one.data, signal);
@@ -80,7 +80,7 @@ export function imageEngineContract(engine: () => ImageEngine): void {
     expect(await found(names.copyOf, content.id)).toEqual([]);
   });
 
-  test('nothing is loaded when a transfer is cut while the engine waits for the rest of a layer', async () => {
+  test('nothing is loaded if the transfer is interrupted mid-layer', async () => {
     const { top, content, names, data } = await sampleImage();
     const cut = new AbortController();
     async function* read() {

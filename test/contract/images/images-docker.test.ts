@@ -18,7 +18,7 @@ import { because } from '../../kit/skips.ts';
 const { signal } = new AbortController();
 const runtime = dockerRuntime({ clock: systemClock, log: silentLog });
 
-describe.skipIf(because(noRegistry))('images of a registry', () => {
+describe.skipIf(because(noRegistry))('registry images', () => {
   let registry: DockerRegistry;
   let containers: Containers;
   let image: string;
@@ -61,11 +61,11 @@ describe.skipIf(because(noRegistry))('images of a registry', () => {
     expect(await labelOf(await containers.run(['sleep', '60'], { image: `${image}@${second}` }))).toBe(
       'second',
     );
-    // The plain name stays what it was, as after any pull of Skep.
+    // The plain tag is unchanged, as after any pull by Skep.
     expect(await runtime.heldImage(image, { signal })).toMatchObject({ id: pulled });
   });
 
-  test('an image that a container uses stays, and goes afterwards', async () => {
+  test('removes an image only once no container uses it', async () => {
     const digest = await pushImage(`${registry.host}/team/old:1`, { label: 'old' });
     const pinned = `${registry.host}/team/old:1@${digest}`;
     const pulled = (await runtime.ensureImage(pinned, { signal })) ?? '';
@@ -82,11 +82,11 @@ describe.skipIf(because(noRegistry))('images of a registry', () => {
     expect(await runtime.removeImage(pulled, { signal })).toBe(true);
   });
 
-  test('an image that was loaded is from no registry', async () => {
+  test('a loaded image is not marked as coming from a registry', async () => {
     expect(await runtime.heldImage(testImage, { signal })).toMatchObject({ isFromRegistry: false });
   });
 
-  test('a registry that does not know an image says so, and one that is down is named', async () => {
+  test('distinguishes an unknown image from an unreachable registry', async () => {
     await expect(runtime.registryImage(`${registry.host}/team/none:1`, { signal })).rejects.toMatchObject({
       code: 'ResourceNotFound',
       message: expect.stringContaining('manifest unknown'),
@@ -100,7 +100,7 @@ describe.skipIf(because(noRegistry))('images of a registry', () => {
   });
 });
 
-test.skipIf(because(noRegistry))('a registry that wants a login gets the one of the host', async () => {
+test.skipIf(because(noRegistry))("uses the host's credentials for a private registry", async () => {
   const registry = await dockerRegistry({ wantsLogin: true });
   onTestFinished(() => registry.close());
   const folder = mkdtempSync(join(tmpdir(), 'skep-login-'));

@@ -1,4 +1,4 @@
-/** Old images on a disk of their own that becomes full: what goes, and what stays. */
+/** Tests which old images are removed when a dedicated disk fills up. */
 import { randomBytes } from 'node:crypto';
 import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -29,7 +29,7 @@ import { imageEngineContract, sampleImage } from './image-engine.contract.ts';
 
 const { signal } = new AbortController();
 
-describe.skipIf(because(noRegistry))('a disk with room for two large images', () => {
+describe.skipIf(because(noRegistry))('a disk with space for two large images', () => {
   let disk: SmallDisk;
   let engine: OwnEngine;
   let registry: DockerRegistry;
@@ -47,7 +47,7 @@ describe.skipIf(because(noRegistry))('a disk with room for two large images', ()
     rmSync(files, { recursive: true });
   });
 
-  test('the third one takes the place of the oldest that nobody needs, also after a restart', async () => {
+  test('pulling a third evicts the oldest unneeded image, even after a restart', async () => {
     const images: string[] = [];
     for (const label of ['one', 'two', 'three']) {
       const file = join(files, label);
@@ -55,7 +55,7 @@ describe.skipIf(because(noRegistry))('a disk with room for two large images', ()
       const image = `${registry.host}/team/${label}:1`;
       images.push(`${image}@${await pushImage(image, { label, file })}`);
     }
-    // The engine has a network of its own.
+    // The engine runs in its own network namespace.
     await registry.stop();
     await registry.start(engine.inside);
     const [one = '', two = '', three = ''] = images;
@@ -88,14 +88,14 @@ describe.skipIf(because(noRegistry))('a disk with room for two large images', ()
   const images = () => imageEngine({ dockerHost: engine.host, clock: systemClock, log: silentLog }, files);
   imageEngineContract(images);
 
-  test('an image counts as loaded only when its files are on the disk, also at a second try', async () => {
+  test('fails to load an image that cannot be synced to disk, including on retry', async () => {
     const { content, names, data } = await sampleImage();
     breakSync();
     await expect(images().load(content, names, data, signal)).rejects.toThrow('Input/output error');
     await expect(images().name(content, names, signal)).rejects.toThrow('Input/output error');
   });
 
-  test('an engine with another loopback, as that of Docker Desktop, gives the whole image', async () => {
+  test('reads the full image from an engine with a separate loopback, as in Docker Desktop', async () => {
     const { content, names, data, top } = await sampleImage();
     await images().load(content, names, data, signal);
     const layer = { digest: digestOf(top), bytes: top.length };
@@ -107,7 +107,7 @@ describe.skipIf(because(noRegistry))('a disk with room for two large images', ()
     await archive.close();
   });
 
-  test('a pushed image goes with both of its tags, but keeps both while a container needs it', async () => {
+  test('removes a pushed image with both its tags, but not while a container uses it', async () => {
     const runtime = dockerRuntime({ dockerHost: engine.host, clock: systemClock, log: silentLog });
     const { content, names, data } = await sampleImage();
     const id = await images().load(content, names, data, signal);
@@ -123,7 +123,7 @@ describe.skipIf(because(noRegistry))('a disk with room for two large images', ()
   });
 });
 
-describe('the engine in memory', () => {
+describe('the in-memory engine', () => {
   const engine = new FakeImageEngine('memory');
   imageEngineContract(() => engine);
 });

@@ -1,4 +1,4 @@
-/** How a cell asks a real registry for a newer image. A proxy before the registry notes each request. */
+/** Tests how a cell checks a real registry for newer images. A proxy records each request. */
 import { createHash } from 'node:crypto';
 import { readFileSync } from 'node:fs';
 import { createServer, type RequestListener, request } from 'node:http';
@@ -14,7 +14,7 @@ import { because } from '../../kit/skips.ts';
 const login = { username: 'ann', password: 'secret' };
 const digestOf = (text: string): string => `sha256:${createHash('sha256').update(text).digest('hex')}`;
 const mediaType = 'application/vnd.oci.image.index.v1+json';
-/** An index without images is the smallest thing that a tag can name. */
+/** An empty index is the smallest manifest that a tag can point to. */
 const manifest = (name: string) =>
   JSON.stringify({ schemaVersion: 2, mediaType, manifests: [], annotations: { name } });
 const of = (name: string): string => digestOf(manifest(name));
@@ -66,7 +66,7 @@ describe.skipIf(because(noRegistry))('docker-registry', () => {
     return { host, seen };
   }
 
-  test('a version tag costs two HEADs and the list of tags, and no GET of a manifest', async () => {
+  test('checks a version tag with two HEAD requests and a tag listing, without fetching a manifest', async () => {
     const { host, seen } = await counted();
     expect(await ask(`${host}/db:17.2`, [{ host, login }])).toEqual({
       digest: of('a'),
@@ -75,7 +75,7 @@ describe.skipIf(because(noRegistry))('docker-registry', () => {
     expect(seen).toEqual(['HEAD manifests/17.2', 'GET tags/list?n=1000', 'HEAD manifests/17.4']);
   });
 
-  test('a moving tag costs one HEAD, and more only to find the major version of latest', async () => {
+  test('checks a floating tag with one HEAD request, and more only to find the major version of latest', async () => {
     const { host, seen } = await counted();
     expect(await ask(`${host}/db:17`, [{ host, login }], true)).toEqual({ digest: of('b') });
     expect(await ask(`${host}/db`, [{ host, login }])).toEqual({ digest: of('b') });
@@ -84,12 +84,12 @@ describe.skipIf(because(noRegistry))('docker-registry', () => {
     expect(seen.filter((line) => !line.startsWith('HEAD'))).toEqual(['GET tags/list?n=1000']);
   });
 
-  test('a deleted tag still gets the next version', async () => {
+  test('finds a newer version even if the current tag was deleted', async () => {
     const { host } = registry;
     expect((await ask(`${host}/db:17.1`, [{ host, login }])).later).toEqual({ tag: '17.4', digest: of('b') });
   });
 
-  test('a mirror answers first, and the registry when the mirror fails', async () => {
+  test('tries the mirror first and falls back to the registry', async () => {
     const { host, seen } = await counted();
     const broken = await serve((_asked, answer) => answer.writeHead(500).end());
     const mirror = { host: registry.host, mirror: registry.host, login };
@@ -103,7 +103,7 @@ describe.skipIf(because(noRegistry))('docker-registry', () => {
     ).toEqual({ digest: of('b') });
   });
 
-  test('a wrong login is a failure without the password', async () => {
+  test('reports invalid credentials without the password', async () => {
     const { host } = registry;
     const { failure } = await ask(`${host}/db:17`, [{ host, login: { ...login, password: 'wrong' } }]);
     expect(failure).toBe(
@@ -111,7 +111,7 @@ describe.skipIf(because(noRegistry))('docker-registry', () => {
     );
   });
 
-  test('it trusts the CA of the cluster', async () => {
+  test('trusts the CA configured in the cluster', async () => {
     const secure = await dockerRegistry({ hasTls: true });
     onTestFinished(() => secure.close());
     const { host } = secure;
@@ -136,7 +136,7 @@ test.each([
   [3, { later: { tag: '17.3', digest: of('a') } }],
   [200, { later: { tag: '17.200', digest: of('a') } }],
   [Infinity, { failure: expect.stringContaining('too long: Skep stopped after 2000 pages') }],
-])('a list of %d pages', async (pages, news) => {
+])('handles a tag list of %d pages', async (pages, news) => {
   const host = await serve(({ method, url = '' }, answer) => {
     if (method === 'HEAD') return void answer.writeHead(200, { 'docker-content-digest': of('a') }).end();
     const page = Number(/last=(\d+)/.exec(url)?.[1] ?? 0) + 1;
@@ -146,7 +146,7 @@ test.each([
   expect(await ask(`${host}/db:17.1`, [])).toMatchObject({ digest: of('a'), ...news });
 });
 
-test('200,000 tags of commits do not hide a version, and the pages share a connection', async () => {
+test('finds a version among 200,000 commit tags, over one connection', async () => {
   const ports = new Set<number | undefined>();
   const host = await serve(({ method, url = '', socket }, answer) => {
     if (method === 'HEAD') return void answer.writeHead(200, { 'docker-content-digest': of('a') }).end();
@@ -162,7 +162,7 @@ test('200,000 tags of commits do not hide a version, and the pages share a conne
   expect(ports.size).toBe(1);
 });
 
-test('the version of latest is found below many higher tags', async () => {
+test('finds the version of latest despite many higher tags', async () => {
   const tags = [...Array.from({ length: 80 }, (_, patch) => `14.3.${patch}`), '20.04.1', '5.0.2', '5.0.3'];
   const host = await serve(({ url = '' }, answer) => {
     const digest = of(url.replace('latest', '5.0.3'));
@@ -171,7 +171,7 @@ test('the version of latest is found below many higher tags', async () => {
   expect((await ask(`${host}/db`, [], true)).major).toBe('5');
 });
 
-test('a tag that has moved is compared for the platforms of the cells, and only once', async () => {
+test("compares a moved tag only for the cells' platforms, and only once", async () => {
   let reads = 0;
   const host = await serve(({ method, url = '' }, answer) => {
     if (method === 'GET') reads += 1;

@@ -1,4 +1,4 @@
-/** Commands read the engine that the real `docker` command uses. Each engine is a stand-in with one image of its own. */
+/** Tests that commands use the same engine as the real `docker` CLI. Each engine is a stub with a distinct image. */
 import { execFile } from 'node:child_process';
 import { randomBytes } from 'node:crypto';
 import { once } from 'node:events';
@@ -47,7 +47,7 @@ beforeAll(async () => {
 
 const source = (file: string) => fileURLToPath(new URL(`../../../src/cli/run/${file}`, import.meta.url));
 
-/** What `skep import` and `skep image push` do. The process must end by itself. */
+/** Mimics `skep import` and `skep image push`. The process must exit on its own. */
 const script = `
   const { localEngine } = await import('${source('local-engine.ts')}');
   const { openImages } = await import('${source('open-images.ts')}');
@@ -69,11 +69,11 @@ test.each([
   ['the current context', {}, one],
   ['DOCKER_CONTEXT', { DOCKER_CONTEXT: 'two' }, two],
   ['DOCKER_HOST', { DOCKER_HOST: `unix://${at('two.sock')}` }, two],
-])('the engine is that of %s', async (_, env, expected) => expect(await read(env)).toEqual(expected));
+])('uses the engine selected by %s', async (_, env, expected) => expect(await read(env)).toEqual(expected));
 
-test('an engine over ssh:// is read, and ten requests at once need few logins', async () => {
+test('connects over ssh:// and shares a few logins among ten concurrent requests', async () => {
   expect(await read({ DOCKER_CONTEXT: 'far' })).toEqual(far);
-  // Two connections. Docker tests each with a login of its own first. `ufw limit` refuses the sixth.
+  // Two connections, each preceded by Docker's own test login. `ufw limit` would reject a sixth.
   expect(readFileSync(at('logins'), 'utf8').match(/login/g)?.length).toBeLessThanOrEqual(4);
 });
 
@@ -81,14 +81,14 @@ test.each([
   ['missing', /cannot determine which engine Docker is using: .*missing/],
   ['stopped', /cannot connect to the Docker engine at unix:.*stopped\.sock: .*no such file/],
   ['stranger', /cannot connect to the Docker engine at ssh:\/\/stranger: .*Host key verification failed/],
-])('the context %s is an error, and no other engine is read', async (DOCKER_CONTEXT, message) => {
+])('fails for the context %s instead of falling back to another engine', async (DOCKER_CONTEXT, message) => {
   expect(await read({ DOCKER_CONTEXT })).toEqual({
     message: expect.stringMatching(message),
     hint: expect.stringContaining('docker context ls'),
   });
 });
 
-test("without Docker's command, or with that of Podman, DOCKER_HOST counts", async () => {
+test('uses DOCKER_HOST if the docker command is missing or is Podman', async () => {
   mkdirSync(at('podman'));
   const env = { PATH: at('podman'), DOCKER_HOST: `unix://${at('two.sock')}` };
   expect(await read(env)).toEqual(two);

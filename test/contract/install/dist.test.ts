@@ -41,7 +41,7 @@ const readNotices = (file: string): Promise<string> =>
     `tail -c $(head -n 11 ${file} | sed -n 's/^#payload-bytes //p') ${file} | tar -xzO THIRD-PARTY-NOTICES.txt`,
   );
 
-/** Serves an etcd package with one library, and the npm packages of the other CPU. */
+/** Serves an etcd package with one library, and the npm packages for the other architecture. */
 function writeRegistries(): void {
   const control = 'Version: 3.5.99-1\nArchitecture: all\nMaintainer: test\nDescription: test\n';
   write('etcd-server/DEBIAN/control', `Package: etcd-server\n${control}Built-Using: raft (= 1.2)\n`);
@@ -55,7 +55,7 @@ function writeRegistries(): void {
     'apt-cache': "printf 'Package: raft-dev\\nSource: raft\\n'",
     'apt-get': `for last; do :; done; [ $last = update ] || dpkg-deb -b ${work}/\${last%:*} .`,
     npm: `case "$*" in *-linux-*@*) tar -czf "$4/other.tgz" -C ${work} package ;; *) ${original} npm "$@" ;; esac`,
-    // The best compression of Node takes half a minute.
+    // Compressing Node at the highest level takes half a minute.
     gzip: `${original} gzip "$@" -1`,
   };
   for (const [name, script] of Object.entries(commands)) write(`bin/${name}`, `#!/bin/sh\n${script}\n`);

@@ -15,7 +15,7 @@ step() { :; }; step_ok() { :; }; change() { :; }; quietly() { "$@"; }
 fail() { echo "$1; $2"; exit 1; }
 remove_containers`;
 
-/** @param hangsAt the engine never answers this command */
+/** @param hangsAt the engine command that hangs */
 function removeContainers(hangsAt?: string) {
   const data = mkdtempSync(join(tmpdir(), 'skep-uninstall-'));
   onTestFinished(() => rmSync(data, { recursive: true }));
@@ -30,11 +30,11 @@ function removeContainers(hangsAt?: string) {
   return { status, stdout, calls: readFileSync(join(data, 'calls'), 'utf8') };
 }
 
-test('it removes one container at a time, because Docker 20.10 can deadlock when several end at once', () => {
+test('removes containers one at a time to avoid a Docker 20.10 deadlock', () => {
   expect(removeContainers()).toMatchObject({ status: 0, calls: 'rm -f -v one\nrm -f -v two\n' });
 });
 
-test.each(['ps', 'rm'])('an engine that never answers %s ends it, with what to do', (command) => {
+test.each(['ps', 'rm'])('fails with a suggested fix if the engine hangs on %s', (command) => {
   const { status, stdout } = removeContainers(command);
   expect(status).toBe(1);
   expect(stdout).toMatch(/restart .*engine, then run this again/);

@@ -1,4 +1,4 @@
-/** Which container engine install.sh takes, with commands that only pretend to be one. */
+/** Tests which container engine install.sh selects, using stub commands. */
 import { execFileSync } from 'node:child_process';
 import { chmodSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { createServer } from 'node:net';
@@ -10,9 +10,9 @@ import { afterEach, beforeEach, expect, test } from 'vitest';
 const part = fileURLToPath(new URL('../../../packaging/install/engine.sh', import.meta.url));
 const docker = 'case $1 in --version) echo Docker version 20.10 ;; *) echo 20.10 ;; esac';
 const dockerAway = 'case $1 in --version) echo Docker version 20.10 ;; *) exit 1 ;; esac';
-/** The package podman-docker: the plain command answers without any service. */
+/** Mimics the podman-docker package, whose command works without a running service. */
 const podmanDocker = 'case $1 in --version) echo podman version 4.3.1 ;; *) echo 4.3.1 ;; esac';
-/** Answers without its service too, but then not when it is asked by way of a socket. */
+/** Podman works without its service, except when it is called through the socket. */
 const podman = '[ "$1" = --url ] && echo 4.3.1';
 const podmanAway = '[ "$1" != --url ]';
 

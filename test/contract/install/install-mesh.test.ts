@@ -1,4 +1,4 @@
-/** What install.sh refuses about a mesh before it changes anything, and what it says about firewalls. */
+/** Tests install.sh's mesh preflight checks and firewall advice. */
 import { spawnSync } from 'node:child_process';
 import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -37,7 +37,7 @@ rootTest.each([
   ['--mesh --endpoint 203.0.113.5 --mesh-range 10.0.0.0/30', 2, 'from /8 to /24'],
   ['--mesh --endpoint 203.0.113.5 --mesh-range 10.21.0.0/16', 4, 'existing route 10.20.0.0/14'],
   ['--mesh --endpoint 203.0.113.5 --mesh-range 10.0.0.0/8', 4, 'existing route 10.20.0.0/14'],
-])('%s ends with %i', (words, status, said) => {
+])('%s exits with %i', (words, status, said) => {
   expect(check(words)).toMatchObject({ status, stderr: expect.stringContaining(said) });
 });
 
@@ -52,7 +52,7 @@ rootTest('a running cluster cannot get a mesh, and is told how to move', () => {
 rootTest.each([
   ['10.9.0.9', 4],
   ['203.0.113.5:7403', 0],
-])('a host of the mesh 10.9.0.0/16 with the new endpoint %s ends with %i', (endpoint, expected) => {
+])('changing the endpoint of a host in mesh 10.9.0.0/16 to %s exits with %i', (endpoint, expected) => {
   mkdirSync(join(root, 'var/lib/skep/pki'), { recursive: true });
   for (const file of ['host', 'mesh']) writeFileSync(join(root, `var/lib/skep/pki/${file}.json`), '{}');
   const { status, stderr } = check(`--mesh --endpoint ${endpoint}`);

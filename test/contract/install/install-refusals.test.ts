@@ -1,4 +1,4 @@
-/** What install.sh refuses on rented hosts and what it takes, with commands that only pretend. */
+/** Tests which cloud host setups install.sh accepts or rejects, using stub commands. */
 import { spawnSync } from 'node:child_process';
 import { mkdirSync, mkdtempSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -42,14 +42,14 @@ test.skipIf(because(noRoot)).each([
   ['a snap with its data elsewhere', docker('/mnt/docker Ubuntu Core 24'), [], /as a snap/],
   ['a snap that is not on the PATH', { 'bin/docker': 'exit 1', 'snap/docker/current': '' }, [], /as a snap/],
   ['a snap on a host without a cell', snap, ['server'], undefined],
-])('the check of %s', (_, files, words, refusal) => {
+])('preflight check: %s', (_, files, words, refusal) => {
   put(files);
   const { status, stderr } = check(...words);
   expect(stderr).toMatch(refusal ?? /^$/);
   expect(status).toBe(refusal === undefined ? 0 : 4);
 });
 
-test.skipIf(because(noRoot))('neither stops an upgrade', () => {
+test.skipIf(because(noRoot))('enforcing SELinux and a Docker snap do not block an upgrade', () => {
   put({ ...enforcing, ...snap, 'etc/skep/agent.yaml': 'name: one\n', 'opt/skep/old/node': '' });
   symlinkSync('old', join(root, 'opt/skep/current'));
   expect(check()).toMatchObject({ status: 0, stderr: '' });
@@ -71,7 +71,7 @@ test.each([
   expect(sh(installer, '--advertise-addr', address, '--version').status).toBe(status);
 });
 
-test("Rust's sync, which would sync the whole host, gets no file", () => {
+test('avoids passing files to uutils sync, which would sync the whole host', () => {
   const sync = `#!/bin/sh\n[ "$1" = --version ] || exit 1; echo 'sync (uutils coreutils) 0.12.0'`;
   put({ 'bin/sync': sync, 'tree/a': 'text', hosts: '', 'names/web': '10.0.0.1 web\n' });
   const disk = (script: string) =>

@@ -29,7 +29,7 @@ function put(path: string, content: string): void {
   writeFileSync(path, content, { mode: 0o755 });
 }
 
-/** Puts a command in front of the real one. */
+/** Shadows a real command with a stub on the PATH. */
 const fake = (name: string, body: string): void => put(join(folder, 'bin', name), `#!/bin/sh\n${body}\n`);
 
 /** The role `server` needs no container engine. */
@@ -59,7 +59,7 @@ describe.skipIf(because(noRoot))('install.sh', { timeout: 120_000 }, () => {
   );
   const written = [settings, 'usr/local/bin/skep', ...state];
 
-  it('syncs each file before it gets its name, its directory after that, and never everything', async () => {
+  it('syncs each file before renaming it and its directory afterwards, never the whole system', async () => {
     for (const name of ['sync', 'mv'])
       fake(name, `echo ${name} "$@" >>${folder}/calls; exec /bin/${name} "$@"`);
     const said = await install(releases.make('0.1.1'), 0);
@@ -74,7 +74,7 @@ describe.skipIf(because(noRoot))('install.sh', { timeout: 120_000 }, () => {
     expect(said).not.toContain('--rollback');
   });
 
-  it('repairs what a power cut has left of files that were not synced, and keeps the way back', async () => {
+  it('repairs files damaged by a power cut and keeps the previous release for rollback', async () => {
     await install(releases.make('0.1.1'), 0, '--advertise-addr', '127.0.0.9');
     process.kill(here.agentPid(), 'SIGKILL');
     for (const path of written) writeFileSync(at(path), path.endsWith('made') ? '\0\0\0' : '');
@@ -104,7 +104,7 @@ describe.skipIf(because(noRoot))('install.sh', { timeout: 120_000 }, () => {
     expect(() => text(record)).toThrow('ENOENT');
   });
 
-  it('takes the rules that bind containers away only for a release that does not know them', async () => {
+  it('rollback removes the bridge rules only for a release that does not support them', async () => {
     const calls = join(folder, 'calls');
     for (const version of ['0.1.1', '0.1.2', '0.1.3']) await install(releases.make(version), 0);
     const all = 'var/lib/skep/releases';
@@ -121,7 +121,7 @@ describe.skipIf(because(noRoot))('install.sh', { timeout: 120_000 }, () => {
     expect(await rollBack()).toContain('delete table bridge skep');
   });
 
-  it('takes those rules away when an upgrade from such a release is undone', async () => {
+  it('a failed upgrade removes the bridge rules if the restored release does not support them', async () => {
     const calls = join(folder, 'calls');
     await install(releases.make('0.1.1'), 0);
     mkdirSync(at('var/lib/skep/network'), { recursive: true });
@@ -137,7 +137,7 @@ describe.skipIf(because(noRoot))('install.sh', { timeout: 120_000 }, () => {
     expect(await failedUpgrade()).toContain('delete table bridge skep\ndelete table inet skep-frames\n');
   });
 
-  it('goes back to a release that cannot read all records only with --force', async () => {
+  it('requires --force to roll back to a release that cannot read all records', async () => {
     for (const version of ['0.1.0', '0.2.0', '0.2.1']) await install(releases.make(version), 0);
     put(at('newer'), 'echo Routes: a.test/admin');
     expect(await here.install(['--rollback'])).toMatchObject({ code: 0 });
@@ -153,21 +153,21 @@ describe.skipIf(because(noRoot))('install.sh', { timeout: 120_000 }, () => {
     ['0.2.0', '0.3.0'],
     ['0.3.0', '0.4.0'],
     ['0.4.0', '0.5.0'],
-  ])('asks for the records that %s cannot read', async (previous, current) => {
+  ])('checks for records that %s cannot read', async (previous, current) => {
     for (const version of [previous, current]) await install(releases.make(version), 0);
     put(at('newer'), 'echo "asked: $*"');
     const { code, stdout, stderr } = await here.install(['--rollback', '--yes']);
     expect([code, stdout + stderr]).toEqual([4, expect.stringContaining(`debug newer --before ${current}`)]);
   });
 
-  it('goes back when its server cannot name such records, and says so', async () => {
+  it('rolls back with a warning if the record check fails', async () => {
     for (const version of ['0.1.0', '0.2.0']) await install(releases.make(version), 0);
     put(at('newer'), 'exit 7');
     const result = await here.install(['--rollback']);
     expect(result).toMatchObject({ code: 0, stdout: expect.stringContaining('could not check') });
   });
 
-  it('does not take a warning of the server for such a record', async () => {
+  it('does not mistake a server warning for an incompatible record', async () => {
     for (const version of ['0.1.0', '0.2.0']) await install(releases.make(version), 0);
     put(at('newer'), 'echo this answer may be old >&2');
     expect(await here.install(['--rollback'])).toMatchObject({ code: 0 });
@@ -187,7 +187,7 @@ describe.skipIf(because(noRoot))('install.sh', { timeout: 120_000 }, () => {
     },
   );
 
-  it('names no certificate to revoke when it no longer knows the name of the host', async () => {
+  it('does not suggest revoking a certificate if the host name is unknown', async () => {
     const file = releases.make('0.1.1');
     put(at('var/lib/skep/volumes/s1/set.json'), '{}');
     const { code, stdout } = await here.install(['--uninstall', '--purge', '--yes'], file);
@@ -195,7 +195,7 @@ describe.skipIf(because(noRoot))('install.sh', { timeout: 120_000 }, () => {
     expect(stdout).not.toContain('cert revoke');
   });
 
-  it('does not follow half a line of its journal', async () => {
+  it('ignores a partially written line in the undo journal', async () => {
     put(at('var/lib/skep/volumes/s1/set.json'), '{}');
     const half = `remove\t${at('var/lib/skep')}`;
     put(at('var/lib/skep-install/undo'), `${half}\0\0\0\n${half}`);
@@ -208,7 +208,7 @@ describe.skipIf(because(noRoot))('install.sh', { timeout: 120_000 }, () => {
   const writes = (file: string): string =>
     `mkdir -p "$root/var/lib/skep/${dirname(file)}"; echo key >>"$root/var/lib/skep/${file}"`;
 
-  /** The clock runs fast, and the agent's answer comes too late. */
+  /** Speeds up the clock and makes requests to the agent time out. */
   function beSlow(until: string): void {
     const count = join(folder, 'seconds');
     put(count, '0');
@@ -216,7 +216,7 @@ describe.skipIf(because(noRoot))('install.sh', { timeout: 120_000 }, () => {
     fake('timeout', 'exit 124');
   }
 
-  it('keeps a host that has joined but answers late, says why it waits, and goes on without a token', async () => {
+  it('keeps a host that joined but timed out, explains why and resumes without a token', async () => {
     joins();
     beSlow('var/lib/skep/pki/host.json');
     const said = await install(releases.make('0.1.1', writes('pki/host.json')), 9);
@@ -230,7 +230,7 @@ describe.skipIf(because(noRoot))('install.sh', { timeout: 120_000 }, () => {
     expect(await install(at('opt/skep/current/install.sh'), 0)).not.toContain('interrupted');
   });
 
-  it('says why etcd does not start, when the agent has logged that', async () => {
+  it('reports why etcd failed to start, from the agent log', async () => {
     joins();
     beSlow('var/lib/skep/pki/host.json');
     const down = { level: 50, reason: 'no server answers at "a"', hint: 'open port 7402', msg: 'etcd.down' };
@@ -241,7 +241,7 @@ describe.skipIf(because(noRoot))('install.sh', { timeout: 120_000 }, () => {
     expect(said).not.toContain('etcd.down');
   });
 
-  it('keeps only the keys of a join that got no answer, with which its token works again', async () => {
+  it('keeps only the keys after a join times out, so the token can be reused', async () => {
     joins();
     beSlow('var/lib/skep/pki/joining.json');
     expect(await install(releases.make('0.1.1', writes('pki/joining.json')), 9)).toContain('Rolled back');
@@ -249,9 +249,9 @@ describe.skipIf(because(noRoot))('install.sh', { timeout: 120_000 }, () => {
     expect(here.processes()).toEqual([]);
   });
 
-  it('ends the name servers and removes the rules of an agent that it takes back', async () => {
+  it('stops the DNS servers and removes the network rules when rolling back a failed install', async () => {
     const network = at('var/lib/skep/network');
-    // The real tools would change the rules of this machine.
+    // The real tools would change this machine's firewall rules.
     for (const name of ['nft', 'ip', 'iptables']) fake(name, `echo ${name} "$@" >>${folder}/calls; exit 1`);
     const agent = [
       `mkdir -p ${network}/dns; mkfifo ${network}/pipe`,

@@ -1,4 +1,4 @@
-/** install.sh asks a server for its status, and only reads the log of a cell. So it must know which one a host is. */
+/** install.sh queries a server's status but only reads a cell's log, so it must detect the host's role. */
 import { spawnSync } from 'node:child_process';
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -15,7 +15,7 @@ test.each([
   ['a server that has joined', '', true, false],
   ['a server that the cluster has removed', '', false, true],
   ['a cell', 'server: auto', undefined, true],
-])('whether %s counts as a cell', (_, settings, serves, isCell) => {
+])('detects whether %s is a cell', (_, settings, serves, isCell) => {
   const cwd = mkdtempSync(join(tmpdir(), 'skep-role-'));
   onTestFinished(() => rmSync(cwd, { recursive: true }));
   writeFileSync(join(cwd, 'agent.yaml'), settings);

@@ -1,4 +1,4 @@
-/** What install.sh adds for the names and addresses of services, and takes away again. */
+/** Tests what install.sh installs and removes for service networking. */
 import { type ChildProcess, execFileSync, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import {
@@ -26,7 +26,7 @@ beforeEach(() => {
 });
 afterEach(() => rmSync(folder, { recursive: true }));
 
-/** Runs a function of the part, in the middle of an installation that only says what it does. */
+/** Runs a function from the installer fragment, with stubs that print each change. */
 function run(what: string, settings: Readonly<Record<string, string>> = {}): string[] {
   const variables = {
     ADDRESS: '',
@@ -72,7 +72,7 @@ function run(what: string, settings: Readonly<Record<string, string>> = {}): str
   return execFileSync('sh', ['-euc', script], { env, encoding: 'utf8' }).split('\n').filter(Boolean);
 }
 
-describe('the packages for services', () => {
+describe('networking packages', () => {
   const installs = (names: string): string[] => [
     `change: apt-get install ${names}`,
     `apt-get: package ${names}`,
@@ -113,7 +113,7 @@ describe('the packages for services', () => {
     expect(run('service_packages', settings)).toEqual(expected);
   });
 
-  it("bring no service of their own, and leave the admin's HAProxy alone", () => {
+  it('disables the units of newly installed packages and leaves an existing HAProxy alone', () => {
     const said = run('service_packages; cat "$WORK/systemctl"', { DAEMONS: 'haproxy', INIT: 'systemd' });
     expect(said).toEqual([
       ...installs('keepalived'),
@@ -127,37 +127,37 @@ describe('the packages for services', () => {
     ['HAProxy version 2.4.24-0ubuntu0.22.04.2 2025/04/10', '2.4.24'],
     ['HAProxy version 2.6.12-1+deb12u1 2023/12/16', undefined],
     ['HAProxy version 3.0.11', undefined],
-  ])('are judged by their version: %s', (version, old) => {
+  ])('checks the HAProxy version: %s', (version, old) => {
     const said = run(`haproxy() { echo '${version}'; }; service_packages`);
     expect(said).toEqual(
       old ? [expect.stringContaining(`found HAProxy ${old}, but Skep requires 2.6 or later`)] : [],
     );
   });
 
-  it('are not for a host whose settings say so', () => {
+  it("are skipped if the host's settings disable services", () => {
     writeFileSync(join(folder, 'agent.yaml'), 'address: 10.0.0.1\ncell:\n  services: false # by hand\n');
     expect(run('service_packages', { COMMANDS: '' })).toEqual([]);
   });
 });
 
-describe('the packages for volumes', () => {
+describe('volume packages', () => {
   it.each([
     [{ COMMANDS: 'ssh apt-get', DRY_RUN: '1' }, ['change: apt-get install rsync restic']],
     [{ COMMANDS: 'rsync restic ssh' }, []],
     [{ COMMANDS: '', ROLE: 'server' }, []],
-  ])('with %o', (settings, expected) => {
+  ])('installs what is needed with %o', (settings, expected) => {
     expect(run('volume_packages', settings)).toEqual(expected);
   });
 });
 
-describe('the packages for followed repositories', () => {
+describe('GitOps packages', () => {
   it.each([
     [
       { COMMANDS: 'ssh update-ca-certificates apt-get', DRY_RUN: '1', ROLE: 'server' },
       ['change: apt-get install git'],
     ],
     [{ COMMANDS: 'git ssh update-ca-certificates' }, []],
-  ])('with %o', (settings, expected) => {
+  ])('installs what is needed with %o', (settings, expected) => {
     expect(run('git_packages', settings)).toEqual(expected);
   });
 });
@@ -166,7 +166,7 @@ describe('the package for actions', () => {
   it.each([
     [{ COMMANDS: 'apt-get', DRY_RUN: '1' }, ['change: apt-get install busybox-static']],
     [{ COMMANDS: 'busybox apt-get', DRY_RUN: '1' }, []],
-  ])('with %o', (settings, expected) => {
+  ])('installs what is needed with %o', (settings, expected) => {
     expect(run('static_busybox() { :; }; action_packages', settings)).toEqual(expected);
   });
 
@@ -174,7 +174,7 @@ describe('the package for actions', () => {
     was_made() { :; }; forget() { :; }; mkdir -p "$WORK/tools" "$ROOT/usr/local/bin"; PATH=$WORK/tools:$PATH
     echo 'mkdir bin; echo static >bin/busybox' >"$WORK/tools/dpkg-deb"; chmod +x "$WORK/tools/dpkg-deb"`;
 
-  it("leaves Debian's own busybox installed, and adds the static program until Skep is removed", () => {
+  it("adds a static busybox beside Debian's own and removes it on uninstall", () => {
     const path = join(folder, 'usr/local/bin/busybox.static');
     const said = run(`${dynamic}; action_packages; cat ${path}; remove_busybox; ls "$ROOT/usr/local/bin"`, {
       COMMANDS: 'busybox apt-get',
@@ -182,14 +182,14 @@ describe('the package for actions', () => {
     expect(said.slice(1)).toEqual([`note: installed ${path}`, 'static', `change: remove ${path}`]);
   });
 
-  it('says what a host without a network lacks', () => {
+  it('warns about the missing package on an offline host', () => {
     const said = run(`${dynamic}; action_packages`, { COMMANDS: 'busybox apt-get', OFFLINE: '1' });
     expect(said.at(-1)).toMatch('callbacks will not work on this host until you install busybox-static');
   });
 });
 
-describe('the units for services', () => {
-  it('are written and enabled once, and a failure takes them back', () => {
+describe('networking systemd units', () => {
+  it('are written once and registered for rollback', () => {
     const said = run('service_units', { INIT: 'systemd' });
     const named = (name: string): string => join(folder, 'systemd', name);
     expect(said).toContain(`change: write ${named('skep-dns@.service')}`);
@@ -199,28 +199,28 @@ describe('the units for services', () => {
   });
 });
 
-it.each(['skep', 'skep-proxy', 'skep-address'])('%s.service weighs more than ten containers', (name) => {
+it.each(['skep', 'skep-proxy', 'skep-address'])('%s.service has a CPU weight of at least 1000', (name) => {
   expect(readFileSync(join(packaging, `${name}.service`), 'utf8')).toMatch(/^CPUWeight=\d{4}$/m);
 });
 
-it('completes an upgrade when the install.sh of the older release has ended', () => {
+it("completes an upgrade once the older release's install.sh has exited", () => {
   mkdirSync(join(folder, 'packaging'));
   mkdirSync(join(folder, 'bin'));
   copyFileSync(join(packaging, 'complete.sh'), join(folder, 'packaging/complete.sh'));
   writeFileSync(join(folder, 'bin/sleep'), '#!/bin/sh\n', { mode: 0o755 });
   const said = join(folder, 'said');
-  // The first two times another one is at work.
+  // The first two attempts find another installer running.
   writeFileSync(join(folder, 'install.sh'), `echo "$*" >>${said}; [ "$(wc -l <${said})" = 3 ] || exit 3\n`);
   const env = { PATH: `${join(folder, 'bin')}:${process.env['PATH']}` };
   execFileSync('sh', [join(folder, 'packaging/complete.sh')], { env });
   expect(readFileSync(said, 'utf8')).toBe('--quiet --yes\n'.repeat(3));
 });
 
-describe('a removal', () => {
+describe('uninstall', () => {
   let server: ChildProcess | undefined;
   afterEach(() => server?.kill('SIGKILL'));
 
-  it('ends the name servers of the agent, and removes rules and files', async () => {
+  it("stops the agent's DNS servers and removes its rules and files", async () => {
     mkdirSync(join(folder, 'network/dns'), { recursive: true });
     mkdirSync(join(folder, 'packaging'));
     writeFileSync(join(folder, 'packaging/network.sh'), 'echo "$*" >"$WORK/removed"\n');
@@ -239,7 +239,7 @@ describe('a removal', () => {
     );
   });
 
-  it('ends the HAProxy of the agent, and removes its keys', async () => {
+  it("stops the agent's HAProxy and removes its keys", async () => {
     mkdirSync(join(folder, 'proxy/certificates'), { recursive: true });
     const socket = join(folder, 'proxy/master.sock,mode,600');
     server = spawn('sh', ['-c', 'read -r line', 'haproxy', socket], { stdio: ['pipe', 'ignore', 'ignore'] });
@@ -255,7 +255,7 @@ describe('a removal', () => {
   });
 });
 
-it('the names in /etc/hosts follow the services, and all other lines stay', () => {
+it('syncs service names into /etc/hosts and preserves all other lines', () => {
   const [hosts, names] = [join(folder, 'hosts'), join(folder, 'names')];
   const after = (...from: string[]): string => {
     execFileSync('sh', [join(packaging, 'etc-hosts.sh'), hosts, ...from]);

@@ -21,7 +21,7 @@ test.each([
   ['the answer no', 'data/disk/volumes', {}, 'n\n', true],
   ['the answer yes', 'data/volumes', {}, 'y\n', false],
   ['--delete-volumes', 'disk', { YES: '1', DELETE_VOLUMES: '1' }, '', false],
-])('with %s, and volumes in %s', async (_name, place, flags, input, isKept) => {
+])('purge respects %s for volumes in %s', async (_name, place, flags, input, isKept) => {
   const root = mkdtempSync(join(tmpdir(), 'skep-purge-'));
   onTestFinished(() => rmSync(root, { recursive: true }));
   const at = (path: string) => join(root, path);
@@ -87,7 +87,7 @@ test.each([
 test.each([
   ['a server', 'cluster.json'],
   ['a host that is not a server', 'pki/host.json'],
-])('the removal finds the containers of %s, which may write to its volumes', (_name, file) => {
+])('uninstall finds the containers of %s, which may write to its volumes', (_name, file) => {
   const data = mkdtempSync(join(tmpdir(), 'skep-purge-'));
   onTestFinished(() => rmSync(data, { recursive: true }));
   mkdirSync(join(data, 'pki'));
@@ -97,7 +97,7 @@ test.each([
   expect(execFileSync('sh', ['-euc', find], { env }).toString()).toContain('label=skep.cluster=skep-1\n');
 });
 
-test('a disk of its own for the volumes stays mounted, with the files of others', async () => {
+test('purge leaves a dedicated volume disk mounted and keeps unrelated files on it', async () => {
   const root = mkdtempSync(join(tmpdir(), 'skep-purge-'));
   const [data, disk] = [join(root, 'data'), join(root, 'data/volumes')];
   for (const folder of [disk, join(data, 'pki')]) mkdirSync(folder, { recursive: true });

@@ -1,4 +1,4 @@
-/** The senders of sinks against servers on loopback, also against those that misbehave. */
+/** Tests log sink senders against loopback servers, including misbehaving ones. */
 import type { ServerResponse } from 'node:http';
 import { createServer } from 'node:net';
 import { expect, onTestFinished, test } from 'vitest';
@@ -36,7 +36,7 @@ async function deliver(target: SinkTarget, lines: readonly SinkLine[], clock?: C
   return refusal;
 }
 
-/** Why it fails when time passes from the moment at which `isWaiting` holds. */
+/** Waits for `isWaiting`, then advances the clock and returns the delivery error. */
 async function failureLater(
   target: SinkTarget,
   lines: SinkLine[],
@@ -54,7 +54,7 @@ async function failureLater(
   return failure;
 }
 
-test('syslog gets RFC 5424 messages, and no text can begin another one', async () => {
+test('sends RFC 5424 messages to syslog and prevents message injection', async () => {
   const { host, messages } = await syslogReceiver();
   await deliver({ url: `syslog://${host}` }, [
     ...linesOf('hello\r', hostile, ''),
@@ -77,7 +77,7 @@ test('syslog gets RFC 5424 messages, and no text can begin another one', async (
   ]);
 });
 
-test('a line of 3 MB reaches syslog whole, in messages that rsyslog takes', async () => {
+test("splits a 3 MB line into messages within rsyslog's size limit", async () => {
   const { host, messages } = await syslogReceiver();
   await deliver({ url: `syslog://${host}` }, linesOf(huge));
   expect(messages.map(textIn).join('') === huge).toBe(true);
@@ -85,7 +85,7 @@ test('a line of 3 MB reaches syslog whole, in messages that rsyslog takes', asyn
   expect(messages.slice(-2).map((one) => one.split(' ')[5])).toEqual(['stdout+', 'stdout']);
 });
 
-test('TLS needs the CA and the right name, and a wrong scheme is no success', async () => {
+test('TLS requires a trusted CA and a matching name, and a wrong scheme fails', async () => {
   const [{ ca, ...own }, other] = [await privateTls(), await privateTls('127.0.0.9')];
   const [good, wrongName, plain] = [
     await syslogReceiver(own),
@@ -106,7 +106,7 @@ test.each([
   ['30 s', 'a', 4_000, 8],
   ['a pause', 'a', 5_000, 1],
   ['1 MB', 'a'.repeat(400_000), 0, 3],
-])('a window of syslog ends after %s', async (_what, text, pauseMs, sends) => {
+])('a syslog confirmation is due after %s', async (_what, text, pauseMs, sends) => {
   let now = 0;
   const { host } = await syslogReceiver();
   const opened = sender({ url: `syslog://${host}` }, { ...systemClock, monotonic: () => now });
@@ -118,7 +118,7 @@ test.each([
   expect(count).toBe(sends);
 });
 
-test('a syslog server that closes first confirms nothing, though the write has succeeded', async () => {
+test('does not confirm delivery if the syslog server closes first, even after a successful write', async () => {
   const { host, sockets, messages } = await syslogReceiver();
   const clock = { ...systemClock, monotonic: () => 0 };
   const opened = sender({ url: `syslog://${host}` }, clock);
@@ -140,7 +140,7 @@ test.each([
   ],
   ['syslog-tls', 'a line', ['a'], 'no response within 10 s'],
   ['http', 'a line', ['a'], 'no response within 30 s'],
-])('%s that accepts and never reads fails with %s', async (scheme, _what, texts, reason) => {
+])('times out if a %s receiver never reads (sending %s)', async (scheme, _what, texts, reason) => {
   const { host, sockets } = await listening(createServer({ pauseOnConnect: true }));
   expect(await failureLater({ url: `${scheme}://${host}` }, linesOf(...texts), () => sockets.size > 0)).toBe(
     reason,
@@ -155,7 +155,7 @@ const textsIn = (call: HttpCall): string[] =>
   pushIn(call).streams.flatMap(({ values }) => values.map(([, text]) => text));
 const accept = (response: ServerResponse) => response.writeHead(204).end();
 
-test('Loki gets login, tenant and labels over TLS, and equal lines get times of their own', async () => {
+test('sends credentials, tenant and labels to Loki over TLS, with distinct timestamps for identical lines', async () => {
   const { ca, ...own } = await privateTls();
   const { host, calls } = await httpReceiver(accept, own);
   const lines = [
@@ -180,7 +180,7 @@ test('Loki gets login, tenant and labels over TLS, and equal lines get times of 
   ]);
 });
 
-test('a line of 3 MB reaches Loki whole, in parts below its limit', async () => {
+test("splits a 3 MB line into parts within Loki's size limit", async () => {
   const { host, calls } = await httpReceiver(accept);
   await deliver({ url: `http://${host}` }, linesOf(huge));
   const values = calls.flatMap((call) => pushIn(call).streams).flatMap((one) => one.values);
@@ -193,13 +193,13 @@ test.each([
   ["entry ignored, reason: 'entry too far behind',\nuser 'x', total ignored: 2 out of 4 for stream: {}", 2],
   ["2 errors like: entry for stream '{}' has timestamp too old; 1 errors like: max entry size exceeded", 3],
   ["entry for stream '{}' has timestamp too new", 1],
-])('when Loki keeps the rest and says %j, the lines are counted and not sent again', async (text, count) => {
+])('counts the lines that Loki rejects with %j and does not resend them', async (text, count) => {
   const { host, calls } = await httpReceiver((response) => response.writeHead(400).end(text));
   expect(await deliver({ url: `http://${host}` }, linesOf('a', 'b', 'c', 'd'))).toMatchObject({ count });
   expect(calls).toHaveLength(1);
 });
 
-test("the labels in Loki's answer do not push its reason out", async () => {
+test('shortens the labels in a Loki error so the reason stays visible', async () => {
   const labels = `{application="nextcloud", container="nextcloud_web-0-${'0a1b-'.repeat(9)}", host="host-a", index="0", service="nextcloud_web", service_name="nextcloud_web", stream="stdout"}`;
   const text = `entry for stream '${labels}' has timestamp too old: 2026-03-04T03:12:00Z`;
   const { host } = await httpReceiver((response) => response.writeHead(400).end(text));
@@ -208,7 +208,7 @@ test("the labels in Loki's answer do not push its reason out", async () => {
   );
 });
 
-test.each([400, 413])('a line for which a whole request gets %i costs no other line', async (status) => {
+test.each([400, 413])('drops only the offending line when a batch fails with %i', async (status) => {
   const kept: string[] = [];
   const { host } = await httpReceiver((response, call) => {
     if (textsIn(call).includes('bad')) return response.writeHead(status).end('no');
@@ -229,7 +229,7 @@ test.each<[number, Record<string, string>, string, object]>([
   [260, {}, 'blocked', { message: expect.stringContaining('status 260') }],
   [200, { 'content-type': 'text/html' }, '<p>', { message: expect.stringContaining('a web page') }],
   [503, {}, 'x'.repeat(3_000_000), { message: expect.stringMatching(/^.{0,260}$/) }],
-])('after the status %i no line counts as delivered or refused', async (status, headers, text, error) => {
+])('treats status %i as a failure of the whole send', async (status, headers, text, error) => {
   const { host } = await httpReceiver((response) => response.writeHead(status, headers).end(text));
   const target = { url: `http://ann:hunter2@${host}`, tenant: 'team-a' };
   await expect(deliver(target, linesOf('a', 'b'))).rejects.toMatchObject(error);
@@ -245,7 +245,7 @@ test('a redirect is not followed', async () => {
   expect([failure, other.calls]).toEqual([expect.stringContaining('redirect (status 307)'), []]);
 });
 
-test('an answer that never ends fails at the deadline, and its connection is closed', async () => {
+test('times out on an endless response and closes the connection', async () => {
   const { host, calls, sockets } = await httpReceiver((response) => response.writeHead(500).write('slow'));
   expect(await failureLater({ url: `http://${host}` }, linesOf('a'), () => calls.length > 0)).toBe(
     'no response within 30 s',

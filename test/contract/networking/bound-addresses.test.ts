@@ -42,12 +42,12 @@ afterAll(() => {
 async function open(): Promise<Namespace> {
   const space = await Namespace.open();
   spaces.push(space);
-  // So it sends nothing by itself.
+  // Disable IPv6, so the namespace sends no traffic of its own.
   await space.sh('echo 1 >/proc/sys/net/ipv6/conf/default/disable_ipv6');
   return space;
 }
 
-/** Returns a function that waits for a frame, and tells those that came before it. */
+/** Returns a function that waits for a frame and returns those received before it. */
 async function listen(space: Namespace, program: string): Promise<(last: string) => Promise<string[]>> {
   const heard: string[] = [];
   const { stdout } = space.spawn('perl', ['-e', program]);
@@ -68,7 +68,7 @@ interface Guest extends Station {
 async function fixture(change: Partial<Kernel> = {}) {
   const folder = mkdtempSync(join(tmpdir(), 'skep-bound-'));
   const host = await open();
-  // Without br_netfilter, as with Docker 28, no rule for IPv4 sees what neighbours send each other.
+  // Without br_netfilter, as in Docker 28, IPv4 rules do not see traffic between containers on a bridge.
   await host.sh(`for all in /proc/sys/net/bridge/bridge-nf-call-*; do [ ! -e $all ] || echo 0 >$all; done
     for all in /proc/sys/net/ipv4/conf/*/rp_filter; do echo 0 >$all; done
     ip link add skep-1 address ${gateway.mac} type bridge; ip address add ${gateway.ip}/24 dev skep-1
@@ -118,7 +118,7 @@ async function fixture(change: Partial<Kernel> = {}) {
     await listen(atVictim, frameListeners.frames),
     await listen(host, frameListeners.datagrams),
   ];
-  /** Which forged frames arrive. An honest one follows them. */
+  /** Sends forged frames followed by a legitimate one, and returns the forgeries that arrived. */
   async function forge(from: Namespace, own: Station): Promise<string[]> {
     await from.sh(
       sendFrames([...forgeries(own, victim), datagram('end', own, victim), datagram('end', own, theHost)]),
@@ -143,7 +143,7 @@ async function fixture(change: Partial<Kernel> = {}) {
   };
 }
 
-/** The first ones do not use the sender's own MAC address, so they try a port that has no claim yet. */
+/** The first frames use a foreign MAC address, to test a port that has not claimed one yet. */
 function forgeries(own: Station, victim: Station): string[] {
   const as = (ip: string, mac = own.mac): Station => ({ mac, ip });
   const withMac = (mac: string, how: string): string[] => [
@@ -170,8 +170,8 @@ function forgeries(own: Station, victim: Station): string[] {
   ];
 }
 
-describe.skipIf(because(noNamespaces()))('a kernel that cannot bind', () => {
-  test('says so, serves all the same, and lets forged frames through', async () => {
+describe.skipIf(because(noNamespaces()))('a kernel without address binding', () => {
+  test('reports the limitation and keeps serving, but lets forged frames through', async () => {
     const { router, place, start, forge, atVictim, lines } = await fixture({
       refusal: async () => 'no bridge family',
     });
@@ -179,7 +179,7 @@ describe.skipIf(because(noNamespaces()))('a kernel that cannot bind', () => {
     expect(lines.map(({ event }) => event)).toContain('network.unbound');
     const forger = await place('forger');
     const inside = await start(forger);
-    // Its answers win the victim's MAC address back.
+    // The victim's own traffic makes the bridge relearn its MAC address.
     atVictim.spawn('bash', [
       '--norc',
       '-c',
@@ -206,7 +206,7 @@ describe.skipIf(because(noNamespaces()))('a container that is bound to its addre
     it = await fixture();
   });
 
-  test('the kernel is asked whether it can bind', async () => {
+  test('detects kernel support for address binding', async () => {
     expect(it.router.bindsAddresses).toBe(true);
     const kernel = kernelThere(it.host, it.folder);
     expect(await kernel.refusal('add element bridge nowhere x { 1 }\n', it.stop)).toMatch(/No such file/);
@@ -223,7 +223,7 @@ describe.skipIf(because(noNamespaces()))('a container that is bound to its addre
     });
   });
 
-  test('forges nothing from its first frame on, while no agent runs', async () => {
+  test('cannot forge even its first frame, with the agent stopped', async () => {
     [forger, late] = [await it.place('forger'), await it.place('late')];
     it.stop.abort();
     await it.router.done;
@@ -232,7 +232,7 @@ describe.skipIf(because(noNamespaces()))('a container that is bound to its addre
     expect(await it.forge(atForger, forger)).toEqual([]);
   });
 
-  test('has not drawn the traffic of its neighbour, and gets none that the bridge floods', async () => {
+  test("receives neither its neighbour's traffic nor flooded frames", async () => {
     const forgerHears = await listen(atForger, frameListeners.frames);
     expect(await it.host.tcp(it.victim.ip, 80)).toBe(`victim hears ${gateway.ip}`);
     await it.host.sh(`ip link set victim type bridge_slave learning off; ip link set victim type bridge_slave fdb_flush
@@ -246,7 +246,7 @@ describe.skipIf(because(noNamespaces()))('a container that is bound to its addre
     expect(await (await it.start(late)).tcp(it.victim.ip, 80)).toBe(`victim hears ${late.ip}`);
   });
 
-  test('takes no claim of another after a flush, with the saved rules and with a new agent', async () => {
+  test("cannot take over another's claim after a flush, with saved rules or a new agent", async () => {
     await it.host.sh(`nft flush ruleset; sh ${script} ${it.folder}`);
     expect(await it.forge(atForger, forger)).toEqual([]);
     await it.startAgent();

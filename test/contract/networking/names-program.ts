@@ -1,6 +1,6 @@
 /**
- * Runs `HostNames` in the network namespace that a test has made for it, and does what the test says: one JSON array
- * a line, the name of the deed first. It answers each line with one line.
+ * Runs `HostNames` in a test's network namespace. It reads one JSON array per line, with the action name first, and
+ * replies with one line.
  */
 import { execFile } from 'node:child_process';
 import { Resolver } from 'node:dns/promises';
@@ -17,7 +17,7 @@ import { skippingClock, skipToUpdateCheck } from '../../kit/networking/skipping-
 import { recordingLog } from '../../kit/recording-log.ts';
 
 const [folder = '', steer = '', hostConf = ''] = process.argv.slice(2);
-// As under systemd: what others must read needs its mode set.
+// Use the same umask as under systemd, so world-readable files need an explicit mode.
 process.umask(0o027);
 const range = '198.19.0.0/16';
 const run = promisify(execFile);
@@ -74,20 +74,20 @@ const deeds: Readonly<Record<string, (...args: string[]) => Promise<unknown>>> =
     await names.serve({ range, services, containers: Object.values(containers) });
     return names.troubles;
   },
-  /** Asks one server, or `both`, by port 53 as containers do. */
+  /** Queries one server, or `both`, on port 53 as containers do. */
   lookup: async (server = '', type = '', name = '') => {
     const resolver = new Resolver({ timeout: 1_000, tries: 2 });
     resolver.setServers(server === 'both' ? ['198.19.0.1', '198.19.0.2'] : [server]);
     return await resolver.resolve(name, type).catch((error: NodeJS.ErrnoException) => error.code);
   },
-  /** The C library, with our resolv.conf in place of the host's. */
+  /** Resolves a name through libc, with the generated resolv.conf instead of the host's. */
   getent: async (application = '', name = '') => {
     const conf = await names.resolvConf(containerOf(application), range);
     const script = 'mount --bind "$0" /etc/resolv.conf && getent ahostsv4 "$1"';
     const found = await run('unshare', ['-m', 'sh', '-c', script, conf, name]).catch(() => ({ stdout: '' }));
     return found.stdout.split(' ')[0];
   },
-  /** The port of the server of a container's view: as the rules have it now, or when it has been looked after. */
+  /** Returns the DNS port for a container's view, either immediately (`now`) or once its server has settled. */
   port: async (name = '', when = '') => {
     if (when !== 'now') await names.settled(containerOf(name), range);
     return names.portOf(containerOf(name), range);

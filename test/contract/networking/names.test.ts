@@ -1,4 +1,4 @@
-/** Names of services with real name servers, in a network namespace of its own. */
+/** Tests service names with real DNS servers in a dedicated network namespace. */
 import { type ChildProcess, execFileSync, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { mkdtempSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
@@ -15,7 +15,7 @@ import { eventually } from '../../kit/wait.ts';
 const installed = copyPackage('dnsmasq', 'libnettle');
 const file = (path: string): string => fileURLToPath(new URL(path, import.meta.url));
 
-/** What the kernel's rules do for port 53. */
+/** Mirrors the production nftables rules for port 53. */
 const rules = ['udp', 'tcp'].flatMap((protocol) => [
   `add map ip skep ${protocol}-endpoints { typeof ip daddr . ${protocol} dport . numgen random mod 65536 : ip daddr . ${protocol} dport; }`,
   ...[1, 2].map(
@@ -72,7 +72,7 @@ const services = [
 
 let program: Program;
 
-/** Asks the server of a container's view. */
+/** Queries the DNS server for a container's view. */
 async function seenBy(
   container: string,
   type: string,
@@ -82,7 +82,7 @@ async function seenBy(
   return await program.ask('lookup', `${server}:${await program.ask('port', container)}`, type, name);
 }
 
-describe.skipIf(because(noRoot))('names of services', () => {
+describe.skipIf(because(noRoot))('service DNS', () => {
   beforeAll(async () => {
     folder = mkdtempSync(join(tmpdir(), 'skep-names-'));
     writeFileSync(join(folder, 'host.conf'), 'search corp.example\n');
@@ -99,7 +99,7 @@ describe.skipIf(because(noRoot))('names of services', () => {
     };
     run('ip link set lo up; for n in 1 2; do ip address add 198.19.0.$n/32 dev lo; done');
     run('nft -f -', `${table.join('\n')}\n`);
-    // Another program has the first port of the views.
+    // Occupy the first view port with another program.
     stranger = spawn(command, [...args, process.execPath, '-e', holdPort], {
       stdio: ['ignore', 'pipe', 'inherit'],
     });
@@ -134,19 +134,19 @@ describe.skipIf(because(noRoot))('names of services', () => {
     ['AAAA', 'db.shop.skep.internal', 'ENODATA'],
     ['A', 'typo.shop.skep.internal', 'ENOTFOUND'],
     ['A', 'db.bank.skep.internal', 'ENOTFOUND'],
-  ])('have the record %s %s: %j', async (type, name, expected) => {
+  ])('resolves %s %s to %j', async (type, name, expected) => {
     for (const server of ['198.19.0.1', '198.19.0.2']) {
       expect(await program.ask('lookup', server, type, name)).toEqual(expected);
     }
   });
 
-  it('leave a port to the program that has it', async () => {
+  it('skips a port that another program is using', async () => {
     for (const name of ['shop', 'bank', 'own'])
       expect(await program.ask('port', name)).toBeGreaterThan(31_400);
     expect(`${await program.ask('log')}`).not.toContain('names.view_failed');
   });
 
-  // No server outside answers here. So a name that is passed on gets neither ENODATA nor ENOTFOUND.
+  // There is no upstream server here, so a forwarded name returns neither ENODATA nor ENOTFOUND.
   it.each([
     ['shop', 'A', 'my_sql', ['198.19.1.1']],
     ['bank', 'A', 'my_sql', ['198.19.1.3']],
@@ -156,26 +156,26 @@ describe.skipIf(because(noRoot))('names of services', () => {
     ['shop', 'A', 'ledger', 'ENOTFOUND'],
     ['shop', 'AAAA', 'typo', 'ENOTFOUND'],
     ['bank', 'A', 'db.shop.skep.internal', ['198.19.1.1']],
-    // It lies below a name of the view.
+    // This is a subdomain of a name in the view.
     ['shop', 'A', 'ledger.bank.skep.internal', ['198.19.1.2']],
     ['own', 'A', 'db', ['198.19.1.1']],
     ['own', 'AAAA', 'db', 'ENODATA'],
     ['own', 'A', 'printer', 'EREFUSED'],
     ['own', 'A', 'printer.db', 'EREFUSED'],
     ['own', 'A', 'typo.shop.skep.internal', 'ENOTFOUND'],
-  ])('give the container %s for %s %s: %j', async (container, type, name, expected) => {
+  ])('for the container %s, resolves %s %s to %j', async (container, type, name, expected) => {
     for (const server of ['198.19.0.1', '198.19.0.2'])
       expect(await seenBy(container, type, name, server)).toEqual(expected);
   });
 
-  it('are short inside their application, for the C library too', async () => {
+  it('resolves short names through libc, only within their application', async () => {
     expect(await program.ask('getent', 'shop', 'db')).toBe('198.19.1.1');
     expect(await program.ask('getent', 'shop', '0.db')).toBe('198.19.1.9');
     expect(await program.ask('getent', 'bank', 'db')).toBe('');
     expect(await program.ask('getent', 'bank', 'db.shop.skep.internal')).toBe('198.19.1.1');
   });
 
-  it('are in files that other users can read', () => {
+  it('writes world-readable files', () => {
     for (const path of ['names/shop', 'containers/shop', 'dns/1.conf']) {
       expect(statSync(join(folder, 'network', path)).mode & 0o777).toBe(0o644);
     }
@@ -184,7 +184,7 @@ describe.skipIf(because(noRoot))('names of services', () => {
     );
   });
 
-  it('resolve without a failure while dnsmasq is updated', async () => {
+  it('keeps resolving while dnsmasq is updated', async () => {
     const dns = join(folder, 'network/dns');
     const doctor = async () => (await checkDnsmasq(dns, doctorLimits))[0];
     await program.ask('port', 'shop');
@@ -212,7 +212,7 @@ describe.skipIf(because(noRoot))('names of services', () => {
     expect(await program.ask('troubles')).toEqual([]);
   });
 
-  it('follow the list, without a restart of the servers', async () => {
+  it('picks up service changes without restarting the servers', async () => {
     const pids = [await program.ask('pid', '1'), await program.ask('pid', '2')];
     await program.ask('serve', JSON.stringify([service('db', 7)]));
     for (const server of ['198.19.0.1', '198.19.0.2']) {
@@ -233,7 +233,7 @@ describe.skipIf(because(noRoot))('names of services', () => {
     expect([await program.ask('pid', '1'), await program.ask('pid', '2')]).toEqual(pids);
   });
 
-  it('are found while one server is killed, and while both start again with new settings', async () => {
+  it('keeps resolving when one server is killed, and when both restart with new settings', async () => {
     const before = [await program.ask('pid', '1'), await program.ask('pid', '2')];
     const lookups = async (isOver: () => Promise<boolean>): Promise<unknown[]> => {
       const wrong: unknown[] = [];
@@ -245,12 +245,12 @@ describe.skipIf(because(noRoot))('names of services', () => {
     };
     await program.ask('kill', '1');
     expect(await lookups(async () => (await program.ask('pid', '1')) !== before[0])).toEqual([]);
-    // As after an upgrade: both run with the settings of an older release.
+    // Simulate an upgrade, where both servers still have an older release's settings.
     for (const which of [1, 2]) writeFileSync(join(folder, `network/dns/${which}.used`), 'older');
     expect(await lookups(async () => (await program.ask('pid', '2')) !== before[1])).toEqual([]);
   });
 
-  it('are plain again after the server of a view was killed', async () => {
+  it("resolves short names again after a view's server is killed", async () => {
     const port = `${await program.ask('port', 'shop')}`;
     const before = await program.ask('pid', port);
     await program.ask('kill', port);
@@ -260,10 +260,10 @@ describe.skipIf(because(noRoot))('names of services', () => {
     });
   });
 
-  it('come back when somebody has removed their folder', async () => {
+  it('recovers after the names directory is deleted', async () => {
     rmSync(join(folder, 'network/names'), { recursive: true });
     await program.ask('serve', JSON.stringify([service('db', 7), service('web', 3)]));
-    // At port 53 the other server answers while one starts again.
+    // Query each server directly, because on port 53 the other one answers during a restart.
     for (const server of ['198.19.0.1:7453', '198.19.0.2:7453']) {
       await eventually(async () =>
         expect(await program.ask('lookup', server, 'A', 'web.shop.skep.internal')).toEqual(['198.19.1.3']),
@@ -272,7 +272,7 @@ describe.skipIf(because(noRoot))('names of services', () => {
     await eventually(async () => expect(await program.ask('troubles')).toEqual([]));
   });
 
-  it('have the same servers after a restart of the agent', async () => {
+  it('keeps the same servers running across an agent restart', async () => {
     const settled = async (): Promise<void> => {
       for (const which of [1, 2]) {
         const texts = ['conf', 'used'].map((end) =>

@@ -1,4 +1,4 @@
-/** Networks of applications with real containers: their addresses, names and ports. */
+/** Tests application networks with real containers: addresses, names and ports. */
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -35,7 +35,7 @@ afterAll(async () => {
 const networksOf = (cellId: string) =>
   dockerNetworks({ ...tools, owner: () => ({ clusterId: containers.clusterId, cellId }) });
 
-/** The places of a cell that has no containers yet. */
+/** Creates the address allocator for a cell with no containers. */
 function placesOf(cellId: string) {
   const engine = networksOf(cellId);
   const places = startPlaces({ ...tools, engine, containers: 5, rng: systemRng, signal });
@@ -81,11 +81,11 @@ test('a container has the address, the names and the ports that were chosen for 
   expect((await engine.networks({ signal })).ours).toEqual([]);
 });
 
-test('Docker on this host is no obstacle', async () => {
+test("finds no networking obstacle with this host's Docker", async () => {
   expect(await networksOf('cell-1').obstacle({ signal })).toBeUndefined();
 });
 
-test('two cells on one engine have networks of their own, also for one application', async () => {
+test('two cells on one engine get separate networks, even for the same application', async () => {
   const application = `${containers.clusterId}.bank`;
   const [one, other] = [placesOf('cell-1'), placesOf('cell-2')];
   const first = await one.choose(application);
@@ -102,7 +102,7 @@ test('two cells on one engine have networks of their own, also for one applicati
   await expect(one.engine.createNetwork(second.network, { signal })).rejects.toThrow('already exists');
 });
 
-test('the ports that an image names are known', async () => {
+test("reads an image's exposed ports", async () => {
   const image = `${containers.clusterId}:1`;
   const id = await docker('create', testImage, 'true');
   await docker('commit', '--change', 'EXPOSE 80 53/udp 8000-8001', id, image);

@@ -1,4 +1,4 @@
-/** What the rules do to connections of a host whose network is less than ideal. All machines are network namespaces. */
+/** Tests the firewall rules on a host with an imperfect network. All machines are network namespaces. */
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -34,7 +34,7 @@ const ports = [
 const publish = ports.map((port) => ({ ...port, hostPort: 8_000 + port.containerPort }));
 const here = listedInstance(0, 'a', { ports });
 const size = 2_000_000;
-/** Sends a large answer, and ends. */
+/** A server that sends a large response and closes the connection. */
 const download = `require('node:net').createServer((c) => c.on('error', () => {}).end(Buffer.alloc(${size}))).listen(81, '0.0.0.0', console.log)`;
 
 describe.skipIf(because(noNamespaces()))('a host with an MTU of 1400', () => {
@@ -51,7 +51,7 @@ describe.skipIf(because(noNamespaces()))('a host with an MTU of 1400', () => {
     [lan, host, inside] = [await Namespace.open(), await Namespace.open(), await Namespace.open()];
     await lan.connect('eth0', host, 'eth0');
     await host.connect('guest', inside, 'eth0');
-    // Without segmentation offload, a veth drops what is too large for its other end, and tells nobody.
+    // Without segmentation offload, a veth silently drops packets that exceed its peer's MTU.
     await lan.sh('ip address add 10.0.0.9/24 dev eth0; ip link set eth0 gso_max_segs 1 up');
     await host.sh(`ip address add 10.0.0.1/24 dev eth0; ip link set eth0 mtu 1400 up
       ip route add default via 10.0.0.9; echo 1 >/proc/sys/net/ipv4/ip_forward
@@ -87,7 +87,7 @@ describe.skipIf(because(noNamespaces()))('a host with an MTU of 1400', () => {
   const fetched = async (space: Namespace, from: string): Promise<number> =>
     Number(await space.sh(`timeout 20 cat </dev/tcp/${from} | wc -c`));
 
-  test('a UDP sender that began before the service reaches it, and flows to other machines stay', async () => {
+  test('a UDP flow that predates the service reaches it, and unrelated flows are kept', async () => {
     const sender = lan.spawn(process.execPath, [
       '-e',
       `const s = require('node:dgram').createSocket('udp4').on('message', (m) => process.stdout.write(m));
@@ -106,16 +106,16 @@ describe.skipIf(because(noNamespaces()))('a host with an MTU of 1400', () => {
     sender.kill();
   });
 
-  test('a container downloads from a machine with 1500, and the other way', async () => {
+  test('transfers work in both directions between a container and a peer with an MTU of 1500', async () => {
     await tell([listedService([here], { publish })]);
     expect(await fetched(inside, '10.0.0.9/81')).toBe(size);
-    // The container needs no ICMP message to learn what fits.
+    // The transfer must not depend on ICMP path MTU discovery.
     await inside.sh(`nft 'add table ip deaf; add chain ip deaf in { type filter hook input priority 0; }
       add rule ip deaf in meta l4proto icmp drop'`);
     expect(await fetched(lan, '10.0.0.1/8081')).toBe(size);
   });
 
-  test('a published port prefers the instance of this host, which sees its client', async () => {
+  test('a published port prefers the local instance and preserves the client address', async () => {
     await tell([listedService([here, listedInstance(1, 'b', { ports })], { publish })]);
     for (let n = 0; n < 8; n++) expect(await lan.tcp('10.0.0.1', 8080)).toBe('db hears 10.0.0.9');
     expect(await host.tcp('10.0.0.1', 8080)).toBe('db hears 10.0.0.1');
@@ -124,7 +124,7 @@ describe.skipIf(because(noNamespaces()))('a host with an MTU of 1400', () => {
     });
   });
 
-  test('a machine of the network cannot appear as a container', async () => {
+  test("a machine on the LAN cannot spoof a container's address", async () => {
     await host.sh('for all in /proc/sys/net/ipv4/conf/*/rp_filter; do echo 0 >$all; done');
     await lan.sh('ip address add 198.19.128.77/32 dev lo; ip route add 10.0.0.1 dev eth0 src 198.19.128.77');
     await lan.sh('echo >/dev/udp/10.0.0.1/8080; ip route del 10.0.0.1');
@@ -132,7 +132,7 @@ describe.skipIf(because(noNamespaces()))('a host with an MTU of 1400', () => {
     expect(await host.sh('conntrack -L -p udp')).not.toContain('198.19.128.77');
   });
 
-  test('the host remembers a half-closed connection for an hour', async () => {
+  test('conntrack keeps a half-closed connection for an hour', async () => {
     const silent = `require('node:net').createServer({ allowHalfOpen: true }, () => {}).listen(82, '0.0.0.0', () =>
       console.log())`;
     const { stdout } = lan.spawn(process.execPath, ['-e', silent]);

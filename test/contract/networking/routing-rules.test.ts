@@ -1,4 +1,4 @@
-/** The routing rules that lock containers away when the firewall is flushed, in the kernel of a network namespace. */
+/** Tests the routing rules that keep containers isolated after a firewall flush, in a network namespace. */
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -38,7 +38,7 @@ describe.skipIf(because(noNamespaces()))('the routing rules', () => {
     return checks.find(({ id }) => id === 'network.rules');
   }
 
-  test('have the protocol that systemd-networkd spares, and are there once', async () => {
+  test('use the protocol that systemd-networkd leaves alone, and are not duplicated', async () => {
     await kernel.prepare(range, { signal });
     expect((await space.sh(`ip -details rule show to ${range}`)).trim().split('\n')).toEqual([
       expect.stringMatching(/^90:.* proto kernel/),
@@ -46,18 +46,21 @@ describe.skipIf(because(noNamespaces()))('the routing rules', () => {
     ]);
   });
 
-  test.each([90, 91])('are missed by the agent and the doctor when rule %i is gone', async (number) => {
-    await space.sh(`ip rule del pref ${number}`);
-    expect(await kernel.hasRules(false, { signal })).toBe(false);
-    expect(await doctor()).toMatchObject({ verdict: 'bad', remedy: expect.stringContaining('skep-rules') });
-    await kernel.prepare(range, { signal });
-    expect(await kernel.hasRules(false, { signal })).toBe(true);
-  });
+  test.each([90, 91])(
+    'are reported missing by the agent and the doctor when rule %i is deleted',
+    async (number) => {
+      await space.sh(`ip rule del pref ${number}`);
+      expect(await kernel.hasRules(false, { signal })).toBe(false);
+      expect(await doctor()).toMatchObject({ verdict: 'bad', remedy: expect.stringContaining('skep-rules') });
+      await kernel.prepare(range, { signal });
+      expect(await kernel.hasRules(false, { signal })).toBe(true);
+    },
+  );
 
   test('wake the agent when one is deleted', async () => {
     let isHeard = false;
     void kernel.watch({ rules: () => (isHeard = true), links: () => undefined }, { signal });
-    // Nothing says when `ip monitor` has begun to listen.
+    // Retry, because there is no way to tell when `ip monitor` starts listening.
     await eventually('the deletion is heard', async () => {
       await kernel.prepare(range, { signal });
       await space.sh('ip rule del pref 91');

@@ -1,6 +1,6 @@
 /**
- * Real rules in the kernels of two hosts, which are network namespaces: which connections reach a service, and that all
- * others are refused. The firewall of both hosts drops whatever nobody allows.
+ * Tests which connections reach a service and which are refused, with real kernel rules on two hosts (network
+ * namespaces). Both hosts' firewalls drop by default.
  */
 import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -41,7 +41,7 @@ async function open(): Promise<Namespace> {
   return space;
 }
 
-/** Their switch, and a machine on it that is not in the cluster. */
+/** The hosts' switch, which doubles as a machine outside the cluster. */
 let lan: Namespace;
 
 interface Host {
@@ -91,7 +91,7 @@ async function container({ space }: Host, name: string, address: string): Promis
   return inside;
 }
 
-describe.skipIf(because(noNamespaces()))('the rules of the kernel', () => {
+describe.skipIf(because(noNamespaces()))('the kernel rules', () => {
   let a: Host;
   let b: Host;
   let shop: Namespace;
@@ -152,7 +152,7 @@ describe.skipIf(because(noNamespaces()))('the rules of the kernel', () => {
         expect([router.routing.revision, router.troubles]).toEqual([7, []]);
       });
     }
-    // Somebody who tries knows where the addresses are.
+    // Assume that an attacker knows how to route to the service range.
     await lan.sh('ip route add 198.19.0.0/16 via 10.0.0.1');
   });
 
@@ -162,7 +162,7 @@ describe.skipIf(because(noNamespaces()))('the rules of the kernel', () => {
     rmSync(folder, { recursive: true, force: true });
   });
 
-  test('who belongs to the application reaches its services, over TCP and UDP', async () => {
+  test("an application's containers reach its services over TCP and UDP", async () => {
     expect(await shop.tcp('198.19.1.5', 5432)).toBe('db hears 10.0.0.1');
     expect(await shop.udp('198.19.1.5', 5432)).toBe('db hears 10.0.0.1');
     expect(await shop.tcp('198.19.1.6', 80)).toBe('web hears 198.19.128.1');
@@ -173,7 +173,7 @@ describe.skipIf(because(noNamespaces()))('the rules of the kernel', () => {
     expect(await web.tcp('198.19.1.6', 80)).toBe('web hears 198.19.128.1');
   });
 
-  test('the host of an instance counts its open connections', async () => {
+  test("an instance's host counts its open connections", async () => {
     const client = shop.spawn('bash', [
       '--norc',
       '-c',
@@ -186,11 +186,11 @@ describe.skipIf(because(noNamespaces()))('the rules of the kernel', () => {
     await eventually('it is over', async () => expect(await open()).toEqual({ 'db-0': 0 }));
   });
 
-  test('a port that nobody serves refuses at once', async () => {
+  test('refuses connections to a port that is not served', async () => {
     expect(await shop.tcp('198.19.1.5', 99)).toBe('refused');
   });
 
-  test('published ports answer on every host, to those whom they allow', async () => {
+  test('published ports are reachable on every host, from allowed sources', async () => {
     expect(await lan.tcp('10.0.0.1', 8080)).toBe('db hears 10.0.0.1');
     expect(await lan.tcp('10.0.0.2', 8080)).toBe('db hears 10.0.0.9');
     expect(await bank.tcp('10.0.0.2', 8080)).toMatch(/^db hears/);
@@ -198,12 +198,12 @@ describe.skipIf(because(noNamespaces()))('the rules of the kernel', () => {
     expect(await lan.tcp('10.0.0.1', 8081)).toBe('refused');
   });
 
-  test('only hosts of the cluster reach an exposed port', async () => {
+  test('cluster hosts can reach an exposed port', async () => {
     expect(await a.space.tcp('10.0.0.2', 30_002)).toBe('db hears 10.0.0.1');
     expect(await b.space.tcp('10.0.0.1', 30_003)).toBe('web hears 10.0.0.2');
   });
 
-  test('a machine of the network reaches nothing else', async () => {
+  test('a machine on the LAN cannot reach unpublished ports or addresses', async () => {
     const closed: [string, number][] = [
       ['10.0.0.2', 30_002],
       ['198.19.1.5', 5432],
@@ -213,7 +213,7 @@ describe.skipIf(because(noNamespaces()))('the rules of the kernel', () => {
     for (const [address, port] of closed) expect(await lan.tcp(address, port)).toBe('refused');
   });
 
-  test('another application reaches nothing else', async () => {
+  test('another application cannot reach unpublished ports or addresses', async () => {
     const closed: [string, number][] = [
       ['10.0.0.2', 30_002],
       ['10.0.0.1', 30_003],
@@ -224,12 +224,12 @@ describe.skipIf(because(noNamespaces()))('the rules of the kernel', () => {
     expect(await bank.tcp('10.0.0.9', 9000)).toMatch(/^outside hears/);
   });
 
-  test('a program of the host keeps its port among the exposed ones', async () => {
+  test('a host program can still use a port in the exposed range', async () => {
     await a.space.sh('iptables -I INPUT -p tcp --dport 31000 -j ACCEPT');
     expect(await lan.tcp('10.0.0.1', 31_000)).toBe('program hears 10.0.0.9');
   });
 
-  test('the doctor names a firewall that stops services, and its remedy opens it', async () => {
+  test('the doctor reports a firewall that blocks services, and its suggested fix works', async () => {
     const program = fileURLToPath(new URL('../../kit/networking/network-probe-program.ts', import.meta.url));
     const findings = async (): Promise<Record<string, string | undefined>> => {
       const checks = JSON.parse(await a.space.sh(`'${process.execPath}' '${program}'`)) as readonly Check[];
@@ -250,7 +250,7 @@ describe.skipIf(because(noNamespaces()))('the rules of the kernel', () => {
     await a.space.sh('nft delete table inet admin');
   });
 
-  test('rights of a container begin and end with it', async () => {
+  test("a container's network permissions last only as long as the container", async () => {
     const outside = (protocol: 'tcp' | 'udp'): EgressRule => ({
       protocol,
       destinations: ['10.0.0.0/24'],
@@ -327,7 +327,7 @@ describe.skipIf(because(noNamespaces()))('the rules of the kernel', () => {
     a.world.tells(7, cells, services);
   });
 
-  test('the kernel takes all of a change or nothing, and says why', async () => {
+  test('applies a change atomically and reports errors', async () => {
     const { signal } = stop;
     const [good, bad] = ['guarded { tcp . 99 }', 'nowhere { 1 }'].map(
       (one) => `add element ip skep ${one}\n`,
@@ -338,11 +338,11 @@ describe.skipIf(because(noNamespaces()))('the rules of the kernel', () => {
     expect(await a.space.sh('nft list set ip skep guarded')).toContain('99');
   });
 
-  test('the kernel has taken every change until now', () => {
+  test('the kernel has accepted every change so far', () => {
     expect(new Set(lines.map(({ event }) => event))).toEqual(new Set(['network.on']));
   });
 
-  test('flushed rules let nobody in, and are back at once', async () => {
+  test('a flush lets no traffic in, and the rules are restored', async () => {
     const attempts = Array.from({ length: 10 }, () => lan.tcp('198.19.128.11', 80));
     await a.space.sh('nft flush ruleset');
     for (const answer of await Promise.all(attempts)) expect(answer).not.toMatch(/hears/);
@@ -351,9 +351,9 @@ describe.skipIf(because(noNamespaces()))('the rules of the kernel', () => {
     });
   });
 
-  test('rules that a firewall flushes beside ours are missed, too', async () => {
+  test('detects when its iptables rules are flushed', async () => {
     const { signal } = stop;
-    // Connections work again before the router has brought back all that the last test flushed.
+    // Connections recover before the router has restored everything that the previous test flushed.
     await eventually('all rules are back', async () => {
       expect(await a.kernel.hasRules(true, { signal })).toBe(true);
     });
@@ -363,7 +363,7 @@ describe.skipIf(because(noNamespaces()))('the rules of the kernel', () => {
     expect(await a.kernel.hasRules(true, { signal })).toBe(true);
   });
 
-  test('our rule goes first again when Docker, while it starts, puts its own rules in front', async () => {
+  test('moves its rule back to the top after Docker inserts rules at startup', async () => {
     const { signal } = stop;
     const chain = 'DOCKER-ISOLATION-STAGE-1';
     await a.space.sh(`iptables -N ${chain}`);
@@ -376,7 +376,7 @@ describe.skipIf(because(noNamespaces()))('the rules of the kernel', () => {
     });
   });
 
-  test('a host loads its last rules when it starts, and forgets all of them in the end', async () => {
+  test('network.sh loads the saved rules, and remove deletes all of them', async () => {
     const script = join(import.meta.dirname, '../../../packaging/network.sh');
     await eventually('the rules are saved', async () => {
       expect(readFileSync(join(folder, 'b/rules.nft'), 'utf8')).toContain('198.19.1.5 . tcp . 5432');

@@ -1,4 +1,4 @@
-/** The cluster's own traffic takes no proxy and trusts only its CA, whatever the host has. */
+/** Tests that internal cluster traffic bypasses proxies and trusts only the cluster CA, regardless of host settings. */
 import { execFile } from 'node:child_process';
 import { createHash, X509Certificate } from 'node:crypto';
 import http from 'node:http';
@@ -33,7 +33,7 @@ async function cluster() {
 
 const pinOf = (ca: string) => createHash('sha256').update(new X509Certificate(ca).raw).digest();
 
-test('clients, cells and joins take no proxy, also where Node is told to use one', async () => {
+test('clients, cells and joins bypass the proxy, even if Node is configured to use one', async () => {
   const [{ server, address, ca, link }, proxy] = [await cluster(), await httpProxy()];
   onTestFinished(http.setGlobalProxyFromEnv(process.env));
   await server.client(await server.holder('ann', ['admin'])).call('listLrps', {}, { signal });
@@ -53,7 +53,7 @@ test("clients, cells and joins do not trust the host's CAs", async () => {
   await expect(fetchCa(address, pinOf(own.ca), signal)).rejects.toThrow('does not belong to the cluster');
 });
 
-test('the calls to etcd take no proxy', async () => {
+test('etcd calls bypass the proxy', async () => {
   const etcd = await startEtcd();
   onTestFinished(() => etcd.stop());
   const proxy = await httpProxy();
@@ -68,7 +68,7 @@ test('the calls to etcd take no proxy', async () => {
   expect(proxy.requests).toEqual([]);
 });
 
-/** The name has two addresses, and only the first works. The process learns of its connection after 700 ms. */
+/** Simulates a name with two addresses, where only the first works and takes 700 ms to connect. */
 const distance = `
   import dns from 'node:dns';
   dns.lookup = (name, options, done) => setImmediate(() => {
@@ -76,7 +76,7 @@ const distance = `
     Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 700);
   });`;
 
-test('the program waits for a distant peer whose name has two addresses', async () => {
+test('waits for a high-latency peer whose name has two addresses', async () => {
   const { host, calls } = await httpReceiver((answer) => answer.writeHead(404).end());
   const [node, ...program] = skepProgram;
   const preload = `--import=data:text/javascript,${encodeURIComponent(distance)}`;

@@ -1,4 +1,4 @@
-/** Every caller that leaves the cluster, against real TLS servers and a real proxy: whom it trusts, and which way it takes. */
+/** Tests certificate trust and proxy use for every outbound client, against real TLS servers and a real proxy. */
 import dns from 'node:dns';
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -25,7 +25,7 @@ const { signal } = new AbortController();
 const newTls = () => privateTls('127.0.0.1', ['peer.test']);
 const [ofHost, ofFlag] = [await newTls(), await newTls()];
 
-// Node reads the CAs of the host once in a process.
+// Node reads the host's CAs only once per process.
 const folder = mkdtempSync('/dev/shm/skep-outgoing-');
 writeFileSync(join(folder, 'ca.pem'), ofHost.ca);
 process.env['SSL_CERT_FILE'] = join(folder, 'ca.pem');
@@ -40,7 +40,7 @@ beforeEach(() => {
 });
 
 type Tls = Pick<typeof ofHost, 'key' | 'cert'>;
-/** Resolves with the reason of the failure, or undefined. */
+/** Resolves with the error message, or undefined on success. */
 type Call = (host: string, ca?: string) => Promise<string | undefined>;
 
 const named = ({ host }: { readonly host: string }, name = 'peer.test'): string =>
@@ -82,7 +82,7 @@ test.each([
   ...Object.entries(overHttps).map(([name, call]) => ({ name, call, serve: web })),
   { name: 'mail', call: mail, serve: smtps },
   { name: 'syslog', call: syslog, serve: syslogTls },
-])("$name trusts the host's CAs and that of --ca, and checks the name", async ({ name, call, serve }) => {
+])("$name trusts the host's CAs and --ca, and verifies the hostname", async ({ name, call, serve }) => {
   const [byHost, byFlag] = [await serve(ofHost), await serve(ofFlag)];
   expect(await call(named(byHost))).toBeUndefined();
   expect(await call(named(byFlag), ofFlag.ca)).toBeUndefined();
@@ -95,7 +95,7 @@ test.each([
 });
 
 test.each(Object.entries(overHttps))(
-  '%s takes the proxy, unless NO_PROXY names the peer',
+  '%s uses the proxy unless NO_PROXY matches the peer',
   async (_, call) => {
     const [proxy, peer] = [await httpProxy(), await web(ofFlag)];
     expect(await call(named(peer), ofFlag.ca)).toBeUndefined();
@@ -114,7 +114,7 @@ test.each(Object.entries(overHttps))(
 );
 
 test.each(Object.entries(overHttps))(
-  '%s says when the proxy is at fault, without its password',
+  '%s reports proxy errors without the proxy password',
   async (_, call) => {
     const { host } = await httpProxy();
     expect(await call('forbidden.test')).toContain(
@@ -134,7 +134,7 @@ test('mail and syslog connect directly', async () => {
   expect(proxy.requests).toEqual([]);
 });
 
-test('restic gets the proxy for a target on S3', async () => {
+test('restic uses the proxy for an S3 target', async () => {
   const proxy = await httpProxy();
   const keyDirectory = secretDirectory({ socket: join(folder, 'skep.sock'), dataDir: folder });
   const repositories = resticRepositories({
@@ -154,7 +154,7 @@ test('restic gets the proxy for a target on S3', async () => {
   await reading;
 });
 
-test('plain HTTP takes HTTP_PROXY', async () => {
+test('plain HTTP uses HTTP_PROXY', async () => {
   const [proxy, peer] = [await httpProxy(), await httpReceiver()];
   const url = `http://${named(peer)}/hook`;
   expect(await webhook(url)).toBeUndefined();
@@ -163,7 +163,7 @@ test('plain HTTP takes HTTP_PROXY', async () => {
   expect(await webhook(url)).toContain('requires valid credentials');
 });
 
-test('a sink keeps its tunnel for the next lines, and closes it', async () => {
+test('a log sink reuses its proxy tunnel until it is closed', async () => {
   const [proxy, peer] = [await httpProxy(), await web(ofHost)];
   const sender = openSender({ url: `https://${named(peer)}` }, 'a', clock);
   for (const text of ['a', 'b', 'c']) await sender.send([ownLine(1, text)], signal);
@@ -172,7 +172,7 @@ test('a sink keeps its tunnel for the next lines, and closes it', async () => {
   await expect.poll(() => proxy.sockets.size).toBe(0);
 });
 
-test('the deadline closes the connection to a proxy that stays silent', async () => {
+test('a timeout closes the connection to an unresponsive proxy', async () => {
   const proxy = await httpProxy();
   const deadline = new AbortController();
   const failure = failureOf(sendRequest(new URL('https://silent.test'), { signal: deadline.signal }, {}));
@@ -182,7 +182,7 @@ test('the deadline closes the connection to a proxy that stays silent', async ()
   await expect.poll(() => proxy.sockets.size).toBe(0);
 });
 
-test('an answer without an end is cut off, and its connection is closed', async () => {
+test('truncates an endless response and closes its connection', async () => {
   const { host, sockets } = await httpReceiver((answer) => answer.write('x'.repeat(5_000)));
   const answer = await sendRequest(new URL(`http://${host}`), { signal }, {});
   expect(await readBody(answer, 100)).toEqual({ text: 'x'.repeat(100), isCut: true });

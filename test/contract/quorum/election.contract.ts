@@ -1,6 +1,6 @@
 /**
- * What every Election promises, whoever decides it. Run by election.test.ts on each adapter; a world brings
- * the adapter, a store, and its own way to let time pass.
+ * The contract for every Election implementation. election.test.ts runs it on each adapter, supplying a store and a way
+ * to advance time.
  */
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
 import type { Leader } from '../../../src/model/cell.ts';
@@ -12,21 +12,21 @@ import type { Election, LeaderTerm } from '../../../src/store/election.ts';
 export interface ElectionWorld {
   readonly bbs: Bbs;
   candidate(server: string): Election;
-  /** Makes this server the one to win, where something outside the store decides; nothing elsewhere. */
+  /** Makes this server win if the election is decided outside the store. Otherwise a no-op. */
   favour(server: string): void;
-  /** Lets time pass until the condition holds; throws when it never does. */
+  /** Advances time until the condition holds. Throws if it never does. */
   until(condition: () => boolean): Promise<void>;
-  /** Lets time pass until the promise settles. */
+  /** Advances time until the promise settles. */
   untilSettled<T>(promise: Promise<T>): Promise<T>;
   close(): Promise<void>;
 }
 
 const forever = new AbortController().signal;
 
-/** One candidate of a test, and what became of it. */
+/** A test candidate that records its leadership terms. */
 class Candidate {
   readonly terms: LeaderTerm[] = [];
-  /** The term that its `lead` is in. */
+  /** The current term, while this candidate is the leader. */
   term: LeaderTerm | undefined;
   readonly #stop = new AbortController();
   #done: Promise<void> = Promise.resolve();
@@ -56,7 +56,7 @@ class Candidate {
   }
 }
 
-/** @param makeWorld a fresh store each time */
+/** @param makeWorld creates a fresh store for each test */
 export function electionContract(name: string, makeWorld: () => Promise<ElectionWorld>): void {
   describe(`election: ${name}`, () => {
     let world: ElectionWorld;
@@ -93,7 +93,7 @@ export function electionContract(name: string, makeWorld: () => Promise<Election
       return (await world.untilSettled(world.bbs.read([leaderKey], { signal: forever }))).records[0];
     }
 
-    /** Puts a record in place of the leader's, as a server does that wins. */
+    /** Overwrites the leader record, as a newly elected server would. */
     async function usurp(): Promise<void> {
       const leader: Leader = { v: 1, server: 'usurper', raftTerm: 99, since: 0 };
       const standing = await record();
@@ -110,7 +110,7 @@ export function electionContract(name: string, makeWorld: () => Promise<Election
         }),
       );
 
-    test('a lone candidate leads, and its record is the fence', async () => {
+    test('a single candidate becomes leader, with its record as the fence', async () => {
       world.favour('a');
       const a = start('a');
       await world.until(() => a.term !== undefined);
@@ -122,7 +122,7 @@ export function electionContract(name: string, makeWorld: () => Promise<Election
       expect(await writeUnder(a.term!, '/skep/v1/domain/x')).toMatchObject([{ committed: true }]);
     });
 
-    test('[diego 359] one leads at a time, and each that stops is followed by another', async () => {
+    test('[diego 359] elects one leader at a time, and a new one when it stops', async () => {
       for (const server of ['a', 'b', 'c']) start(server);
       world.favour('a');
       const fences: number[] = [];
@@ -153,7 +153,7 @@ export function electionContract(name: string, makeWorld: () => Promise<Election
       expect(history).toEqual(['a leads', 'a stops']);
     });
 
-    test('what a leader writes after another took over is Fenced, and changes nothing', async () => {
+    test("a deposed leader's write fails with Fenced and changes nothing", async () => {
       world.favour('a');
       const a = start('a');
       await world.until(() => a.term !== undefined);
@@ -165,7 +165,7 @@ export function electionContract(name: string, makeWorld: () => Promise<Election
       expect(read.records).toEqual([undefined]);
     });
 
-    test('a leader whose record was taken is told so, and leads again under a new fence', async () => {
+    test('a leader whose record is replaced steps down, and can lead again with a new fence', async () => {
       world.favour('a');
       const a = start('a');
       await world.until(() => a.term !== undefined);
@@ -180,7 +180,7 @@ export function electionContract(name: string, makeWorld: () => Promise<Election
       expect(a.term?.fence.revision).toBeGreaterThan(old.fence.revision);
     });
 
-    test('a candidate that never led stops at once when told', async () => {
+    test('a candidate that never led stops when aborted', async () => {
       world.favour('a');
       const a = start('a');
       await world.until(() => a.term !== undefined);

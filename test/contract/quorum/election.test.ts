@@ -1,4 +1,4 @@
-/** The election suite on every adapter, over the store in memory and over the real etcd. */
+/** Runs the election contract on every adapter, with both the in-memory store and real etcd. */
 
 import { seededRng } from '../../../src/base/core/rng.ts';
 import { silentLog } from '../../../src/base/log.ts';
@@ -18,7 +18,7 @@ import { type ElectionWorld, electionContract } from './election.contract.ts';
 
 type MakeElection = (options: CandidateOptions, favoured: () => string) => Election;
 
-/** Whoever is favoured has the member that leads Raft. */
+/** Reports the favoured server's member as the Raft leader. */
 const byRaft: MakeElection = (options, favoured) =>
   raftElection({
     ...options,

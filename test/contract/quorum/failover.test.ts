@@ -1,6 +1,6 @@
 /**
- * Three servers as they are in a cluster: a supervised etcd, the store and the election on it. The leader's
- * etcd is killed, a leader's agent is killed, and the brain must be somewhere else.
+ * Tests leader failover with three servers, each running a supervised etcd, the store and the election. The brain must
+ * move when the leader's etcd or agent dies.
  */
 import { afterEach, beforeEach, expect, test } from 'vitest';
 import { seededRng } from '../../../src/base/core/rng.ts';
@@ -16,7 +16,7 @@ import { eventually } from '../../kit/wait.ts';
 
 const forever = new AbortController().signal;
 
-/** The part of an agent that keeps and leads the store. */
+/** The parts of an agent that run the store and the leader election. */
 class Server {
   readonly etcd: EtcdOptions;
   readonly bbs: EtcdBbs;
@@ -102,14 +102,14 @@ const write = (server: Server, term: LeaderTerm): Promise<unknown> =>
     fence: term.fence,
   });
 
-test('the brain is where Raft’s leader is', async () => {
+test('the brain runs on the Raft leader', async () => {
   const first = await leader();
   const status = await first.status.read(forever);
   expect(status.leaderId).toBe(status.memberId);
   expect(servers.filter((server) => server.term !== undefined)).toEqual([first]);
 });
 
-test('the leader’s etcd is killed: another server leads and writes, the old term is fenced', async () => {
+test("fails over and fences the old term when the leader's etcd is killed", async () => {
   const first = await leader();
   const old = first.term!;
   const others = servers.filter((server) => server !== first);
@@ -128,7 +128,7 @@ test('the leader’s etcd is killed: another server leads and writes, the old te
   expect(servers.filter((server) => server.term !== undefined)).toHaveLength(1);
 });
 
-test('a leader’s etcd is stopped in order: it hands Raft over, and another server leads', async () => {
+test("hands over leadership when the leader's etcd stops gracefully", async () => {
   const first = await leader();
   const others = servers.filter((server) => server !== first);
   const stoppedAtMs = systemClock.now();
@@ -139,7 +139,7 @@ test('a leader’s etcd is stopped in order: it hands Raft over, and another ser
   await write(second, second.term!);
 });
 
-test('a leader’s agent ends while its etcd leads on: another server stands in until it is back', async () => {
+test("another server leads while the Raft leader's agent is down", async () => {
   const first = await leader();
   const others = servers.filter((server) => server !== first);
   await first.stopCampaign();

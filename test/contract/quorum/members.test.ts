@@ -1,4 +1,4 @@
-/** Three real members on three loopback addresses: join one by one, lose the leader, come back, leave. */
+/** Tests membership with three real etcd members on loopback addresses: joining, leader loss, restart and removal. */
 import { afterEach, beforeEach, expect, onTestFinished, test } from 'vitest';
 import { seededRng } from '../../../src/base/core/rng.ts';
 import { silentLog } from '../../../src/base/log.ts';
@@ -28,7 +28,7 @@ afterEach(async () => {
   await bed.cleanUp();
 });
 
-/** Adds a server through the first one and waits until it votes. */
+/** Adds a server through the first one and waits until it is a voting member. */
 async function join(
   name: string,
   address: string,
@@ -51,7 +51,7 @@ async function leaderOf(client: EtcdOptions): Promise<{ leaderId: string; member
   }
 }
 
-test('a list that may be a moment old shows what another server has changed', async () => {
+test("a cached member list picks up another server's changes", async () => {
   const status = memberStatus({ clientUrl: first.clientUrl, clock: systemClock });
   const other = etcdMembers({ clientUrl: first.clientUrl, status, clock: systemClock });
   onTestFinished(() => {
@@ -61,14 +61,14 @@ test('a list that may be a moment old shows what another server has changed', as
   const asking = { ...options, maxAgeMs: 50 };
   const names = async (): Promise<string[]> => (await other.list(asking)).map(({ server }) => server);
   expect(await names()).toEqual(['one']);
-  // The list is used again, because nothing has changed.
+  // The cached list is reused, because nothing has changed.
   await systemClock.sleep(100, options.signal);
   expect(await names()).toEqual(['one']);
   await members.add('two', bed.member('two', '127.0.0.2').peerUrl, options);
   await eventually(async () => expect(await names()).toEqual(['', 'one']));
 });
 
-test('a lone member lists itself and reports that it leads', async () => {
+test('a single member lists itself and reports itself as leader', async () => {
   const [only] = await members.list(options);
   expect(only).toMatchObject({
     server: 'one',
@@ -81,7 +81,7 @@ test('a lone member lists itself and reports that it leads', async () => {
   expect(status.leaderId).toBe(only?.id);
 });
 
-test('an answer is shared by whoever says how old it may be, and no list is older than a change', async () => {
+test('caches responses up to the given maximum age, and refreshes the member list after a change', async () => {
   const hourMs = 3_600_000;
   const status = memberStatus({ clientUrl: first.clientUrl, clock: systemClock });
   try {
@@ -111,7 +111,7 @@ test('servers join one by one, as learners, and are promoted when they have caug
   expect(await leaderOf(two)).toMatchObject({ learner: true });
   await eventually(() => members.promote('two', options));
   await members.promote('two', options);
-  // The leader has committed it; the member itself hears of it a moment later.
+  // The leader has committed the promotion, but the member learns of it slightly later.
   await eventually(async () => expect(await leaderOf(two)).toMatchObject({ learner: false }));
 
   await join('three', '127.0.0.3');
@@ -137,7 +137,7 @@ test('a member that restarts on a new address registers it with the others', asy
   expect(await own.updatePeerUrl('two', peerUrl, options)).toBe(false);
 });
 
-test('a taken name, a taken address and an unknown server are refused by name', async () => {
+test('rejects a duplicate name, a duplicate address and an unknown server with specific errors', async () => {
   await expect(members.add('one', 'http://127.0.0.2:1', options)).rejects.toMatchObject({
     code: 'ResourceExists',
     hint: expect.stringContaining('another name') as string,
@@ -158,7 +158,7 @@ test('a learner that never starts can be removed by its address', async () => {
   expect(await members.list(options)).toHaveLength(1);
 });
 
-test('a member that refuses changes for want of space takes them again once it is defragmented', async () => {
+test('a member that is out of space accepts writes again after defragmentation', async () => {
   const [only] = await members.list(options);
   const body = JSON.stringify({
     action: 'ACTIVATE',
@@ -183,13 +183,13 @@ test('a member that refuses changes for want of space takes them again once it i
   bbs.close();
 });
 
-test('a member that does not answer is Unavailable', async () => {
+test('an unreachable member fails with Unavailable', async () => {
   const nowhere = etcdMembers({ clientUrl: 'http://127.0.0.1:1', clock: systemClock });
   await expect(nowhere.list(options)).rejects.toMatchObject({ code: 'Unavailable' });
   nowhere.close();
 });
 
-test('a stopped leader hands Raft over first; a removed member says so', async () => {
+test('a leader transfers Raft leadership before stopping, and a removed member reports its removal', async () => {
   const two = await join('two', '127.0.0.2');
   const three = await join('three', '127.0.0.3');
   const third = etcdMembers({ clientUrl: three.options.clientUrl, clock: systemClock });
@@ -201,7 +201,7 @@ test('a stopped leader hands Raft over first; a removed member says so', async (
   expect(after.leaderId).not.toBe('0');
   expect(after.leaderId).not.toBe(led.memberId);
 
-  // The member that is down goes first: etcd refuses to shrink the majority while it is missed.
+  // Remove the stopped member first. etcd rejects a removal that would cost it quorum.
   await eventually(() => third.remove('one', options));
   await eventually(() => third.remove('two', options));
   const gone = (): void => expect(two.supervisor.health.reason).toContain('removed from the cluster');

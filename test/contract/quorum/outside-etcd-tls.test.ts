@@ -1,4 +1,4 @@
-/** An etcd of the operator's own over TLS: whom the adapter believes there, by what it is known, and files renewed. */
+/** Tests an external etcd over TLS: server verification, client certificates and reloading renewed files. */
 import { type ChildProcess, spawn } from 'node:child_process';
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -82,7 +82,7 @@ async function readWith(etcdTls: Files, at: string = endpoint): Promise<void> {
 
 const client = (): Omit<Files, 'caFile'> => ({ certFile: file('client.pem'), keyFile: file('client.key') });
 
-test('who is known is let in', async () => {
+test('connects with a trusted client certificate', async () => {
   await readWith({ caFile: file('ca.pem'), ...client() });
 });
 
@@ -93,16 +93,16 @@ test.each([
     'one of another CA is shown',
     () => ({ caFile: file('ca.pem'), certFile: file('stranger.pem'), keyFile: file('stranger.key') }),
   ],
-])('nothing is read when %s', async (_what, files) => {
+])('fails to read when %s', async (_what, files) => {
   await expect(readWith(files())).rejects.toThrow();
 });
 
-test('nothing is read where the certificate names another address', async () => {
+test('fails to read if the server certificate does not match the address', async () => {
   const elsewhere = endpoint.replace('127.0.0.1', 'localhost');
   await expect(readWith({ caFile: file('ca.pem'), ...client() }, elsewhere)).rejects.toThrow();
 });
 
-test('files are read again when they change, and a file that is missing is named', async () => {
+test('reloads changed certificate files and reports a missing one', async () => {
   const clock = virtualClock();
   const { log, lines } = recordingLog();
   const etcdTls = { caFile: file('changing.pem'), ...client() };

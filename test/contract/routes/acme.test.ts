@@ -1,4 +1,4 @@
-/** The keeper of certificates against pebble, with a name server of its own. Everything is on loopback. */
+/** Tests certificate management against Pebble and a dedicated DNS server, all on loopback. */
 import { type ChildProcess, spawn } from 'node:child_process';
 import { X509Certificate } from 'node:crypto';
 import { mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
@@ -54,7 +54,7 @@ const { certificate } = await x509Maker.issue(
   validity,
 );
 
-/** Answers as HAProxy does. A firewall keeps the authority from `closed.test`. */
+/** Answers challenges as HAProxy does, and simulates a firewall that blocks the CA from `closed.test`. */
 const edge = createServer(({ url = '', headers }, response) => {
   if (headers.host?.startsWith('closed.') && headers['user-agent']) response.destroy();
   else response.end(`${url.split('/').at(-1)}.${state().edge.https?.value.thumbprint}`);
@@ -66,7 +66,7 @@ const badAuthority = createTlsServer(
 );
 const token = 'TOKEN/x7+q';
 const deeds: string[] = [];
-/** A DNS provider as lego's `httpreq` speaks to it. Like many, it repeats a wrong login in its answer. */
+/** A DNS provider for lego's `httpreq`. Like many real ones, it echoes invalid credentials in its response. */
 const provider = createServer((asked, response) => void provide(asked, response));
 async function provide(asked: IncomingMessage, response: ServerResponse): Promise<void> {
   const { authorization = '' } = asked.headers;
@@ -114,7 +114,7 @@ beforeEach(async () => {
   });
 });
 
-test('it issues, renews on request, and the next leader renews in time', async () => {
+test('issues a certificate, renews it on request, and a later leader renews it when due', async () => {
   await route('shop.test');
   const first = await issued('shop.test');
   const leaf = new X509Certificate(await pem('shop.test'));
@@ -123,11 +123,11 @@ test('it issues, renews on request, and the next leader renews in time', async (
   const second = await issued('shop.test', first);
   lead({ aheadMs: 61 * dayMs });
   await issued('shop.test', second);
-  // By this clock the new one is due too.
+  // On this advanced clock, the new certificate is also due for renewal.
   expect(record('shop.test')?.attempt?.retryAt).toBeGreaterThan(Date.now() + 61 * dayMs);
 });
 
-test('refusals are explained, and the next leader keeps the wait', async () => {
+test('explains CA rejections, and the next leader respects the retry delay', async () => {
   for (const host of ['blocked.test', 'closed.test']) await route(host);
   expect(await reason('blocked.test')).toContain('the CA does not issue certificates for this hostname');
   expect(await reason('closed.test')).toContain('Open the port in your firewall');
@@ -139,7 +139,7 @@ test('refusals are explained, and the next leader keeps the wait', async () => {
   expect(journal('certificate.failed')).toHaveLength(2);
 });
 
-test('the authority is not asked for a name that leads elsewhere, unless that is a NAT address', async () => {
+test('does not order a certificate for a name that resolves elsewhere, unless it is a NAT address', async () => {
   await fetch(`http://${zone}/add-a`, {
     method: 'POST',
     body: JSON.stringify({ host: 'far.test', addresses: ['127.0.0.2'] }),
@@ -151,7 +151,7 @@ test('the authority is not asked for a name that leads elsewhere, unless that is
   await until(() => record('far.test')?.attempt?.orders === 1);
 });
 
-test('a command proves a wildcard, and cleans up', async () => {
+test('validates a wildcard with a DNS command and cleans up afterwards', async () => {
   lead({ dnsCommand: file('broken', '#!/bin/sh\necho wrong token >&2; exit 1') });
   await route('*.apps.test');
   expect(await reason('*.apps.test')).toMatch(/DNS command .* failed: wrong token/);
@@ -170,7 +170,7 @@ test.each(
     [`--directory https://${pebble}/typo`, 'is not an ACME directory'],
     ['--no-ca', 'does not trust the ACME server'],
   ].map(([flags, words]) => ({ flags, words })),
-)('the old certificate serves on: $words', async ({ flags, words }) => {
+)('keeps the old certificate if renewal fails: $words', async ({ flags, words }) => {
   await route('shop.test');
   const first = await issued('shop.test');
   await skep(`https set ${flags}`);
@@ -180,7 +180,7 @@ test.each(
   expect(record('shop.test')?.held?.fingerprint).toBe(first);
 });
 
-test('a slow authority holds up no other name, and a rate limit is kept', async () => {
+test('a slow CA does not block other names, and rate limits are respected', async () => {
   const time = virtualClock();
   clock = time;
   lead();
@@ -200,7 +200,7 @@ test('a slow authority holds up no other name, and a rate limit is kept', async 
   expect(record('shop.test')?.attempt?.retryAt).toBeGreaterThan(Date.now() + dayMs);
 });
 
-test('a private CA counts beside the public ones', async () => {
+test('trusts a private CA in addition to the public ones', async () => {
   const usual = getCACertificates();
   onTestFinished(() => setDefaultCACertificates(usual));
   setDefaultCACertificates([ca.certificate]);
@@ -210,7 +210,7 @@ test('a private CA counts beside the public ones', async () => {
   expect(record('shop.test')?.attempt?.reason).toBeUndefined();
 });
 
-/** Pebble's directory, with the renewal information that Debian's pebble lacks. Returns the ids that were asked for. */
+/** Serves Pebble's directory plus the renewal information that Debian's build lacks. Returns the requested IDs. */
 async function advise(days: () => readonly [number, number]): Promise<string[]> {
   const asked: string[] = [];
   const own = `https://127.0.0.1:${advisingPort}`;
@@ -229,7 +229,7 @@ async function advise(days: () => readonly [number, number]): Promise<string[]> 
   return asked;
 }
 
-test('it renews early only when the CA asks for that, as after a revocation', async () => {
+test('renews early only when the CA requests it, such as after a revocation', async () => {
   let days: [number, number] = [59, 61];
   const asked = await advise(() => days);
   await route('shop.test');
@@ -266,7 +266,7 @@ async function setDns(words: string, input: string) {
   return { code: await run.code, said: run.out.text + run.err.text };
 }
 
-/** The name servers of a zone answer at port 53, which this one does not have. */
+/** Skips the DNS check, which queries port 53. The test server uses another port. */
 const setProvider = (password = token) =>
   setDns(
     'httpreq --no-dns-check',
@@ -276,7 +276,7 @@ const setProvider = (password = token) =>
 
 const stored = async () => JSON.stringify((await scene.api.bbs.list(root, scene.api)).records);
 
-test('lego proves a wildcard, and the next leader renews it when the CA asks', async () => {
+test('lego validates a wildcard, and the next leader renews it when the CA requests it', async () => {
   await advise(() => [-2, -1]);
   await route('*.lego.test');
   expect(await reason('*.lego.test')).toContain('skep https dns PROVIDER');
@@ -298,7 +298,7 @@ test('lego proves a wildcard, and the next leader renews it when the CA asks', a
   expect(await stored()).not.toMatch(/dns\/provider|"dnsProvider\\"/);
 });
 
-test('a wrong token, a lost one and a refusal of the CA are explained, and the token stays hidden', async () => {
+test('explains a wrong token, a lost token and a CA rejection without leaking the token', async () => {
   await setProvider('WRONG/x7+q');
   await route('*.wrong.test');
   expect(await reason('*.wrong.test')).toMatch(/lego failed with provider httpreq: .*401.*no user/);
@@ -311,7 +311,7 @@ test('a wrong token, a lost one and a refusal of the CA are explained, and the t
   await issued('plain.test');
 });
 
-test('Skep and lego reach the CA through the proxy of the host', async () => {
+test("Skep and lego reach the CA through the host's proxy", async () => {
   const proxy = await httpProxy();
   const named = pebble.replace('127.0.0.1', 'ca.test');
   await skep(`https set --directory https://${named}/dir`);
@@ -323,7 +323,7 @@ test('Skep and lego reach the CA through the proxy of the host', async () => {
   expect(new Set(proxy.requests)).toEqual(new Set([`CONNECT ${named}`]));
 });
 
-test('lego 5 gets its own flags, and its new name of rfc2136 is named', async () => {
+test("uses lego 5's flags and reports that it renamed rfc2136", async () => {
   const script = `case "$*" in
     *--help) echo --dns.resolvers ;;
     *rfc2136) exit 1 ;;
@@ -364,7 +364,7 @@ test.each([
   ['httpreq', '\nSECRET', 'invalid input on line 2: expected NAME=VALUE'],
   ['httpreq', '', 'no variables found in the input'],
   ['httpreq HTTPREQ_PASSWORD=SECRET', '', 'must be passed on standard input'],
-])('skep https dns %s refuses %j', async (words, input, why) => {
+])('skep https dns %s rejects %j', async (words, input, why) => {
   const { code, said } = await setDns(words, input);
   expect([code, said]).toEqual([2, expect.stringContaining(why)]);
   expect(said + (await stored())).not.toMatch(/SECRET|dnsProvider/);

@@ -1,4 +1,4 @@
-/** A real HAProxy gets, changes and loses certificates while it runs. */
+/** Tests adding, replacing and removing certificates in a running HAProxy. */
 import { expect, test } from 'vitest';
 import { because } from '../../kit/skips.ts';
 import { eventually } from '../../kit/wait.ts';
@@ -7,7 +7,10 @@ import { ask, curl, reason, route, sh, status, take } from './proxy-fixture.ts';
 const it = test.skipIf(because(reason));
 const routes = ['one.test', 'two.test', 'three.test', '*.wild.test'].map((host) => route(host, 'a'));
 
-/** The name of the organisation is the serial. The empty lines must not end HAProxy's payload. */
+/**
+ * Issues a certificate with the serial as its organisation. The blank lines in the PEM must not terminate HAProxy's
+ * payload.
+ */
 async function issue(name: string, serial: string) {
   await sh(
     `openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -subj '/O=${serial}/CN=${name}' -keyout key -out crt 2>&1
@@ -21,7 +24,7 @@ async function serve(...certificates: object[]): Promise<void> {
   await eventually(async () => expect((await ask('state')).gaps).toEqual([]));
 }
 
-/** The serial that each name shows, and the status over plain HTTP. */
+/** Returns each name's certificate serial and its plain HTTP status. */
 const met = (...labels: string[]) =>
   Promise.all(
     labels.map(async (label) => {
@@ -31,7 +34,7 @@ const met = (...labels: string[]) =>
   );
 const pid = async () => (await ask('state')).pid;
 
-it('adds, replaces and removes them without a reload, and starts with the same ones', async () => {
+it('adds, replaces and removes certificates without a reload, and keeps them after a restart', async () => {
   await serve();
   const worker = await pid();
   expect(await met('one', 'x.wild')).toEqual(['none 200', 'none 200']);
@@ -52,7 +55,7 @@ it('adds, replaces and removes them without a reload, and starts with the same o
   await eventually(async () => expect(await met('one', 'two', 'x.wild')).toEqual(last));
 });
 
-it('takes a removed one again, and the next agent knows what the worker has', async () => {
+it('re-adds a removed certificate without a reload, even after an agent restart', async () => {
   await ask('agent', 30_000);
   const two = await issue('two.test', 'b3');
   await serve(await issue('one.test', 'a2'), two);
@@ -67,7 +70,7 @@ it('reloads when a command fails, and only then', async () => {
   const one = await issue('one.test', 'a4');
   await serve(one);
   const worker = await pid();
-  // HAProxy allows one transaction at a time, and somebody has left one open.
+  // Leave a transaction open. HAProxy allows only one at a time.
   await ask('tell', 'new ssl cert other.pem');
   expect(await ask('tell', `set ssl cert other.pem <<\n${await sh('cat crt key')}\n`)).toContain('created');
   const two = await issue('two.test', 'b5');
@@ -79,7 +82,7 @@ it('reloads when a command fails, and only then', async () => {
   expect([await met('three'), await pid()]).toEqual([['c1 308'], next]);
 });
 
-it('lets a bad one hold up none that came with it', async () => {
+it('an invalid certificate does not block others in the same update', async () => {
   const certificates = [
     await issue('one.test', 'a6'),
     await issue('two.test', 'b6'),

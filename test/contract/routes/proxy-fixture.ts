@@ -1,4 +1,4 @@
-/** A real HAProxy in a network namespace, and curl as its visitor. A test file gets both by importing this. */
+/** Importing this gives a test file a real HAProxy in a network namespace, with curl as the client. */
 import { type ChildProcess, spawnSync } from 'node:child_process';
 import { once } from 'node:events';
 import { mkdtempSync, rmSync } from 'node:fs';
@@ -64,7 +64,7 @@ export function service(guid: string, place: number, indexes = [0]) {
 }
 export const usual = [service('a', 1), service('b', 2), service('echo', 3)];
 
-/** The name of the organisation tells which one a server shows. */
+/** Creates a certificate whose organisation field identifies it. */
 export async function certificate(serial: string) {
   await sh(
     `openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -subj /O=${serial}/CN=shop.test -keyout key -out shop.pem 2>&1; cat key >>shop.pem`,
@@ -76,7 +76,7 @@ export const shows = (serial: string) =>
 
 beforeAll(async () => {
   if (reason !== undefined) return;
-  // The user haproxy must get there, and the path of a socket must be short.
+  // The haproxy user needs access, and socket paths must be short.
   directory = mkdtempSync('/tmp/skep-proxy-');
   space = await Namespace.open();
   await sh('chmod 711 .; ip address add 198.19.0.1/16 dev lo');

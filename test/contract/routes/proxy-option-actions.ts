@@ -1,4 +1,4 @@
-/** For proxy-program.ts: a login service, and both sides of gRPC. */
+/** Actions for proxy-program.ts: a login service, and a gRPC client and server. */
 import { on, once } from 'node:events';
 import { createServer, type IncomingHttpHeaders, type ServerResponse } from 'node:http';
 import { promisify } from 'node:util';
@@ -26,7 +26,7 @@ const ok = 'HTTP/1.1 200 OK\r\n';
 const chunked = `${ok}transfer-encoding: chunked\r\n\r\n`;
 const raw = (text: string) => (response: ServerResponse) => response.socket?.end(text);
 
-/** By the cookie of the visitor. */
+/** Response handlers, keyed by the client's cookie. */
 const answers: Record<string, (response: ServerResponse) => unknown> = {
   ann: (response) =>
     response.writeHead(200, { 'remote-user': 'ann', 'remote-groups': ['a', 'b'], 'x-other': 'no' }).end('OK'),
@@ -76,7 +76,7 @@ export const optionActions = {
     });
     await once(server.listen(9091, address), 'listening');
   },
-  /** Since the last time. */
+  /** Returns the requests received since the last call. */
   questions: () => questions.splice(0),
 
   async serveGrpc(address: string) {
@@ -84,7 +84,7 @@ export const optionActions = {
     server.register(method, chat, write, read, 'bidi');
     await promisify(server.bindAsync.bind(server))(`${address}:8000`, ServerCredentials.createInsecure());
   },
-  /** Sends each word only after the answer to the one before, so a proxy that buffers would hang. */
+  /** Sends each word only after the reply to the previous one, so a buffering proxy would hang. */
   async chat(host: string, isTls: boolean, words: readonly string[]) {
     const client = new Client(
       `127.0.0.1:${isTls ? 443 : 80}`,

@@ -26,7 +26,7 @@ async function takeSecured(serial: string, routes: readonly object[]): Promise<v
   await eventually(async () => expect((await ask('state')).gaps).toEqual([]));
 }
 
-it('lets a gRPC client stream both ways, and passes the status and the trailers', async () => {
+it('proxies bidirectional gRPC streams, including status and trailers', async () => {
   await ask('serveGrpc', '198.19.1.4');
   await ask('services', [...usual, service('talk', 4)]);
   await takeSecured('grpc', [
@@ -40,11 +40,11 @@ it('lets a gRPC client stream both ways, and passes the status and the trailers'
     expect(await ask('chat', 'shop.test', isTls, words)).toMatchObject({ heard, code: 'OK', last: ['word'] });
     const failed = { heard: ['ONE'], code: 'NOT_FOUND', details: 'no such word' };
     expect(await ask('chat', 'shop.test', isTls, ['one', 'fail'])).toMatchObject(failed);
-    // This answer has only a head, which holds the status.
+    // This is a trailers-only response, with the status in its headers.
     expect(await ask('chat', 'shop.test', isTls, ['fail'])).toMatchObject({ ...failed, heard: [] });
   }
   expect((await ask('chat', 'old.shop.test', true, ['one'])).heard).toEqual([]);
-  // The gRPC server refuses what is no gRPC, so a visitor with HTTP/1.1 has reached it.
+  // The gRPC server rejects non-gRPC requests, so a 415 shows that the HTTP/1.1 client reached it.
   expect(await status('--http1.1 https://shop.test/test.Talk/Chat')).toBe('415');
 });
 
@@ -53,7 +53,7 @@ describe('behind a trusted proxy', () => {
   const from = (peer: number, chain: string, scheme = 'https'): string =>
     `--interface 127.0.0.${peer} -H 'X-Forwarded-For: ${chain}' -H 'X-Forwarded-Proto: ${scheme}' -H 'X-Real-IP: 6.6.6.6'`;
 
-  it('the visitor is the last address that is not trusted', async () => {
+  it('uses the last untrusted address as the client address', async () => {
     await takeSecured('trust', [
       route('shop.test', 'a', { trustedProxies, https: 'both' }),
       route('plain.shop.test', 'a', { https: 'both' }),
@@ -84,7 +84,7 @@ describe('behind a trusted proxy', () => {
     expect(await told(`${from(2, '7.7.7.7')} http://plain.shop.test/`)).toBe('127.0.0.2 http');
   });
 
-  it('the address list lets in no visitor whom the proxy does not name, and no IPv6 address that looks alike', async () => {
+  it('the allowlist rejects unidentified clients and lookalike IPv6 addresses', async () => {
     const allowFrom = ['127.0.0.0/24', '7.7.7.7'];
     await takeSecured('inner', [route('shop.test', 'a', { trustedProxies, allowFrom })]);
     for (const chain of ['", 8.8.8.8', 'unknown', '7.7.7.7, "', '2002:707:707::1', '::7.7.7.7'])
@@ -95,7 +95,7 @@ describe('behind a trusted proxy', () => {
     expect(await status(`${from(3, 'unknown')} https://shop.test/`)).toBe('200');
   });
 
-  it('the redirect, the address list and the rate limit go by the visitor, for each request', async () => {
+  it('applies redirects, the allowlist and rate limits to the forwarded client on each request', async () => {
     await takeSecured('guards', [
       route('shop.test', 'a', { trustedProxies, allowFrom: ['7.7.7.0/24'] }),
       route('rate.shop.test', 'a', { trustedProxies, rateLimit: 2 }),
@@ -159,7 +159,7 @@ describe('a rewrite', () => {
     }
   });
 
-  it('refuses a path for which it would run long, or that would leave its new place', async () => {
+  it('rejects a path that is too expensive to match or would escape its target', async () => {
     await takeSecured('slow', [
       route('shop.test', 'a'),
       rewriting('nested', '^/(a+)+$', '/b'),
@@ -183,7 +183,7 @@ describe('a rewrite', () => {
   });
 });
 
-it('refuses a path that leads upwards once its prefix is gone', async () => {
+it('rejects a path that traverses upwards once its prefix is stripped', async () => {
   await takeSecured('strip', [route('shop.test', 'a', { path: '/pub*', stripPath: true })]);
   for (const path of ['pub../a', 'pub..', 'pub%2e%2e/a', 'pub..%2fa'])
     expect(await status(`https://shop.test/${path}`), path).toBe('400');
@@ -203,7 +203,7 @@ describe('a login service', () => {
   const forged = "-H 'Remote-User: root' -H 'remote_user: root' -H 'X-Original-URL: https://open.test/'";
   const as = (cookie: string, host = 'shop.test'): string => `-H 'Cookie: ${cookie}' https://${host}/admin/x`;
 
-  it('gets the request without its body, and its headers replace those of the visitor', async () => {
+  it("receives the request without its body, and its headers replace the client's", async () => {
     await ask('serveLogin', '198.19.1.5');
     await takeSecured('login', routes);
     await ask('services', [...usual, service('login', 5)]);
@@ -236,19 +236,19 @@ describe('a login service', () => {
     }
   });
 
-  it('keeps forged headers from the open routes of the same LRP', async () => {
+  it("strips forged headers on the same LRP's unauthenticated routes", async () => {
     expect(JSON.stringify(await seen(`${forged} https://shop.test/`))).not.toContain('root');
     expect((await seen(`${forged} https://b.shop.test/`)).headers['remote-user']).toBe('root');
   });
 
-  it('lets no visitor declare them hop-by-hop for a proxy behind the edge', async () => {
+  it('prevents clients from marking its headers as hop-by-hop', async () => {
     const told = async (words: string) =>
       (await seen(`--http1.1 ${words} ${as('ann')}`)).headers['connection'];
     expect(await told("-H 'Connection: Remote-User'")).toBeUndefined();
     expect(await told("-H 'Connection: X-Real-IP, Upgrade'")).toBeOneOf(['upgrade', undefined]);
   });
 
-  it('answers the visitor itself when it says no', async () => {
+  it('has its response passed to the client when it denies access', async () => {
     for (const version of versions) {
       const sent = await curl(`${version} -i -d a=1 https://shop.test/admin`);
       expect(sent).toMatch(/^HTTP\S+ 302/);
@@ -261,7 +261,7 @@ describe('a login service', () => {
     }
   });
 
-  it('is not passed by another spelling of the path or the host', async () => {
+  it('cannot be bypassed with another spelling of the path or host', async () => {
     for (const spelled of ['//admin', '/%61dmin', '/admin%2Fx', '/admin;a/x', '/x/../admin', '/admin/../x'])
       expect(await status(`'https://shop.test${spelled}'`), spelled).toMatch(/302|400/);
     expect(await status('-H "Cookie: ann" https://quick.shop.test/open/../x')).toBe('400');
@@ -278,26 +278,26 @@ describe('a login service', () => {
       /is unavailable.*502$/s,
     ],
     ['answers without end', 'endlessHead endlessBody endlessRest endlessHints', /is unavailable.*50[24]$/s],
-  ])('lets nobody in when it %s', async (_what, cookies, refusal) => {
+  ])('denies access when it %s', async (_what, cookies, refusal) => {
     const visit = async (cookie: string) =>
       expect(await curl(`-w '%{http_code}' ${as(cookie, 'quick.shop.test')}`), cookie).toMatch(refusal);
     await Promise.all(cookies.split(' ').map(visit));
     expect(await status(as('ann'))).toBe('200');
   });
 
-  it('lets nobody in when it is away', async () => {
+  it('denies access when it is down', async () => {
     expect(await curl(`-w '%{http_code}' ${as('ann', 'away.shop.test')}`)).toMatch(
       /its authentication service gone is not responding\.\s+503$/,
     );
   });
 
-  it('has open requests of its own, so that its update waits for them', async () => {
+  it('has its in-flight requests tracked separately', async () => {
     const waiting = curl(`-m 4 ${as('silent')}`).catch(() => undefined);
     await eventually(async () => expect((await ask('requests')).open).toMatchObject([{ guid: 'login' }]));
     await waiting;
   });
 
-  it('is asked while no agent runs', async () => {
+  it('keeps working while the agent is stopped', async () => {
     await ask('endAgent');
     expect([await status(as('ann')), await status(as('bob'))]).toEqual(['200', '403']);
   });

@@ -1,4 +1,4 @@
-/** A real HAProxy whose ports somebody else has: a program, a connection, or an old proxy. */
+/** Tests a real HAProxy whose ports are in use by another program, a connection or an old proxy. */
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { Namespace } from '../../kit/networking/namespaces.ts';
 import { because } from '../../kit/skips.ts';
@@ -7,7 +7,7 @@ import { ask, certificate, curl, names, reason, route, sh, space, status, take }
 
 const it = test.skipIf(because(reason));
 
-it('names the program that has port 80, serves the other ports, and takes it when it is free', async () => {
+it('reports the program using port 80, serves the other ports and binds port 80 once it is free', async () => {
   await ask('serve', 'other', '127.0.0.1', 80);
   await take([route('shop.test', 'a'), route(undefined, 'b', { protocol: 'tcp', listen: 81 })]);
   expect((await ask('state')).troubles).toEqual([
@@ -19,7 +19,7 @@ it('names the program that has port 80, serves the other ports, and takes it whe
   expect(await names('shop.test')).toEqual(['a']);
 });
 
-it('closes only the route whose port an outgoing connection has, and puts other changes in force', async () => {
+it('skips only the route whose port is used by an outgoing connection, and applies other changes', async () => {
   const listen = await ask('dial');
   const guarded = route('shop.test', 'a', { allowFrom: ['10.9.9.9'] });
   await take([route(undefined, 'b', { protocol: 'tcp', listen }), guarded, route('after.test', 'b')]);
@@ -43,7 +43,7 @@ it('starts without a server when another program has taken the port of one route
   await eventually(async () => expect(await names('shop.test:82')).toEqual(['b']));
 });
 
-it('starts no HAProxy from a configuration that a power cut has emptied', async () => {
+it('does not start HAProxy from a configuration emptied by a power cut', async () => {
   await take([route('shop.test', 'a')]);
   await ask('endAll');
   await sh(': >proxy/haproxy.cfg');
@@ -85,7 +85,7 @@ describe('in front of an old proxy', () => {
   });
   afterAll(() => void (reason === undefined && visitor.close()));
 
-  it('serves the names that have a route, passes all others on, and fails no request when it begins', async () => {
+  it('serves routed names and forwards the rest, with no failed requests during the switch', async () => {
     await ask('load', 'blog.test', '10.9.0.1', false);
     await take([], front);
     await take(routes, { ...front, ...(await certificate('new')) });
@@ -93,7 +93,7 @@ describe('in front of an old proxy', () => {
     expect(Object.keys(await ask('counts'))).toEqual(['old']);
     expect((await ask('state')).troubles).toEqual([]);
     expect(await visit('-v https://blog.test 2>&1')).toContain('O=old');
-    // The other paths of a name, and a name that has no certificate here yet.
+    // Includes unrouted paths of a routed name, and a name that has no certificate yet.
     for (const url of ['x.shop.test/api', 'x.shop.test/', 'bare.test', 'blog.test']) {
       const [plain, secure] = { 'x.shop.test/api': ['', 'b'], 'bare.test': ['a', 'old-tls'] }[url] ?? [];
       expect([await who(url), await who(`https://${url}`)], url).toEqual([
@@ -105,14 +105,14 @@ describe('in front of an old proxy', () => {
     expect(await visit(`shop.test${challenge}`)).toBe(`to-ken.${front.acmeThumbprint}`);
     expect(JSON.parse(await visit(`blog.test${challenge}`))).toMatchObject({
       name: 'old',
-      // No list of private addresses lets this one in.
+      // This source address does not match allowlists of private ranges.
       from: '198.19.0.1',
       headers: { 'x-forwarded-for': '10.9.0.2' },
     });
     expect(await visit('blog.test:7455')).toBe('exit 7');
   });
 
-  it('takes HTTPS for a name from the old proxy when its certificate comes, without a reload', async () => {
+  it('takes over HTTPS for a name once its certificate arrives, without a reload', async () => {
     const all = [...routes, route('*.bare.test', 'b')];
     await take(all, front);
     const { pid } = await ask('state');
@@ -125,7 +125,7 @@ describe('in front of an old proxy', () => {
     expect([await met(), (await ask('state')).pid]).toEqual([['old-tls', 'old-tls'], pid]);
   });
 
-  it('comes back after a flush, and steps aside', async () => {
+  it('restores its rules after a flush, and hands traffic back when disabled', async () => {
     await sh('nft flush ruleset');
     await eventually(async () => expect(await who('bare.test')).toBe('a'));
     await take(routes);
@@ -133,7 +133,7 @@ describe('in front of an old proxy', () => {
     expect((await ask('state')).troubles).toMatchObject([{ figure: 80 }, { figure: 443 }]);
   });
 
-  it('takes the ports without a failed request when the old proxy is gone', async () => {
+  it('takes over the ports without a failed request once the old proxy is gone', async () => {
     await take(routes, front);
     await eventually(async () => expect(await who('bare.test')).toBe('a'));
     await Promise.all([ask('close', 'old'), ask('close', 'old-tls')]);
@@ -146,13 +146,13 @@ describe('in front of an old proxy', () => {
     expect(Object.keys(await ask('counts'))).toEqual(['a']);
   });
 
-  it('tells the old proxy who the visitor is, also behind a load balancer', async () => {
+  it('passes the client address to the old proxy, even behind a load balancer', async () => {
     await take(routes, { front: { proxyProtocol: true }, proxyFrom: ['10.9.0.2'] });
     await eventually(() => ask('echo', '10.9.0.1', 80));
     const request =
       'PROXY TCP4 192.0.2.7 192.0.2.1 5000 80\\r\\nGET / HTTP/1.0\\r\\nHost: blog.test\\r\\n\\r\\n';
     await visitor.sh(`exec 3<>/dev/tcp/10.9.0.1/80; printf '${request}' >&3; cat <&3`);
-    // The addresses in the header of version 2.
+    // The address fields of the PROXY protocol v2 header.
     expect((await ask('echoed')).slice(16, 24)).toEqual([192, 0, 2, 7, 10, 9, 0, 1]);
   });
 });

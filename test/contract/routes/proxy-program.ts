@@ -1,6 +1,6 @@
 /**
- * Runs `HostProxy` and web servers in the network namespace that a test has made, and does what the test says: one JSON
- * array a line, the name of the deed first. It answers each line with one line.
+ * Runs `HostProxy` and web servers in a test's network namespace. It reads one JSON array per line, with the action
+ * name first, and replies with one line.
  */
 import { once } from 'node:events';
 import { readFile } from 'node:fs/promises';
@@ -103,9 +103,9 @@ const actions = {
   events: () => lines.map(({ event }) => event),
   isTried: () => taken.isTried,
   tell: (command: string) => haproxy.tell([command]),
-  /** As systemd does. */
+  /** Starts HAProxy directly, as systemd would. */
   start: () => haproxy.start(),
-  /** Returns whether the proxy holds the new revision back. */
+  /** Returns whether the proxy has yet to apply the new revision. */
   services(listed: unknown) {
     const cells = [{ cell: 'h1', address: '127.0.0.9' }];
     const whole = { type: 'services', full: true, last: true, range: '198.19.0.0/16', gone: [], cells };
@@ -141,7 +141,7 @@ const actions = {
     servers.set(name, server);
     await once(server.listen(443, '0.0.0.0'), 'listening');
   },
-  /** Sends back what it gets first. */
+  /** Starts a server that echoes the first chunk it receives. */
   async echo(address: string, port: number) {
     const server = createTcpServer((one) =>
       one
@@ -155,7 +155,7 @@ const actions = {
   },
   echoed: () => echoed,
   ...optionActions,
-  /** HAProxy runs on. */
+  /** Stops the agent. HAProxy keeps running. */
   endAgent: () => agent.abort(),
   /** How many requests for `/die` or `/reset` have arrived. */
   deaths: () => deaths,
@@ -166,7 +166,7 @@ const actions = {
     return outgoing.localPort ?? 0;
   },
   hangUp: () => void outgoing.resetAndDestroy(),
-  /** As a reboot does. */
+  /** Stops the agent and HAProxy, as a reboot would. */
   async endAll() {
     agent.abort();
     await haproxy.stop();

@@ -1,4 +1,4 @@
-/** What a real HAProxy does to a request on its way: its path, its size, and its end when something fails. */
+/** Tests how a real HAProxy handles request paths, size limits and failures. */
 import { spawnSync } from 'node:child_process';
 import { expect, test } from 'vitest';
 import { because } from '../../kit/skips.ts';
@@ -27,7 +27,7 @@ async function takeSecured(serial: string, routes: readonly object[]): Promise<v
   await shows(serial);
 }
 
-it('passes the bytes of a path on, and chooses the route by what they mean', async () => {
+it('routes on the normalized path but forwards the original bytes', async () => {
   await takeSecured('paths', [
     route('shop.test', 'a'),
     route('shop.test', 'b', { path: '/other' }),
@@ -52,7 +52,7 @@ it('passes the bytes of a path on, and chooses the route by what they mean', asy
   }
 });
 
-it('refuses a path that an instance may read as that of a guarded route', async () => {
+it('rejects a path that an instance could interpret as a protected route', async () => {
   const users = [{ name: 'ann', hash: await sh('openssl passwd -6 secret') }];
   await take([
     route('shop.test', 'a'),
@@ -82,23 +82,20 @@ it('refuses a path that an instance may read as that of a guarded route', async 
     for (const url of urls) expect(await status(`'http://${url}'`), url).toBe(code);
 });
 
-it.for(versions)(
-  'answers 502 to a write that its instance has dropped, so nobody repeats it (%s)',
-  async (version) => {
-    await takeSecured('die', [route('shop.test', 'a', { https: 'both' })]);
-    const before = await ask('deaths');
-    for (const scheme of ['http', 'https']) {
-      for (const method of ['POST', 'PUT', 'PATCH', 'DELETE']) {
-        // The later requests find both connections open: that of the visitor, and that to the instance.
-        const urls = `'${scheme}://shop.test/{die,a,b,die}'`;
-        expect(await status(`${version} -X ${method} -d pay ${urls}`)).toBe('502 200 200 502');
-      }
+it.for(versions)('returns 502 without retrying when an instance drops a write (%s)', async (version) => {
+  await takeSecured('die', [route('shop.test', 'a', { https: 'both' })]);
+  const before = await ask('deaths');
+  for (const scheme of ['http', 'https']) {
+    for (const method of ['POST', 'PUT', 'PATCH', 'DELETE']) {
+      // The later requests reuse both the client and the backend connection.
+      const urls = `'${scheme}://shop.test/{die,a,b,die}'`;
+      expect(await status(`${version} -X ${method} -d pay ${urls}`)).toBe('502 200 200 502');
     }
-    expect(await ask('deaths')).toBe(before + 16);
-  },
-);
+  }
+  expect(await ask('deaths')).toBe(before + 16);
+});
 
-it.for(versions)('answers 502 to a read that its instance has dropped, too (%s)', async (version) => {
+it.for(versions)('returns 502 when an instance drops a read (%s)', async (version) => {
   const responseHeaders = [{ name: 'x-name', value: 'edge' }];
   await takeSecured('reads', [route('shop.test', 'a', { https: 'both', responseHeaders })]);
   const before = await ask('deaths');
@@ -116,14 +113,14 @@ it.for(versions)('answers 502 to a read that its instance has dropped, too (%s)'
   expect(await visit('a,die')).toContain(`${first}\nedge`);
 });
 
-it.for(versions)('answers 504 to a later read whose instance is too slow (%s)', async (version) => {
+it.for(versions)('returns 504 when a read on a reused connection times out (%s)', async (version) => {
   await takeSecured('slow', [route('shop.test', 'a', { timeoutMs: 1_000 })]);
   const answers = await curl(`${version} -w ' %{http_code}' 'https://shop.test/{a,silent}'`);
   expect(answers).toMatch(/did not respond in time.\n 504$/);
 });
 
-// HAProxy 2.6 keeps such a request until its instance answers.
-it.for(isHaproxy3 ? versions : [])('counts no error for a visitor who leaves (%s)', async (version) => {
+// HAProxy 2.6 keeps an aborted request open until its instance responds.
+it.for(isHaproxy3 ? versions : [])('does not count a client disconnect as an error (%s)', async (version) => {
   const host = `left${versions.indexOf(version)}.shop.test`;
   await takeSecured('left', [route(host, 'b')]);
   const metrics = async (...columns: string[]) => {
@@ -141,7 +138,7 @@ it.for(isHaproxy3 ? versions : [])('counts no error for a visitor who leaves (%s
   await eventually(async () => expect(await metrics('scur', 'hrsp_5xx')).toEqual([0, 0]));
 });
 
-it.for(versions)('treats a later write on a connection like the first (%s)', async (version) => {
+it.for(versions)('handles a write on a reused connection like the first request (%s)', async (version) => {
   await takeSecured('later', [route('shop.test', 'a')]);
   await sh('head -c 20000000 /dev/zero >upload');
   const send = `${version} --interface 127.0.0.5 -H 'Expect:' --data-binary @upload`;
@@ -153,7 +150,7 @@ it.for(versions)('treats a later write on a connection like the first (%s)', asy
   expect(await status(`${version} -d x 'https://shop.test/{a,early,a}'`)).toBe('200 401 200');
 });
 
-it.for(versions)('passes 64 KB of headers both ways, and names the limit (%s)', async (version) => {
+it.for(versions)('allows 64 KB of headers in both directions and reports the limit (%s)', async (version) => {
   await takeSecured('large', [route('shop.test', 'a')]);
   const cookie = (bytes: number) => `${version} -H "Cookie: a=$(printf %0${bytes}d 0)"`;
   for (const body of ['', '-d x']) {
@@ -172,18 +169,19 @@ it.for(versions)('passes 64 KB of headers both ways, and names the limit (%s)', 
   expect(await status(`${version} ${many} https://shop.test/`)).toBe('200');
 });
 
-it('refuses a request with more headers, and names the limit', async () => {
+it('rejects oversized request headers and reports the limit', async () => {
   await takeSecured('larger', [route('shop.test', 'a')]);
   const send = (bytes: number) =>
     curl(`--http1.1 -H "Cookie: $(printf %0${bytes}d 0)" -w ' %{http_code}' https://shop.test/`);
   expect(await send(70_000)).toMatch(/64 KB.*431$/s);
-  // For what does not fit its buffer, HAProxy has pages of its own. It closes with bytes unread, so the reset may come first.
+  // HAProxy uses its own error pages when its buffer overflows. It closes with unread data, so a reset may arrive
+  // first.
   expect(await send(100_000)).toMatch(/ 4(31|00)|000exit 5[56]/);
 });
 
-// Over HTTP/2, HAProxy 2.6 ends each stream as if it were whole.
+// Over HTTP/2, HAProxy 2.6 ends truncated streams as if they were complete.
 it.for(isHaproxy3 ? versions : ['--http1.1'])(
-  'lets no answer that was cut look complete (%s)',
+  'never presents a truncated response as complete (%s)',
   async (version) => {
     await takeSecured('cut', [route('shop.test', 'a', { timeoutMs: 1_000 })]);
     const visits = ['', '-d x'].flatMap((body) =>
@@ -202,13 +200,13 @@ it('answers only the challenges for its own certificates', async () => {
   expect(await curl(`-H 'Host: SHOP.test:80' shop.test${path}`)).toBe(own);
   for (const host of ['mail.test', 'own.test']) expect(await seen(host + path)).toMatchObject({ url: path });
   expect(await status(`other.test${path}`)).toBe('404');
-  // An older server does not say which names it orders.
+  // Older servers do not send the list of ACME hosts.
   await take(routes, { acmeThumbprint });
   expect(await curl(`own.test${path}`)).toBe(own);
   expect(await seen(`mail.test${path}`)).toMatchObject({ url: path });
 });
 
-it('tells a browser to connect again for a name that a TCP route has', async () => {
+it('returns 421 for a hostname that belongs to a TCP route', async () => {
   await takeSecured('shared', [
     route('shop.test', 'a'),
     route('*.shop.test', 'a'),
@@ -220,7 +218,7 @@ it('tells a browser to connect again for a name that a TCP route has', async () 
   expect(await Promise.all(hosts.map(asks))).toEqual(['421', '421', '200', '404']);
 });
 
-it('tells which LRPs work on a request, also after a reload, and leaves out what never ends', async () => {
+it('reports in-flight requests per LRP across a reload, excluding long-lived streams', async () => {
   const both = { https: 'both' };
   const routes = [
     route('shop.test', 'a', both),

@@ -1,4 +1,4 @@
-/** Routes with a real HAProxy in a network namespace, as curl meets them. */
+/** Tests routes with curl against a real HAProxy in a network namespace. */
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
@@ -53,7 +53,7 @@ it('finds a route by host, wildcard and the longest path', async () => {
   expect(await curl('shop.test/.well-known/acme-challenge/to-ken')).toBe(`to-ken.${acmeThumbprint}`);
 });
 
-it('tells who the visitor is, and passes the text of headers on as it is', async () => {
+it('forwards the client address and passes header values through verbatim', async () => {
   const value = `it's "$HOME" %[src] 100%  \\n # if { x }`;
   const long = { name: 'x-long', value: 'x'.repeat(4_096) };
   const requestHeaders = [{ name: 'x-text', value }, { name: 'user-agent', value: '' }, long];
@@ -88,7 +88,7 @@ it('tells who the visitor is, and passes the text of headers on as it is', async
   ).toContain('"x-forwarded-for":"192.0.2.7"');
 });
 
-it('lets in only who has the password or the address, however the path is written', async () => {
+it('enforces passwords and allowlists for any spelling of the path', async () => {
   const users = [{ name: 'ann', hash: await sh('openssl passwd -6 secret') }];
   await take([
     route('shop.test', 'a'),
@@ -106,7 +106,7 @@ it('lets in only who has the password or the address, however the path is writte
   expect(await status('--interface 127.0.0.5 office.test')).toBe('200');
 });
 
-it('tells exact paths, open paths and any host apart, and redirects', async () => {
+it('supports exact paths, prefix paths, catch-all hosts and redirects', async () => {
   const responseHeaders = [{ name: 'set-cookie', value: 'a=gone' }];
   await take([
     route('*', 'b', { https: 'off' }),
@@ -131,7 +131,7 @@ it('tells exact paths, open paths and any host apart, and redirects', async () =
   expect(await sent('www.test/a?b')).toBe('308 https://shop.test/a?b');
 });
 
-it('takes every hash of htpasswd, and checks a slow one only a few times', async () => {
+it('accepts every htpasswd hash format and limits checks of slow hashes', async () => {
   const password = 'a long pass:word, with ü and more than 16 bytes';
   const users = [
     { name: 'apr', hash: await sh(`openssl passwd -apr1 '${password}'`) },
@@ -156,7 +156,7 @@ it('takes every hash of htpasswd, and checks a slow one only a few times', async
   expect(await status(`-u 'apr:${password}' shop.test`)).toBe('401');
 });
 
-it('ends TLS for a TCP route', async () => {
+it('terminates TLS for a TCP route', async () => {
   const ends = { protocol: 'tcp', https: 'off', endsTls: true };
   await take(
     [
@@ -173,7 +173,7 @@ it('ends TLS for a TCP route', async () => {
   expect(await curl('https://db.shop.test:8443/')).toContain('exit');
 });
 
-it('limits bodies, rates and time', async () => {
+it('enforces body size limits, rate limits and timeouts', async () => {
   await take(
     [
       route('shop.test', 'a', { maxBodyBytes: 3 }),
@@ -223,7 +223,7 @@ it('serves HTTPS, HTTP/2, uploads and events, and redirects only where it has a 
   );
 });
 
-it('passes TCP on by port and by server name, beside HTTPS', async () => {
+it('routes TCP by port and by SNI, alongside HTTPS', async () => {
   const tcp = (listen: number, more = {}) => ({ protocol: 'tcp', listen, ...more });
   space.spawn('openssl', [
     's_server',
@@ -254,7 +254,7 @@ it('passes TCP on by port and by server name, beside HTTPS', async () => {
   expect(await status('any.test:82')).toMatch(/^000/);
 });
 
-it('shares requests by weight, and counts them', async () => {
+it('distributes requests by weight and counts them', async () => {
   const targets = Object.entries({ a: 90, echo: 0, b: 10 }).map(([guid, weight]) => ({
     guid,
     weight,
@@ -273,14 +273,14 @@ it('shares requests by weight, and counts them', async () => {
   expect(await curl('none.test')).toBe('none.test is down: all of its targets have weight 0.');
 });
 
-it('shares a busy connection to an instance, but not for long', async () => {
+it('reuses backend connections, but only briefly', async () => {
   await take([route('shop.test', 'a')]);
   const ports = (await curl("--rate 50/s 'shop.test/[1-60]'")).match(/"port":\d+/g) ?? [];
   expect(new Set(ports).size).toBeGreaterThan(2);
   expect(new Set(ports).size).toBeLessThan(50);
 });
 
-it('fails no request and keeps a WebSocket while routes and certificates change, also to bad ones', async () => {
+it('keeps requests and WebSockets working while routes and certificates change, even to invalid ones', async () => {
   const routes = [route('shop.test', 'a', { https: 'both' }), route('chat.test', 'b')];
   await take(routes);
   await ask('openSocket', 'chat.test');
@@ -308,7 +308,7 @@ it('fails no request and keeps a WebSocket while routes and certificates change,
   expect(await ask('lastWord', 'still here')).toBe('still here');
 });
 
-it('[diego 327] keeps a visitor with an instance, and follows instances without a reload', async () => {
+it('[diego 327] keeps sticky sessions and tracks instances without a reload', async () => {
   const runs = async (...indexes: number[]) => {
     expect(await ask('services', [service('a', 1, indexes)])).toBe(true);
     await eventually(async () => expect((await ask('state')).isBehind).toBe(false));
@@ -348,7 +348,7 @@ it.for([false, true])(
   },
 );
 
-it('says what is down when no instance comes', async () => {
+it('names the service that is down if no instance becomes available', async () => {
   await ask('agent', 500);
   await take([route('gone.test', 'gone')]);
   expect(await curl('gone.test')).toBe(
@@ -357,9 +357,9 @@ it('says what is down when no instance comes', async () => {
   expect((await ask('traffic'))[0]?.errorRate).toBeGreaterThan(0);
 });
 
-it('starts HAProxy again when it is killed while its figures are being read', async () => {
+it('restarts HAProxy if it is killed while its stats are being read', async () => {
   await take([route('shop.test', 'a')]);
-  // After two answers from one worker, the agent asks it for nothing but figures.
+  // After two responses from the same worker, the agent only requests stats from it.
   await ask('traffic');
   await ask('traffic');
   const { pid = Number.NaN } = await ask('state');
@@ -371,7 +371,7 @@ it('starts HAProxy again when it is killed while its figures are being read', as
   });
 });
 
-it('outlives the agent, starts again without a server, and leaves nothing after the last route', async () => {
+it('outlives the agent, restarts without a server and cleans up after the last route is removed', async () => {
   await take([route('shop.test', 'a')]);
   const { pid = Number.NaN } = await ask('state');
   await ask('agent', 500);

@@ -1,4 +1,7 @@
-/** An edge host in a namespace. It reads duties and prints reports, one JSON a line. A web server stands for HAProxy. */
+/**
+ * An edge host in a network namespace. It reads address assignments and prints reports as JSON lines. A web server
+ * stands in for HAProxy.
+ */
 import { createServer } from 'node:net';
 import { createInterface } from 'node:readline';
 import { seededRng } from '../../../src/base/core/rng.ts';

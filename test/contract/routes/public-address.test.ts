@@ -1,4 +1,4 @@
-/** Two edge hosts with real keepalived and real rules. The test plays the servers. */
+/** Two edge hosts with real keepalived and firewall rules. The test acts as the servers. */
 import type { ChildProcess } from 'node:child_process';
 import { once } from 'node:events';
 import { existsSync, mkdtempSync, readFileSync, rmSync } from 'node:fs';
@@ -36,7 +36,7 @@ class Lan {
     this.visitor = visitor;
   }
 
-  /** A later host has the higher priority. */
+  /** Adds a host. Hosts that join later have a higher priority. */
   async join(name: string, own: string): Promise<Host> {
     const space = await Namespace.open();
     const folder = mkdtempSync(join(tmpdir(), 'skep-address-'));
@@ -94,7 +94,7 @@ async function openLan(): Promise<Lan> {
 }
 
 test.skipIf(because(noNamespaces()))(
-  'an address stays on one healthy host, and a drain ends no connection',
+  'an address stays on one healthy host, and a drain drops no connections',
   async () => {
     const lan = await openLan();
     const one = await lan.join('one', '10.83.0.11');

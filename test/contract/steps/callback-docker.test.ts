@@ -1,4 +1,4 @@
-/** Callbacks from a real container, to receivers that misbehave. The network of the host leads to them on loopback. */
+/** Tests callbacks from a real container to misbehaving receivers, reached on loopback through host networking. */
 
 import { execFileSync } from 'node:child_process';
 import { once } from 'node:events';
@@ -41,7 +41,7 @@ function ask(url: string, rules: object = { networkMode: 'host' }) {
   return askCell(asking as never, cell.cellId, 'callback', { task, url, body }, signal, 120_000);
 }
 
-test('[diego 68] it goes over HTTPS too, and shows no certificate', async () => {
+test('[diego 68] sends a callback over HTTPS without a client certificate', async () => {
   const make =
     'req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -keyout - -subj /CN=receiver -addext subjectAltName=IP:127.0.0.1';
   const key = execFileSync('openssl', make.split(' '), { stdio: 'pipe' }).toString();
@@ -72,7 +72,7 @@ test('a redirect is not followed', async () => {
   expect(receiver.requestsOf('/elsewhere')).toEqual([]);
 });
 
-test('an answer without end counts by its status, and is cut off', async () => {
+test('uses the status of an endless response and closes it', async () => {
   const url = receiver.serve('/endless', (response) => {
     const more = () => response.write(Buffer.alloc(2 ** 20));
     response.on('drain', more);
@@ -82,7 +82,7 @@ test('an answer without end counts by its status, and is cut off', async () => {
   await until(() => receiver.requestsOf('/endless')[0]?.response.destroyed);
 });
 
-test('it does not reach what only the host reaches, and the reason has no secret', async () => {
+test("cannot reach the host's loopback, and leaks no secret in the error", async () => {
   const reason = `the container cannot connect to ${receiver.host}: connection refused`;
   expect(await ask(`${receiver.serve('/host', Buffer.from(''))}?key=hunter2`, {})).toEqual({
     kind: 'failed',
@@ -94,7 +94,7 @@ test('it does not reach what only the host reaches, and the reason has no secret
 test.each([
   ['never answers', ''],
   ['never ends its head', 'x'],
-])('a receiver that %s is tried again, and then left', async (_what, drip) => {
+])('retries a receiver that %s, then gives up', async (_what, drip) => {
   let [requests, open] = [0, 0];
   const server = createServer((socket) => {
     open += 1;
@@ -109,7 +109,7 @@ test.each([
   const id = await cell.runtime.create(spec, { signal });
   await cell.runtime.start(id, { signal });
   const url = `http://127.0.0.1:${(server.address() as AddressInfo).port}`;
-  // Its time passes only when a request has arrived, however slow the engine is.
+  // Advance the clock only after each request arrives, so a slow engine does not matter.
   const time = virtualClock();
   const round = sendRound(tools.http(id), time, { url, body }, signal);
   for (const count of [1, 2, 3]) {

@@ -1,4 +1,4 @@
-/** Steps in real containers that somebody restarts, signals or damages. */
+/** Tests steps in real containers that are restarted, signalled or damaged. */
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import type { DesiredLrpInput } from '../../../src/model/desired-lrp.ts';
 import type { Step } from '../../../src/model/step-tree.ts';
@@ -27,7 +27,7 @@ const says = (guid: string, line: string) =>
 
 const restarted = 'its container was restarted, so the remaining steps cannot run';
 
-test('a container that somebody restarts while the agent is away runs no step again', async () => {
+test('a container restarted while the agent is down does not rerun its steps', async () => {
   cell.servers.task({
     guid: 'again',
     image: testImage,
@@ -44,13 +44,13 @@ test('a container that somebody restarts while the agent is away runs no step ag
   ]);
 });
 
-longTest('after its set-up, a restarted container ends instead of waiting for steps', async () => {
+longTest('a container restarted after setup exits instead of waiting for steps', async () => {
   const work = { ...command('sh', '-c', `echo up; ${forever}`), setup: sh('true') };
   const lrp = startLrp('restarts', work);
   cell.servers.task({ guid: 'restarts-too', image: testImage, ...work });
   for (const guid of ['restarts', 'restarts-too']) {
     await says(guid, 'up');
-    // The agent may be faster, and remove it between its end and its start.
+    // The agent may remove the container between its stop and its start.
     await docker('restart', '-t', '0', ...(await cell.containers(`skep.guid=${guid}`))).catch(
       () => undefined,
     );
@@ -59,7 +59,7 @@ longTest('after its set-up, a restarted container ends instead of waiting for st
   expect(await cell.ended('restarts-too')).toMatchObject({ failed: true, output: ['up'] });
 });
 
-longTest('a signal to reload reaches only the command, and no set-up', async () => {
+longTest('a reload signal reaches only the main command, not setup steps', async () => {
   const waits = (name: string) => `echo ${name}; until [ -e /tmp/${name} ]; do sleep 0.1; done`;
   cell.servers.task({
     guid: 'reloads',
@@ -84,7 +84,7 @@ longTest("a step that deletes Skep's own files fails its task", async () => {
 });
 
 longTest(
-  'a reason does not repeat itself, and gives the last line to no step that had neighbours',
+  'a failure reason is not duplicated, and does not attribute the last output to one of several parallel steps',
   async () => {
     const lineOf = async (guid: string, main: Step) => (await cell.task(guid, { main })).crashCause?.line;
     const prefixed = { kind: 'emitProgress', failureMessagePrefix: 'Oops', action: sh('exit 3') } as const;

@@ -61,7 +61,7 @@ test('[diego 33, 36] a task downloads a program, runs it as its user, and upload
   expect(files.requestsOf('/result')).toMatchObject([{ method: 'POST', body: 'hello from app\n' }]);
 });
 
-test('[diego 178] after its set-up, the command is the first process of an ordinary container', async () => {
+test('[diego 178] runs the command as PID 1 after setup', async () => {
   const line = `trap 'echo bye; exit 0' TERM; echo "main $$"; ${forever}`;
   const lrp = startLrp('plain', {
     ...command('sh', '-c', line),
@@ -84,7 +84,7 @@ test('[diego 178] after its set-up, the command is the first process of an ordin
   cell.startAgent();
 });
 
-test('a redirect to the loopback of the host does not reach it', async () => {
+test("a redirect cannot reach the host's loopback", async () => {
   const target = files.serve('/of-the-host', await tarOf([hello]));
   const answer = `HTTP/1.0 302 Found\\r\\nLocation: ${target}?token=s3cret\\r\\n\\r\\n`;
   const task = await cell.task('redirected', {
@@ -129,7 +129,7 @@ longTest('an image with one static program and no shell gets downloads and runs 
 });
 
 longTest(
-  '[diego 7, 80, 169, 186] a step has its own variables, user, directory and limit of files',
+  '[diego 7, 80, 169, 186] a step has its own environment, user, directory and open file limit',
   async () => {
     const env = (text: string) =>
       text.split(' ').map((one) => ({ name: one.split('=')[0] ?? '', value: one.slice(-1) }));
@@ -148,13 +148,13 @@ longTest(
   },
 );
 
-longTest('[diego 194] over its limit of open files a step fails with the reason', async () => {
+longTest('[diego 194] a step that exceeds its open file limit fails with the reason', async () => {
   const args = Array.from({ length: 11 }, () => '/etc/passwd');
   const main: Step = { kind: 'run', path: 'paste', args, resourceLimits: { nofile: 10 } };
   expect((await cell.task('files', { main })).crashCause?.line).toMatch(/too many open files/i);
 });
 
-longTest('[diego 166, 167] a timeout ends its step with all children, also of another user', async () => {
+longTest('[diego 166, 167] a timeout kills a step and its children, even as another user', async () => {
   const late = timeout(500, sh('sleep 777; echo no', { user: 'app' }));
   const task = await cell.task('late', {
     main: serial(tried(late), sh('ps | grep "[s]leep 777"; true'), late),
@@ -163,7 +163,7 @@ longTest('[diego 166, 167] a timeout ends its step with all children, also of an
   expect(task.output).toEqual(['! exceeded 500ms timeout']);
 });
 
-longTest('a set-up that takes too long is named, for a task and for an instance', async () => {
+longTest('reports a setup timeout for both tasks and instances', async () => {
   const setup = timeout(3_000, sh('sleep 777'));
   const lrp = startLrp('slow', { ...command('echo', 'no'), setup });
   const task = await cell.task('slow-task', { setup });
@@ -188,7 +188,7 @@ longTest('a missing program, directory or user fails its step with the reason', 
 });
 
 longTest(
-  '[diego 127, 128] one parallel process may end, and one codependent process ends the instance',
+  '[diego 127, 128] an instance survives a parallel process exiting, but not a codependent one',
   async () => {
     const stays = startLrp('stays', { main: parallel(sh(forever), sh('echo ends; exit 2')) });
     const stubborn = sh(`trap '' TERM; touch /tmp/up; ${forever}`);
@@ -202,7 +202,7 @@ longTest(
   },
 );
 
-longTest('[diego 71, 72] instances run from one download, with each kind of sum', async () => {
+longTest('[diego 71, 72] instances share a cached download for each checksum algorithm', async () => {
   const archive = await tarOf([hello]);
   const from = files.serve('/lrp.tar', archive);
   const download = (algorithm: string): Step => ({
@@ -222,7 +222,7 @@ longTest('[diego 71, 72] instances run from one download, with each kind of sum'
   ]);
 });
 
-longTest('[diego 138, 139] a wrong sum crashes the instance before its command runs', async () => {
+longTest('[diego 138, 139] a checksum mismatch crashes the instance before its command runs', async () => {
   const from = files.serve('/wrong.tar', await tarOf([hello]));
   const setup = { kind: 'download', from, to: '/app', checksum: `sha1:${'0'.repeat(40)}` } as const;
   const lrp = startLrp('wrong', { ...onHost, ...command('echo', 'no'), setup });
@@ -237,7 +237,7 @@ longTest('[diego 138, 139] a wrong sum crashes the instance before its command r
   );
 });
 
-longTest('[diego 49] an instance that is removed ends its download', async () => {
+longTest('[diego 49] removing an instance cancels its download', async () => {
   const from = files.serve('/huge', (response) => response.writeHead(200).write('x'));
   const lrp = startLrp('huge', { ...onHost, main: { kind: 'download', from, to: '/app' } });
   await until(() => lrp().state === 'RUNNING' && files.requestsOf('/huge').length > 0);
@@ -247,7 +247,7 @@ longTest('[diego 49] an instance that is removed ends its download', async () =>
   expect(files.requestsOf('/huge')).toHaveLength(1);
 });
 
-longTest('a step that runs out of memory says so, and the next one does not run', async () => {
+longTest('reports a step that runs out of memory and skips the next one', async () => {
   const main = serial(
     sh('echo before'),
     { kind: 'run', path: 'tail', args: ['/dev/zero'] },
@@ -259,7 +259,7 @@ longTest('a step that runs out of memory says so, and the next one does not run'
   expect(task.output).toEqual(['before']);
 });
 
-longTest('a task without a container sends a request from its own kind of network', async () => {
+longTest('a task without a container sends its request using its own network mode', async () => {
   const { runtime, cellId } = cell;
   const { signal } = new AbortController();
   const owner = () => ({ clusterId: cellId, cellId, address: '127.0.0.1' });
@@ -304,7 +304,7 @@ longTest('a download reaches a sidecar, and the instance runs after its set-up',
 const unpacks = async (name: string, ...entries: Entry[]) =>
   ({ kind: 'download', from: files.serve(`/${name}.tar`, await tarOf(entries)), to: '/app' }) as const;
 
-longTest('an archive keeps links that lead outside, and no later one writes through them', async () => {
+longTest("keeps an archive's external symlinks, but never extracts through them", async () => {
   const link = (name: string, linkname: string): Entry => ({ name, type: 'symlink', linkname });
   const venv = await unpacks(
     'venv',
@@ -333,7 +333,7 @@ longTest('an archive keeps links that lead outside, and no later one writes thro
   expect(task.output).toEqual(['replaced', `! ${reason}`]);
 });
 
-longTest('a download to a directory that its user cannot write says what to do', async () => {
+longTest('explains how to fix a download to an unwritable directory', async () => {
   const setup = await unpacks('unwritten', hello);
   const reasonOf = async (guid: string, more: object) =>
     (await cell.task(guid, { ...onHost, setup, ...more })).failureReason;
@@ -344,7 +344,7 @@ longTest('a download to a directory that its user cannot write says what to do',
   expect(await reasonOf('foreign', foreign)).toMatch('user 1000 cannot write to /app: ');
 });
 
-longTest('[diego 168, 170, 171, 172, 173, 174, 175] one tree has each kind of step', async () => {
+longTest('[diego 168, 170, 171, 172, 173, 174, 175] runs a tree with every kind of step', async () => {
   const messages = { startMessage: 'begins', successMessage: 'done', failureMessagePrefix: 'broke' };
   const reported = (action: Step): Step => tried({ kind: 'emitProgress', action, ...messages });
   const polite = sh(`trap 'echo cancelled; exit 0' TERM; touch /tmp/up; ${forever}`);
@@ -365,7 +365,7 @@ longTest('[diego 168, 170, 171, 172, 173, 174, 175] one tree has each kind of st
   });
   const reason = 'exceeded 10s timeout; step 7 (run exit): Exited with status 3';
   expect(task).toMatchObject({ failureReason: reason, exitCode: 3 });
-  // The two streams are not in order with each other.
+  // stdout and stderr are not ordered relative to each other.
   expect(Object.groupBy(task.output, (line) => (line.startsWith('!') ? 'stderr' : 'stdout'))).toEqual({
     stdout: ['begins', 'Downloading app...', 'Downloaded app (2K)', 'done', 'begins', 'begins', 'cancelled'],
     stderr: [

@@ -1,4 +1,6 @@
-/** Backup and restore against a real etcd: one revision while the store goes on, and leases by their meaning. */
+/**
+ * Tests backup and restore with a real etcd: a consistent revision during writes, and the handling of leased records.
+ */
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -43,7 +45,7 @@ afterAll(async () => {
   rmSync(folder, { recursive: true, force: true });
 });
 
-test('a store that goes on is backed up at one revision, and restored as it was then', async () => {
+test('backs up a single revision during concurrent writes and restores that state', async () => {
   const [from, to] = stores as [EtcdBbs, EtcdBbs];
   const cluster = runningCluster(60);
   const leaseId = await from.grantLease(60_000, { signal });
@@ -70,7 +72,7 @@ test('a store that goes on is backed up at one revision, and restored as it was 
   }> {
     for await (const page of from.pages({ signal })) {
       yield page;
-      // Between two pages: a record behind the reader, one before it, and one that goes.
+      // Between pages, write records on both sides of the read position and delete another.
       const last = cluster.at(-1)?.key ?? '';
       await from.commit(
         [put(taskKey(`t${++pages}` as never), '{}'), { ...put(`${root}actual/a`, '{}'), deletes: [last] }],
@@ -91,7 +93,7 @@ test('a store that goes on is backed up at one revision, and restored as it was 
   const done = await restoreRecords({ bbs: to, file, skip: new Set(), restored, server: 'a', signal });
   const now = await to.list(root, { signal });
   const contents = (records: typeof now.records) => records.map(({ key, value }) => [key, value]);
-  // Who was present then is only waited for.
+  // Presence records are not restored. Those cells are only expected to reconnect.
   const kept = then.records.filter(
     ({ key }) => ![leaderKey, domainKey('cf')].includes(key) && !presence(key),
   );
@@ -106,7 +108,7 @@ test('a store that goes on is backed up at one revision, and restored as it was 
   );
 }, 60_000);
 
-test('a revision that was thrown away while it was read fails, and leaves no file', async () => {
+test('fails and leaves no file if the revision is compacted during the backup', async () => {
   const [from] = stores as [EtcdBbs];
   const [etcd] = etcds as [TestEtcd];
   async function* compacted(): AsyncGenerator<{ revision: number; records: readonly never[] }> {

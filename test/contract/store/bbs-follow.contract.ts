@@ -1,4 +1,4 @@
-/** What every adapter of the Bbs port must do for those who follow it. */
+/** The contract for `follow` that every Bbs adapter must meet. */
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
 import { silentLog } from '../../../src/base/log.ts';
 import { systemClock } from '../../../src/base/node/system-clock.ts';
@@ -15,7 +15,7 @@ async function contentOf(bbs: Bbs): Promise<Map<string, string>> {
   return new Map(records.map(({ key, value }) => [key, value]));
 }
 
-/** Waits until the follower knows exactly what the store holds. */
+/** Waits until the follower's content matches the store. */
 async function caughtUp(following: Recording, bbs: Bbs): Promise<void> {
   await eventually(async () => {
     const wanted = await contentOf(bbs);
@@ -43,7 +43,7 @@ export function bbsFollowContract(name: string, open: () => Promise<BbsBed>): vo
 type GetBed = () => BbsBed;
 
 function watching(bed: GetBed): void {
-  test('snapshot, then every change, without a gap, while others write', async () => {
+  test('delivers a snapshot and then every change during concurrent writes', async () => {
     const { bbs, other } = bed();
     let writes = 0;
     const enough = new AbortController();
@@ -51,7 +51,7 @@ function watching(bed: GetBed): void {
       while (!enough.signal.aborted) {
         await committed(other, put('task/counter', String(++writes)));
         await committed(other, put(`task/t${writes}`, 'x'));
-        // In memory nothing of this waits for anything: let the test have its turn.
+        // The in-memory store never blocks, so yield to let the test run.
         await new Promise((resolve) => setImmediate(resolve));
       }
     })();
@@ -77,7 +77,7 @@ function watching(bed: GetBed): void {
     }
   });
 
-  test('tells of puts, deletions and their revisions, of our keys only', async () => {
+  test("reports puts and deletes with their revisions, for Skep's keys only", async () => {
     const { bbs, other } = bed();
     const following = record(bbs);
     await loaded(following);
@@ -92,7 +92,7 @@ function watching(bed: GetBed): void {
     await following.stop();
   });
 
-  test('a snapshot of many megabytes', async () => {
+  test('loads a multi-megabyte snapshot', async () => {
     const { bbs, other } = bed();
     const batch = Array.from({ length: 800 }, (_, index) =>
       put(`task/${index}`, `${index}`.padEnd(10_000, '.')),
@@ -104,7 +104,7 @@ function watching(bed: GetBed): void {
     await following.stop();
   });
 
-  test('ends when its signal aborts, and tells nothing more', async () => {
+  test('stops delivering when its signal aborts', async () => {
     const { bbs, other } = bed();
     const following = record(bbs);
     await loaded(following);
@@ -118,7 +118,7 @@ function watching(bed: GetBed): void {
 }
 
 function resuming(bed: GetBed): void {
-  test('a dropped connection: stale, then resumed from where it was', async () => {
+  test('reports stale after a dropped connection, then resumes where it left off', async () => {
     const { bbs, other, dropConnections } = bed();
     await committed(other, put('task/before', 'x'));
     const following = record(bbs);
@@ -141,7 +141,7 @@ function resuming(bed: GetBed): void {
     await following.stop();
   });
 
-  test('the log was compacted meanwhile: a snapshot takes the place of the changes', async () => {
+  test('sends a new snapshot if the missed changes were compacted', async () => {
     const { bbs, other, compact, setReachable } = bed();
     await committed(other, put('task/old', 'x'));
     const following = record(bbs);
@@ -161,7 +161,7 @@ function resuming(bed: GetBed): void {
     await following.stop();
   });
 
-  test('compaction while it follows disturbs nobody who is up to date', async () => {
+  test('compaction does not affect an up-to-date follower', async () => {
     const { bbs, other, compact } = bed();
     const following = record(bbs);
     await loaded(following);
@@ -174,7 +174,7 @@ function resuming(bed: GetBed): void {
     await following.stop();
   });
 
-  test('starts unreachable, loads when the store is there', async () => {
+  test('loads once an initially unreachable store is available', async () => {
     const { bbs, other, setReachable } = bed();
     await committed(other, put('task/a', 'x'));
     setReachable(false);
@@ -189,7 +189,7 @@ function resuming(bed: GetBed): void {
 }
 
 function grouping(bed: GetBed): void {
-  test('a transaction is never split, though many are caught up with at once', async () => {
+  test('never splits a transaction when catching up on many', async () => {
     const { bbs, other, setReachable } = bed();
     const following = record(bbs);
     await loaded(following);
@@ -214,7 +214,7 @@ function grouping(bed: GetBed): void {
   });
 }
 
-/** What a server says of its copy, which stands on this port alone. */
+/** Tests the replica's staleness reporting, which depends only on this port. */
 function knowing(bed: GetBed): void {
   let end: AbortController;
   let replica: Replica;
@@ -225,7 +225,7 @@ function knowing(bed: GetBed): void {
   const says = (expected: unknown): Promise<void> =>
     eventually(() => expect(replica.staleReason).toEqual(expected));
 
-  test('a copy is old when nothing answers, and current again only with all that it missed', async () => {
+  test('a replica is stale while the store is unreachable, and until it has caught up', async () => {
     const { other, setReachable } = bed();
     const running = replica.run(end.signal);
     await says('');
@@ -241,7 +241,7 @@ function knowing(bed: GetBed): void {
     await running;
   });
 
-  test('what others write in the same store does not make a copy old', async () => {
+  test('writes to foreign keys do not make a replica stale', async () => {
     const { other } = bed();
     const running = replica.run(end.signal);
     await says('');

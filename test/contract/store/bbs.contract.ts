@@ -7,13 +7,13 @@ import { eventually } from '../../kit/wait.ts';
 export interface BbsBed {
   /** The client under test. */
   readonly bbs: Bbs;
-  /** Another client of the same store, which no fault touches. */
+  /** A second client of the same store, unaffected by injected faults. */
   readonly other: Bbs;
-  /** Cuts the connections of the client under test; it may connect again. */
+  /** Drops the connections of the client under test. It can reconnect. */
   dropConnections(): void;
-  /** While unreachable, the client under test reaches nothing. */
+  /** Sets whether the client under test can reach the store. */
   setReachable(reachable: boolean): void;
-  /** Throws away the log up to now. */
+  /** Compacts the history up to the current revision. */
   compact(): Promise<void>;
   close(): Promise<void>;
 }
@@ -26,7 +26,7 @@ export const put = (name: string, value: string, revision?: number): Mutation =>
   puts: [{ key: at(name), value }],
 });
 
-/** The revision at which something was committed. */
+/** Commits a mutation and returns its revision. */
 export async function committed(bbs: Bbs, mutation: Mutation): Promise<number> {
   const [outcome] = await bbs.commit([mutation], options);
   if (!outcome?.committed) throw new Error('the mutation was refused');
@@ -57,7 +57,7 @@ export function bbsContract(name: string, open: () => Promise<BbsBed>): void {
 type GetBed = () => BbsBed;
 
 function comparing(bed: GetBed): void {
-  test('compare and set: create once, change only what was read, delete only what was read', async () => {
+  test('compare-and-set creates once, and updates or deletes only at the expected revision', async () => {
     const { bbs, other } = bed();
     const first = await committed(bbs, put('desired/a', 'one', 0));
     expect(await bbs.commit([put('desired/a', 'again', 0)], options)).toEqual([{ committed: false }]);
@@ -77,7 +77,7 @@ function comparing(bed: GetBed): void {
     await committed(bbs, put('desired/a', 'reborn', 0));
   });
 
-  test('one mutation is all or nothing', async () => {
+  test('a mutation is atomic', async () => {
     const { bbs } = bed();
     await committed(bbs, put('task/held', 'x'));
     const move = (revision: number): Mutation => ({
@@ -118,7 +118,7 @@ function batching(bed: GetBed): void {
     expect(last).toEqual({ committed: true, revision: byKey.get(at('task/t2499'))?.revision });
   });
 
-  test('mutations on one key in one batch follow each other', async () => {
+  test("applies a batch's mutations of the same key in order", async () => {
     const { bbs } = bed();
     const outcomes = await bbs.commit(
       [
@@ -137,7 +137,7 @@ function batching(bed: GetBed): void {
     expect(records.map((r) => r.value)).toEqual(['third', 'anew']);
   });
 
-  test('a batch of more bytes than one request may have', async () => {
+  test('commits a batch that exceeds the request size limit', async () => {
     const { bbs } = bed();
     const value = 'é'.repeat(40_000);
     const batch = Array.from({ length: 60 }, (_, index) => put(`task/big${index}`, value, 0));
@@ -145,13 +145,13 @@ function batching(bed: GetBed): void {
     expect(await valueOf(bbs, 'task/big59')).toBe(value);
   });
 
-  test('no mutations, no outcomes', async () => {
+  test('an empty batch returns no outcomes', async () => {
     expect(await bed().bbs.commit([], options)).toEqual([]);
   });
 }
 
 function fencing(bed: GetBed): void {
-  test('a fence that holds lets writes through; one that does not stops all of them', async () => {
+  test('a valid fence allows writes, and a stale one rejects all of them', async () => {
     const { bbs, other } = bed();
     const revision = await committed(bbs, put('brain/leader', 'me', 0));
     const fence = { key: at('brain/leader'), revision };
@@ -169,7 +169,7 @@ function fencing(bed: GetBed): void {
     expect(records.map((r) => r.key)).toEqual([at('task/a')]);
   });
 
-  test('when the fence falls during a batch, nothing of it is written from then on', async () => {
+  test('stops writing a batch as soon as the fence becomes stale', async () => {
     const { bbs, other } = bed();
     const revision = await committed(bbs, put('brain/leader', 'me', 0));
     const fence = { key: at('brain/leader'), revision };
@@ -184,7 +184,7 @@ function fencing(bed: GetBed): void {
 }
 
 function reading(bed: GetBed): void {
-  test('reads give records in the order asked, and what another client has just written', async () => {
+  test("read returns records in request order, including another client's latest writes", async () => {
     const { bbs, other } = bed();
     await committed(other, put('desired/a', 'A'));
     const revision = await committed(other, put('desired/b', 'B'));
@@ -206,7 +206,7 @@ function reading(bed: GetBed): void {
     expect((await bbs.list(at('nothing/'), options)).records).toEqual([]);
   });
 
-  test('reads far beyond one message', async () => {
+  test('reads results that exceed the message size limit', async () => {
     const { bbs } = bed();
     const names = Array.from({ length: 900 }, (_, index) => `task/${String(index).padStart(4, '0')}`);
     await bbs.commit(
@@ -221,7 +221,7 @@ function reading(bed: GetBed): void {
     expect(read.revision).toBe(revision);
   });
 
-  test('deleteRange takes [from, to) and nothing else', async () => {
+  test('deleteRange deletes only [from, to)', async () => {
     const { bbs } = bed();
     await bbs.commit(
       ['event/1', 'event/2', 'event/3', 'task/x'].map((each) => put(each, each)),
@@ -239,7 +239,7 @@ function leasing(bed: GetBed): void {
     puts: [{ key: at(name), value: name, leaseId }],
   });
 
-  test('what is under a lease goes with it, and followers see it go', async () => {
+  test('deletes leased keys on expiry and notifies followers', async () => {
     const { bbs, other } = bed();
     const leaseId = await bbs.grantLease(1_000, options);
     await committed(bbs, under('cell/a/presence', leaseId));
@@ -261,7 +261,7 @@ function leasing(bed: GetBed): void {
     await committed(bbs, under('cell/kept/presence', kept));
     await committed(bbs, under('cell/left/presence', left));
     const gone = eventually(async () => {
-      // Asked of any client, and of the lease's own.
+      // Any client can renew the lease, not only its creator.
       expect(await other.keepAlive(kept, options)).toBe(true);
       expect(await valueOf(bbs, 'cell/left/presence')).toBeUndefined();
     });
@@ -269,7 +269,7 @@ function leasing(bed: GetBed): void {
     expect(await valueOf(bbs, 'cell/kept/presence')).toBeDefined();
   });
 
-  test('the age of a lease grows until anybody extends it, and one that has ended has none', async () => {
+  test("a lease's age grows until it is renewed, and is 0 once it is revoked", async () => {
     const { bbs, other } = bed();
     const leaseId = await bbs.grantLease(600_000, options);
     await eventually(async () => expect(await bbs.leaseAgeMs(leaseId, options)).toBeGreaterThan(0));
@@ -281,7 +281,7 @@ function leasing(bed: GetBed): void {
     expect(await bbs.leaseAgeMs(leaseId, options)).toBe(0);
   });
 
-  test('a lease that is revoked goes at once; revoking twice is fine; another key of it may have left', async () => {
+  test('revoking a lease is idempotent and deletes only the keys still attached to it', async () => {
     const { bbs } = bed();
     const leaseId = await bbs.grantLease(60_000, options);
     await committed(bbs, under('cell/a/presence', leaseId));
@@ -296,7 +296,7 @@ function leasing(bed: GetBed): void {
 }
 
 function failing(bed: GetBed): void {
-  test('without a quorum every call says so, and works again afterwards', async () => {
+  test('every call fails with Unavailable without quorum, then recovers', async () => {
     const { bbs, setReachable } = bed();
     const leaseId = await bbs.grantLease(60_000, options);
     setReachable(false);

@@ -1,4 +1,4 @@
-/** The Bbs contract on both adapters: in memory, and on a real etcd behind a proxy with faults. */
+/** Runs the Bbs contract on both adapters: in memory, and on a real etcd behind a fault-injecting proxy. */
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { seededRng } from '../../../src/base/core/rng.ts';
 import { silentLog } from '../../../src/base/log.ts';
@@ -27,13 +27,13 @@ async function memoryBed(): Promise<BbsBed> {
 bbsContract('memory', memoryBed);
 bbsFollowContract('memory', memoryBed);
 
-/** An election time-out of 100 ms allows leases of 1 s. */
+/** A short election timeout allows 1 s leases. */
 const quick = ['--heartbeat-interval', '20', '--election-timeout', '200'];
 
 const client = (...endpoints: string[]): EtcdBbs =>
   etcdBbs({ endpoints, clock: systemClock, log: silentLog, rng: seededRng(1) });
 
-/** Empties the store of everything, leases and foreign keys too. */
+/** Deletes every key, including leased and foreign ones. */
 async function empty(bbs: EtcdBbs): Promise<void> {
   await bbs.deleteRange('!', '~', options);
 }
@@ -68,11 +68,11 @@ describe('etcd', () => {
   bbsContract('etcd', etcdBed);
   bbsFollowContract('etcd', etcdBed);
 
-  test('a connection that dies without a word is noticed, and the next one resumes', async () => {
+  test('detects a silently dropped connection and resumes on a new one', async () => {
     const { bbs, other, proxy, close } = await etcdBed();
     const following = record(bbs);
     await eventually(() => expect(following.snapshots).toHaveLength(1));
-    // One that has caught up: it would be left more time otherwise.
+    // Let the follower catch up first. Otherwise it would get a longer timeout.
     await committed(other, put('task/seen', 'x'));
     await eventually(() => expect(following.content.get(at('task/seen'))).toBe('x'));
     proxy.silence('everything');
@@ -85,7 +85,7 @@ describe('etcd', () => {
     await close();
   });
 
-  test('goes on to another member when the preferred one is gone', async () => {
+  test('fails over to another member when the preferred one is down', async () => {
     const proxy = await tcpProxy(etcd.port);
     const bbs = client(proxy.address, ...etcd.endpoints);
     await empty(bbs);
@@ -99,7 +99,7 @@ describe('etcd', () => {
     await proxy.close();
   });
 
-  test('a commit whose answer is lost is asked after, not done twice', async () => {
+  test('checks the outcome of a commit whose response was lost, without applying it twice', async () => {
     const proxy = await tcpProxy(etcd.port);
     const bbs = client(proxy.address, ...etcd.endpoints);
     const other = client(...etcd.endpoints);
@@ -119,7 +119,7 @@ describe('etcd', () => {
     for (const each of [bbs, other, proxy]) await each.close();
   });
 
-  test('a commit that could happen twice is not sent twice', async () => {
+  test('does not retry a commit that could be applied twice', async () => {
     const proxy = await tcpProxy(etcd.port);
     const bbs = client(proxy.address, ...etcd.endpoints);
     await empty(bbs);
@@ -132,7 +132,7 @@ describe('etcd', () => {
     for (const each of [bbs, proxy]) await each.close();
   });
 
-  test('a record too large for etcd is refused and named so; its neighbours are not stopped by it', async () => {
+  test('rejects an oversized record with TooLarge and accepts later writes', async () => {
     const { bbs, close } = await etcdBed();
     const huge = bbs.commit([put('task/huge', 'x'.repeat(3_000_000))], options);
     await expect(huge).rejects.toMatchObject({ code: 'TooLarge' });
@@ -141,7 +141,7 @@ describe('etcd', () => {
   });
 });
 
-test('etcd: an outside one with small transactions takes large batches all the same', async () => {
+test('handles large batches on an external etcd with a low transaction limit', async () => {
   const etcd = await startEtcd([...quick, '--max-txn-ops', '128']);
   const bbs = client(...etcd.endpoints);
   const batch = Array.from({ length: 1_500 }, (_, index) => put(`task/${index}`, 'x', 0));

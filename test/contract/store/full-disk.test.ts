@@ -1,4 +1,4 @@
-/** What the agent writes by itself, on a disk that becomes full and has space again. */
+/** Tests the agent's own writes on a disk that fills up and is then freed. */
 import { existsSync, mkdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';
@@ -15,7 +15,7 @@ beforeAll(() => {
 });
 afterAll(() => disk.close());
 
-test('lines of a file are whole, also where the disk took a part of them', async () => {
+test('never leaves a partial line in a file when the disk fills up', async () => {
   const path = join(disk.path, 'x.jsonl');
   const file = lineFile({
     path,
@@ -36,7 +36,7 @@ test('lines of a file are whole, also where the disk took a part of them', async
   await file.flush();
   const after = linesIn(path);
   expect(textsOf(after)).toBe(3);
-  // The last lines may still have found room: then the count of the dropped ones stands behind them.
+  // If the last lines still fitted, the dropped count follows them in the first read.
   const dropped = [...before, ...after].reduce((sum, line) => sum + (line.dropped ?? 0), 0);
   expect(textsOf(before) + dropped).toBe(2_000);
   disk.free(path);
@@ -48,14 +48,14 @@ interface Line {
 }
 const textsOf = (lines: readonly Line[]): number => lines.filter(({ text }) => text !== undefined).length;
 
-/** Throws when one is no JSON. */
+/** Throws if a line is not valid JSON. */
 function linesIn(path: string): Line[] {
   const lines = readFileSync(path, 'utf8').split('\n');
   expect(lines.pop()).toBe('');
   return lines.map((line) => JSON.parse(line) as Line);
 }
 
-test('a backup leaves the last space to etcd, says so, and is made once there is enough', async () => {
+test("a backup fails rather than use etcd's last free space, and succeeds once space is freed", async () => {
   const folder = join(disk.path, 'backups');
   const keeper = new BackupKeeper({
     folder,

@@ -1,4 +1,4 @@
-/** The step of `skep host add --restore` that replaces the store, with a real etcd and the files of released commits. */
+/** Tests the store replacement step of `skep host add --restore`, with a real etcd and backups from past releases. */
 import { X509Certificate } from 'node:crypto';
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -51,7 +51,7 @@ async function restored(file: string, drillOf?: string) {
   return { below, word, clusterId, issuer: certificate.issuer, oldId: backup.header.clusterId };
 }
 
-test.each(releasedBackups)('the file of $commit comes back on a new host', async ({ file, lrps }) => {
+test.each(releasedBackups)('restores a backup from $commit on a new host', async ({ file, lrps }) => {
   const { below, word, clusterId, oldId } = await restored(file);
   expect([clusterId, below('desired/'), below('auth/user/'), below('auth/host/')]).toEqual([
     oldId,

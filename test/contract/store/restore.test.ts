@@ -1,4 +1,4 @@
-/** `skep backup restore` against a real etcd: what it refuses leaves everything as it was, what it does can be repeated. */
+/** Tests `skep backup restore` with a real etcd: a rejected restore changes nothing, and a restore can be repeated. */
 import {
   appendFileSync,
   existsSync,
@@ -100,7 +100,7 @@ async function keysThere(): Promise<Map<string, string>> {
   });
 }
 
-test('founds a store with the cluster’s id; a second time the first is moved aside', async () => {
+test('creates a store with the cluster ID, and moves it aside on a second restore', async () => {
   const first = await run();
   expect(first.movedTo).toBeUndefined();
   expect(readClusterId(dataDir)).toBe('skep-abc');
@@ -116,7 +116,7 @@ test('founds a store with the cluster’s id; a second time the first is moved a
   expect(folders()).toHaveLength(2);
 }, 90_000);
 
-test('refusals change nothing: an agent that runs, another cluster, damage, records that cannot be read, a cell', async () => {
+test('changes nothing if rejected for a running agent, another cluster, corruption, unreadable records or a non-server', async () => {
   const lock = await lockDataDirectory(dataDir);
   await expect(run()).rejects.toMatchObject({
     code: 'ResourceConflict',
@@ -150,11 +150,11 @@ test('refusals change nothing: an agent that runs, another cluster, damage, reco
   expect((await keysThere()).has(`${root}desired/broken`)).toBe(false);
 }, 90_000);
 
-test('what a restore that was killed left is cleared away, and so is an etcd without its agent', async () => {
+test('cleans up after an interrupted restore and stops an orphaned etcd', async () => {
   await run();
   mkdirSync(join(dataDir, 'etcd.restoring/data'), { recursive: true });
   writeFileSync(join(dataDir, 'etcd.restoring/data/half'), '');
-  // As after a kill -9 of the agent: its etcd runs on.
+  // Leave etcd running, as after a kill -9 of the agent.
   const url = (port: number): string => `http://127.0.0.1:${port}`;
   const peerUrl = url(config.ports.etcdPeer);
   const supervision = new AbortController();
@@ -182,7 +182,7 @@ test('what a restore that was killed left is cleared away, and so is an etcd wit
   expect((await keysThere()).size).toBeGreaterThan(250);
 }, 90_000);
 
-test('recover: on a host that never was a server it refuses; on a lone one it keeps everything', async () => {
+test('recover rejects a host that was never a server, and keeps all data on a single server', async () => {
   const request = { config, signal, confirm: async () => undefined, say: () => undefined };
   await expect(recover(request)).rejects.toThrow('this host was never a server');
   await run();
@@ -191,7 +191,7 @@ test('recover: on a host that never was a server it refuses; on a lone one it ke
   expect(existsSync(join(copiedTo, 'data/member'))).toBe(true);
   expect(records).toBe(before.size);
   const after = await keysThere();
-  // These say when it was done, and what each cell is known to run: they are new.
+  // Recovery rewrites these records, which hold its time and what each cell is known to run.
   const isNew = (key: string): boolean =>
     key === restoredKey || key === rosterKey || key.startsWith(strayPrefix);
   for (const [key, value] of before) if (!isNew(key)) expect(after.get(key)).toBe(value);
@@ -199,14 +199,14 @@ test('recover: on a host that never was a server it refuses; on a lone one it ke
     ok: true,
     value: { from: 'survivor' },
   });
-  // Nobody listens any more: the agent starts on it.
+  // etcd has been stopped, so the agent can start it.
   const [endpoint] = [`127.0.0.1:${config.ports.etcdClient}`];
   const bbs = etcdBbs({ endpoints: [endpoint ?? ''], clock: systemClock, log: silentLog, rng: systemRng });
   await expect(bbs.read([restoredKey], { signal })).rejects.toMatchObject({ code: 'Unavailable' });
   bbs.close();
 }, 90_000);
 
-test('a cluster with TLS is restored onto a host that never was in it, which signs for itself', async () => {
+test('restores a TLS cluster onto a new host, which issues its own certificate', async () => {
   const settings = { ...config, insecure: false };
   await expect(run({ settings })).rejects.toThrow('is a backup of a cluster without TLS');
   const authorities = await testCaSet('skep-abc', systemClock.now());
@@ -217,7 +217,7 @@ test('a cluster with TLS is restored onto a host that never was in it, which sig
   expect(certificateFacts(host?.cluster.certificate ?? '').identity?.roles).toEqual(['server', 'cell']);
 }, 90_000);
 
-test('a restore that fails leaves the certificates of the host as they were', async () => {
+test("a failed restore leaves the host's certificates unchanged", async () => {
   const settings = { ...config, insecure: false };
   const writeWithNewCas = async (): Promise<void> =>
     write([{ key: caSetKey, value: JSON.stringify(await testCaSet('skep-abc', systemClock.now())) }]);
@@ -233,7 +233,7 @@ test('a restore that fails leaves the certificates of the host as they were', as
   expect(folders()).toEqual(['etcd']);
 }, 90_000);
 
-test('a restore that fails after its first change says so, and can be repeated', async () => {
+test('reports a partial restore, which can be retried', async () => {
   const settings = { ...config, insecure: false };
   await write([{ key: caSetKey, value: JSON.stringify(await testCaSet('skep-abc', systemClock.now())) }]);
   const obstacle = join(dataDir, 'pki/store.pem');
@@ -244,7 +244,7 @@ test('a restore that fails after its first change says so, and can be repeated',
   expect(readClusterId(dataDir)).toBe('skep-abc');
 }, 90_000);
 
-test('a recovery that fails names its copy of the store', async () => {
+test('a failed recovery reports where its copy of the store is', async () => {
   await run();
   const broken = { ...config, etcdBinary: join(folder, 'missing') };
   const request = { config: broken, signal, confirm: async () => undefined, say: () => undefined };

@@ -1,6 +1,6 @@
 /**
- * Three servers on three etcd members whose network fails: no read may be more than a second old unless it says that
- * it may be, and what was acknowledged is there at the end. The longer proof, on hosts of their own, is a row of `npm run reliability`.
+ * Tests three servers and etcd members under network faults. A read more than a second old must be marked stale, and
+ * acknowledged writes must survive. `npm run reliability` has a longer version on separate hosts.
  */
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { seededRng } from '../../../src/base/core/rng.ts';
@@ -20,14 +20,14 @@ import { startEtcd, type TestEtcd } from '../../kit/store/etcd.ts';
 import { type TcpProxy, tcpProxy } from '../../kit/tcp-proxy.ts';
 import { eventually } from '../../kit/wait.ts';
 
-/** From the moment on that a fault is noticed: long enough for a warning that is taken back too early. */
+/** How long a fault lasts once detected, enough to catch a warning that is cleared too early. */
 const faultMs = 3_000;
 const names = ['one', 'two', 'three'];
 
 interface Server {
   readonly name: string;
   readonly etcd: TestEtcd;
-  /** In front of its etcd's peer port: what the other members dial. */
+  /** The proxy in front of this member's peer port, which the other members dial. */
   readonly peers: TcpProxy;
   readonly bbs: EtcdBbs;
   readonly api: Api;
@@ -116,7 +116,7 @@ async function ask({ api }: Server, method: 'GET' | 'PATCH', lrp: string, payloa
   return { status: answer.statusCode, warning, count: Number(desired?.annotation) };
 }
 
-/** Its own LRP is counted upwards through each server, and all are read on all. */
+/** Increments the counter in this server's LRP, while reading all LRPs through the server. */
 function use(server: Server, seen: CountedReads): Promise<void>[] {
   const write = async (count: number): Promise<boolean> =>
     (await ask(server, 'PATCH', server.name, { annotation: String(count) })).status === 200;
@@ -128,7 +128,7 @@ function use(server: Server, seen: CountedReads): Promise<void>[] {
   return [seen.count(server.name, write), seen.read(server.name, show)];
 }
 
-/** What was acknowledged is there, whichever server is asked. */
+/** Checks that this server returns every acknowledged write. */
 const keepsAll = (server: Server, seen: CountedReads): Promise<void[]> =>
   Promise.all(
     names.map((name) =>
@@ -139,7 +139,7 @@ const keepsAll = (server: Server, seen: CountedReads): Promise<void[]> =>
     ),
   );
 
-/** The others go on: whoever does not hear of it shows old state from now on. */
+/** Waits for the other servers to make progress, which leaves the isolated one stale. */
 async function othersGoOn(cut: Server, seen: CountedReads): Promise<void> {
   await Promise.all(names.filter((name) => name !== cut.name).map((name) => seen.goesOn(name)));
   await clock.sleep(faultMs, over.signal);
@@ -151,12 +151,12 @@ const warns = (server: Server): Promise<void> =>
 const isWell = (): Promise<void> =>
   eventually(() => expect(servers.map(({ last }) => last.warning)).toEqual(['', '', '']));
 
-test('whatever part of the network or the store fails, no read is older than it says and no write is lost', async () => {
+test('stale reads are flagged and no writes are lost during network and store faults', async () => {
   for (const server of servers) {
     const payload = { guid: server.name, image: 'none/none:1', instances: 0, annotation: '0' };
     await eventually(async () => {
       const made = await server.api.app.inject({ method: 'POST', url: '/v1/lrps', payload });
-      // One that was not confirmed in time may have been made all the same.
+      // A request that timed out may still have created the LRP.
       expect([200, 409], made.body).toContain(made.statusCode);
     });
   }
@@ -164,19 +164,19 @@ test('whatever part of the network or the store fails, no read is older than it 
   const seen = new CountedReads(clock, enough.signal);
   const work = servers.flatMap((server) => use(server, seen));
 
-  // Nobody reaches the leader's peer port, while it reaches the others': it stays leader and hears of no changes.
+  // Block only inbound peer traffic to the leader. It stays leader but receives no changes.
   const cut = await leader();
   cut.peers.hold(true);
   await othersGoOn(cut, seen);
   cut.peers.hold(false);
   await isWell();
-  // Nobody reaches anybody.
+  // Partition all members from each other.
   for (const { peers } of servers) peers.hold(true);
   await Promise.all(servers.map(warns));
   await clock.sleep(faultMs, over.signal);
   for (const { peers } of servers) peers.hold(false);
   await isWell();
-  // A store that stands still, and goes on from where it was.
+  // Freeze one etcd process, then resume it.
   const [first] = servers as [Server];
   process.kill(first.etcd.pid, 'SIGSTOP');
   await warns(first);

@@ -1,4 +1,4 @@
-/** The supervisor over the real etcd: start, adoption, restart, and what it tells an operator. */
+/** Tests the supervisor with a real etcd: start, adoption, restart and error messages. */
 import { execFileSync, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { existsSync, readdirSync } from 'node:fs';
@@ -26,7 +26,7 @@ afterEach(() => bed.cleanUp());
 const forever = new AbortController().signal;
 const ready = (supervisor: EtcdSupervisor): Promise<void> => supervisor.ready(30_000, forever);
 
-/** Pids of the etcd processes on a data folder. */
+/** Returns the PIDs of the etcd processes using a data directory. */
 function etcdsOn(dataDir: string): string[] {
   const lines = execFileSync('ps', ['-eo', 'pid=,stat=,args='], { encoding: 'utf8' }).split('\n');
   return lines
@@ -50,7 +50,7 @@ async function refusal(options: EtcdOptions): Promise<SkepError> {
   return error as SkepError;
 }
 
-test('starts a member that serves, and stops it for good', async () => {
+test('starts a member and stops it without a restart', async () => {
   const options = bed.member('one');
   const supervisor = await bed.start(options);
   await ready(supervisor);
@@ -69,7 +69,7 @@ test('starts a member that serves, and stops it for good', async () => {
   await supervisor.done;
 });
 
-test('etcd outlives its supervision and is adopted by the next one', async () => {
+test('etcd outlives its supervisor and is adopted by the next one', async () => {
   const options = bed.member('one');
   const first = await bed.start(options);
   await ready(first);
@@ -92,7 +92,7 @@ test('etcd is found without its pid file', async () => {
   expect(second.pid).toBe(first.pid);
 });
 
-test('a second supervisor of the same folder starts no second etcd, also after a crash', async () => {
+test('two supervisors of one directory run a single etcd, even after a crash', async () => {
   const options = bed.member('one');
   const first = await bed.start(options);
   const second = await bed.start({ ...options, rng: seededRng(2) });
@@ -125,7 +125,7 @@ test('a member that was killed is restarted with its data', async () => {
   expect(events.filter((event) => event === 'etcd.started')).toHaveLength(2);
 });
 
-/** Kills etcd the moment its log is there: it has no entry yet, and comes back as a member of nothing. */
+/** Kills etcd as soon as its WAL exists. With no entries yet, it restarts as a member of no cluster. */
 async function killAtBirth(options: EtcdOptions): Promise<void> {
   const wal = join(options.dataDir, 'data/member/wal');
   await mkdir(join(options.dataDir, 'data'), { recursive: true });
@@ -137,7 +137,7 @@ async function killAtBirth(options: EtcdOptions): Promise<void> {
   await once(child, 'exit');
 }
 
-test('a founding member that was killed at birth and can never serve is moved aside and begun anew', async () => {
+test('moves aside and reinitializes a founding member that was killed during its first start', async () => {
   const isBegunAnew = async (name: string): Promise<boolean> => {
     const { log, events } = recordingLog();
     const options = { ...bed.member(name), log };
@@ -153,12 +153,12 @@ test('a founding member that was killed at birth and can never serve is moved as
     expect(await readdir(join(options.dataDir, aside[0] ?? ''))).toContain('member');
     return true;
   };
-  // The moment is a few milliseconds long: who misses it has a member that serves, and tries again.
+  // The window is only a few milliseconds. Missing it leaves a working member, so retry.
   let attempts = 0;
   while (!(await isBegunAnew(`one-${attempts}`))) expect(++attempts).toBeLessThan(20);
 });
 
-test('what cannot serve is left alone without the mark that it never did: an older version may have made it', async () => {
+test('leaves data without the never-served marker alone, since an older version may have created it', async () => {
   const options = bed.member('one');
   await killAtBirth(options);
   const supervisor = await bed.start(options);
@@ -167,7 +167,7 @@ test('what cannot serve is left alone without the mark that it never did: an old
   expect((await readdir(options.dataDir)).filter((name) => name.startsWith('data.'))).toEqual([]);
 });
 
-test('a first start is marked until the member serves, before anybody is told so; a later one is not', async () => {
+test('keeps the never-served marker only until the first start is ready', async () => {
   const options = bed.member('one');
   const marker = join(options.dataDir, 'never-served');
   const supervisor = await bed.start(options);
@@ -180,7 +180,7 @@ test('a first start is marked until the member serves, before anybody is told so
   await again.stop();
 });
 
-test('a member of several is never marked', async () => {
+test('never writes the marker for a multi-member cluster', async () => {
   const options = bed.member('one');
   const initialCluster = `${options.initialCluster},two=http://127.0.0.2:1`;
   await bed.start({ ...options, initialCluster });
@@ -190,7 +190,7 @@ test('a member of several is never marked', async () => {
 test('an adopted member that dies is restarted', async () => {
   const options = bed.member('one');
   const first = await bed.start(options);
-  // Not before it has served once, or it may have to be begun anew: that is another test's.
+  // Wait until it has served once, or it may need reinitializing, which another test covers.
   await ready(first);
   await bed.abandon(first);
   const supervisor = await bed.start(options);
@@ -200,7 +200,7 @@ test('an adopted member that dies is restarted', async () => {
   await ready(supervisor);
 });
 
-test('a living member with other options is restarted, and the log says which', async () => {
+test('restarts a running member whose options changed, and logs it', async () => {
   const options = bed.member('one');
   const first = await bed.start(options);
   await ready(first);
@@ -212,7 +212,7 @@ test('a living member with other options is restarted, and the log says which', 
   expect(events).toContain('etcd.restarted_for_options');
 });
 
-test('other initial members do not restart a living one', async () => {
+test('does not restart a running member when only the initial cluster changes', async () => {
   const options = bed.member('one');
   const first = await bed.start(options);
   await bed.abandon(first);
@@ -224,14 +224,14 @@ test('other initial members do not restart a living one', async () => {
   expect(second.pid).toBe(first.pid);
 });
 
-test('a missing binary is refused with the package to install', async () => {
+test('reports a missing binary and the package to install', async () => {
   const error = await refusal({ ...bed.member('one'), binary: '/nowhere/etcd' });
   expect(error.code).toBe('InvalidConfig');
   expect(error.message).toContain('/nowhere/etcd');
   expect(error.hint).toContain('apt-get install etcd-server');
 });
 
-test('a data folder that cannot be written is refused with its path', async () => {
+test('reports an unwritable data directory with its path', async () => {
   const options = bed.member('one');
   await mkdir(dirname(options.dataDir), { recursive: true });
   await writeFile(options.dataDir, 'a file');
@@ -241,7 +241,7 @@ test('a data folder that cannot be written is refused with its path', async () =
   expect(error.message).toContain(options.dataDir);
 });
 
-test('a taken port is refused with the process that has it', async () => {
+test('reports a port in use and the process using it', async () => {
   const options = bed.member('one');
   const { hostname, port } = new URL(options.peerUrl);
   const squatter = createServer().listen(Number(port), hostname);
@@ -254,24 +254,24 @@ test('a taken port is refused with the process that has it', async () => {
   expect(etcdsOn(options.dataDir)).toEqual([]);
 });
 
-test('an address that is not of this host is refused, but may still come', async () => {
+test('reports an address that the host does not have as Unavailable', async () => {
   const error = await refusal({ ...bed.member('one'), clientUrl: 'http://192.0.2.1:17401' });
   expect(error.code).toBe('Unavailable');
   expect(error.message).toContain('192.0.2.1');
 });
 
-test('a configuration that etcd refuses ends readiness with etcd’s own words', async () => {
+test("ready fails with etcd's own message for an invalid configuration", async () => {
   const options = { ...bed.member('one'), initialCluster: 'other=http://127.0.0.1:1' };
   const supervisor = await bed.start(options);
   await expect(ready(supervisor)).rejects.toMatchObject({
     code: 'InvalidConfig',
     message: expect.stringContaining('initial cluster') as string,
   });
-  // It is tried again; between two tries the reason is that it has only been started.
+  // The supervisor keeps retrying, and each start briefly replaces the reason.
   await eventually(() => expect(supervisor.health.reason).toContain('another cluster'));
 });
 
-test('damaged data are named as such, and the supervisor goes on trying', async () => {
+test('reports corrupt data', async () => {
   const options = bed.member('one');
   const first = await bed.start(options);
   await ready(first);
@@ -285,7 +285,7 @@ test('damaged data are named as such, and the supervisor goes on trying', async 
   await eventually(told);
 });
 
-test('a member without the others says that it waits for them', async () => {
+test('a member reports that it is waiting for quorum', async () => {
   const one = bed.member('one');
   const two = bed.member('two', '127.0.0.2');
   const initialCluster = `${one.initialCluster},${two.initialCluster}`;
@@ -299,7 +299,7 @@ test('a member without the others says that it waits for them', async () => {
   await Promise.all([ready(first), ready(second)]);
 });
 
-test('a server keeps the minor version of its etcd, and takes a fix', async () => {
+test('a server keeps its etcd minor version but accepts patch releases', async () => {
   const dataDir = dirname(bed.member('one').dataDir);
   const options = { ...bed.member('one'), dataDir: join(dataDir, 'etcd') };
   const real = execFileSync('sh', ['-c', 'command -v etcd'], { encoding: 'utf8' }).trim();
@@ -327,14 +327,14 @@ test('a server keeps the minor version of its etcd, and takes a fix', async () =
   expect(etcdsOn(options.dataDir)).toEqual([String(second.pid)]);
   expect(second.pid).not.toBe(pid);
 
-  // After a reboot, no running etcd tells the version.
+  // After a reboot, there is no running etcd to report the version.
   await second.stop();
   expect(await withRelease('3.99.0')).toEqual(spare);
   expect(await withRelease(`${minor}.1`)).toMatchObject({
     binary: join(dataDir, `releases/${minor}.1/etcd`),
   });
 
-  // An older Skep has kept no copy, and has ended its etcd for the upgrade.
+  // Simulate an older Skep that kept no copy of the binary and stopped etcd for the upgrade.
   await rm(dirname(spare.binary), { recursive: true });
   expect(await withRelease('3.98.0')).toEqual(spare);
   expect(await readFile(spare.binary, 'utf8')).toContain(`Version: ${minor}.1`);

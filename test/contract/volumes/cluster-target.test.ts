@@ -1,4 +1,4 @@
-/** The repositories of the store and of the images, with the restic of the search path. */
+/** Tests the store and image backup repositories, using restic from the PATH. */
 import { execFileSync } from 'node:child_process';
 import { randomBytes } from 'node:crypto';
 import { join } from 'node:path';
@@ -54,7 +54,7 @@ test('on S3, a second password opens the same files and gives the same seed, unt
   });
 }, 300_000);
 
-test('the last claim counts, and pruning removes no owner', () =>
+test('the latest ownership claim wins and survives pruning', () =>
   inFolder(async (store) => {
     for (const id of ['old', 'new', 'new']) await claimTarget(store, { id, clusterId: 'c' });
     const ids = [
@@ -66,7 +66,7 @@ test('the last claim counts, and pruning removes no owner', () =>
     expect(ownerIn(await store.snapshots())).toMatchObject({ id: 'new', generation: 2 });
   }));
 
-test('a stream that breaks off gets no tags', () =>
+test('does not apply the tags of an interrupted stream', () =>
   inFolder(async (images) => {
     async function* tar(isWhole: boolean) {
       yield Buffer.from('layers');
@@ -79,7 +79,7 @@ test('a stream that breaks off gets no tags', () =>
     expect(await readText(images, finished[0]?.id ?? '', 'image.tar')).toBe('layers');
   }));
 
-test('the check finds a pack that is gone, without reading the data', () =>
+test('check detects a missing pack without reading the data', () =>
   inFolder(async (store) => {
     await store.write({ a: randomBytes(100_000) }, ['x']);
     await store.check(0);
@@ -87,7 +87,7 @@ test('the check finds a pack that is gone, without reading the data', () =>
     await expect(store.check(0)).rejects.toThrow();
   }));
 
-test('a full target says so, and keeps what it had', async () => {
+test('reports a full target and keeps the existing snapshots', async () => {
   const disk = smallDisk(16);
   onTestFinished(() => disk.close());
   await inFolder(async (store) => {

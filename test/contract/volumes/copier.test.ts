@@ -1,4 +1,4 @@
-/** What the port for copies promises, for rsync and for the fake. The second part needs real files. */
+/** The Copier contract, for rsync and the fake, followed by tests that need real files. */
 import { execFileSync, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import * as fs from 'node:fs';
@@ -22,7 +22,7 @@ const { signal } = new AbortController();
 const root = fs.mkdtempSync(join(tmpdir(), 'skep copier %HOME% '));
 afterAll(() => fs.rmSync(root, { recursive: true }));
 
-/** A search path whose rsync has only the capabilities that systemd leaves the agent. It notes its calls. */
+/** Returns a PATH whose rsync logs its calls and has only the agent's systemd capabilities. */
 function asInService(): string {
   const unit = fs.readFileSync(new URL('../../../packaging/skep.service', import.meta.url), 'utf8');
   const kept = /^CapabilityBoundingSet=(.*)$/m
@@ -37,7 +37,7 @@ function asInService(): string {
 const rsync = rsyncCopier(systemClock, asInService());
 const whole: CopyRun = { byContent: true, hasLinks: false, isLive: false };
 
-/** Throws the error of the receiver first, as a server does. */
+/** Runs a copy. The receiver's error takes precedence, as on a server. */
 async function copy(copier: Copier, from: string, to: string, run = whole): Promise<void> {
   const { left, right } = socketPair();
   const [sender, receiver] = [new CopyWire(left, systemClock), new CopyWire(right, systemClock)];
@@ -83,7 +83,7 @@ describe.each([
   { name: 'rsync', world: real },
   { name: 'the fake', world: fake },
 ])('$name', ({ world }) => {
-  test('the target becomes like the source, and then has its proof', async () => {
+  test('makes the target match the source, with the same fingerprint', async () => {
     const { copier, make, read } = world();
     const [from, to] = [await make({ a: 'new', b: 'more' }), await make({ a: 'old', gone: 'x' })];
     const printOf = async (path: string) => {
@@ -97,7 +97,7 @@ describe.each([
     expect(await printOf(to)).toEqual(await printOf(from));
   });
 
-  test('a folder that is missing is no empty one', async () => {
+  test('does not treat a missing directory as empty', async () => {
     const { copier, make } = world();
     await expect(copier.list(`${await make({})}-no`, { isLive: true }, signal)).rejects.toThrow(
       'No such file',
@@ -105,7 +105,7 @@ describe.each([
   });
 });
 
-test('rsync goes on when checksums arrive faster than it reads them', async () => {
+test('rsync does not stall when checksums arrive faster than it reads them', async () => {
   const [from, to] = [folder(), folder()];
   shell(from, 'head -c 8M /dev/urandom >0; for name in $(seq 60); do echo $name >$name; done');
   shell(to, 'for name in $(seq 0 60); do truncate -s 4M $name; done');
@@ -116,13 +116,13 @@ test('rsync goes on when checksums arrive faster than it reads them', async () =
 const contentOf = async (path: string) =>
   tallyContent((await rsync.list(path, {}, signal)).listing, systemClock, signal);
 
-/** Passes as a sender makes them. Each returns its runs. */
+/** Returns a function that performs one sync pass, as a sender would, and returns its rsync runs. */
 function passes(from: string, to: string) {
   let held: Held = { listing: new Map(), since: 0 };
   let before: Listed | undefined;
   let hasLinks = false;
   return async (pids: number[] = []) => {
-    // So that what the test has written is older than the next baseline, also by a coarse clock.
+    // Make sure the test's writes predate the next baseline, even with a coarse clock.
     await systemClock.sleep(30, signal);
     const since = Date.now() - 15;
     before = await rsync.list(from, { before, pids }, signal);
@@ -163,7 +163,7 @@ describe('rsync', () => {
   test.each([
     ['seq 2000000', true],
     ['head -c 12M /dev/urandom', false],
-  ])('the output of %s is compressed on its way: %s', async (command, isCompressed) => {
+  ])('compresses the output of %s in transit: %s', async (command, isCompressed) => {
     const [from, to] = [folder(), folder()];
     shell(from, `${command} >file; : >../calls`);
     const content = await contentOf(from);
@@ -172,7 +172,7 @@ describe('rsync', () => {
     expect(shell(to, 'cksum file')).toBe(shell(from, 'cksum file'));
   });
 
-  test('a file with holes that appears during a pass takes no room', async () => {
+  test('a sparse file created during a pass stays sparse', async () => {
     const [from, to] = [folder(), folder()];
     const content = await contentOf(from);
     shell(from, 'truncate -s 20M sparse');
@@ -182,7 +182,7 @@ describe('rsync', () => {
     expect(fs.statSync(join(to, 'sparse')).blocks).toBeLessThan(100);
   });
 
-  test('a file that now ends in a hole loses its old end, and the others are still written in place', async () => {
+  test('clears the old tail of a file that now ends in a hole, and still writes other files in place', async () => {
     const [from, to] = [folder(), folder()];
     const pass = passes(from, to);
     shell(from, 'head -c 2M /dev/urandom | tee log >table');
@@ -191,11 +191,11 @@ describe('rsync', () => {
     shell(from, 'truncate -s 100k log; truncate -s 2M log; echo row >>table; : >../calls');
     await pass();
     expect(fs.statSync(join(to, 'table')).ino).toBe(inode);
-    // Newer versions of rsync get the two flags right together.
+    // Only newer versions of rsync handle these two flags together correctly.
     expect(shell(root, 'grep -e --sparse calls')).not.toContain('--inplace');
   });
 
-  test('a file keeps its content when its second name gets other content', async () => {
+  test('a file keeps its content when a hard link to it is replaced', async () => {
     const [from, to] = [folder(), folder()];
     const pass = passes(from, to);
     shell(from, 'mkdir d; echo one >a; ln a d/b');
@@ -206,7 +206,7 @@ describe('rsync', () => {
     await pass();
   });
 
-  test('a write through a shared mapping arrives, although no time of the file changes', async () => {
+  test('copies a write through a shared mapping that changes no timestamp', async () => {
     const [from, to] = [folder(), folder()];
     const pass = passes(from, to);
     shell(from, 'echo aaaa >mapped');
@@ -224,7 +224,7 @@ describe('rsync', () => {
     expect(fs.readFileSync(join(to, 'mapped'), 'utf8')).toBe('caaa\n');
   });
 
-  test('a path that has changed fails only a pass that is not live', async () => {
+  test('a path that has changed fails a pass, unless the pass is live', async () => {
     const from = folder();
     shell(from, 'touch file');
     const run = { ...whole, paths: ['no/such', 'file/was-a-folder'] };
@@ -232,7 +232,7 @@ describe('rsync', () => {
     await expect(copy(rsync, from, folder(), run)).rejects.toThrow('link_stat');
   });
 
-  test('a link in the target does not lead the copy outside', async () => {
+  test('does not follow a symlink in the target', async () => {
     const [from, to, outside] = [folder(), folder(), folder()];
     fs.symlinkSync(outside, join(to, 'way'));
     shell(from, 'mkdir way; echo x >way/f');
@@ -241,7 +241,7 @@ describe('rsync', () => {
     expect(fs.lstatSync(join(to, 'way')).isDirectory()).toBe(true);
   });
 
-  test('a target that fills up says so', async () => {
+  test('reports a full target disk', async () => {
     const disk = smallDisk(8);
     try {
       const from = folder();
@@ -255,7 +255,7 @@ describe('rsync', () => {
     }
   });
 
-  test('a copy ends with the reason of its signal, also when the receiver never answers', async () => {
+  test('rejects with the abort reason even if the receiver never responds', async () => {
     const stop = new AbortController();
     const line = new CopyWire(socketPair().left, systemClock).line();
     const write = async () => stop.abort(new Error('the pause is over'));

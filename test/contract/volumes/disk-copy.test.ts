@@ -1,4 +1,4 @@
-/** Snapshots and copies on one disk, of a directory that a program changes until the last pass. */
+/** Tests same-disk snapshots and copies of a directory that keeps changing until the final pass. */
 import * as fs from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest';
@@ -29,33 +29,36 @@ const describeAll = (path: string): string =>
     `find . -printf '%p %y %m %U:%G %T@ %l\\n' -type f -printf '%p %n\\n' -exec cksum {} ';' | sort`,
     path,
   );
-/** Files must be older than a tick of the slowest file system before a copy trusts their ctimes. */
+/** A copy only trusts ctimes that are older than the coarsest file system timestamp resolution. */
 const settle = () => clock.sleep(1_100, signal);
 
 describe.each([
   ['a snapshot', true],
   ['a copy', false],
 ])('%s', (_, isSnapshot) => {
-  test.each([1, 2, 3, 4])('is whole after random changes, and writes nowhere else: seed %d', async (seed) => {
-    const [from, to, outside] = [folder(), folder(), folder()];
-    shell('echo secret >a; mkdir b; echo secret >b/a', outside);
-    const before = describeAll(outside);
-    const writer = randomWriter(from, seed, outside);
-    writer.change(60);
-    await settle();
-    const copy = new DiskCopy(clock, from, to, isSnapshot);
-    for (let round = 0; round < 3; round++) {
-      const stop = writer.start();
-      onTestFinished(stop);
-      await copy.catchUp(signal);
-      await stop();
-      writer.change(10);
-      await copy.finish([], signal);
-      expect([describeAll(to), describeAll(outside)]).toEqual([describeAll(from), before]);
-    }
-  });
+  test.each([1, 2, 3, 4])(
+    'matches the source after random changes and writes nothing outside (seed %d)',
+    async (seed) => {
+      const [from, to, outside] = [folder(), folder(), folder()];
+      shell('echo secret >a; mkdir b; echo secret >b/a', outside);
+      const before = describeAll(outside);
+      const writer = randomWriter(from, seed, outside);
+      writer.change(60);
+      await settle();
+      const copy = new DiskCopy(clock, from, to, isSnapshot);
+      for (let round = 0; round < 3; round++) {
+        const stop = writer.start();
+        onTestFinished(stop);
+        await copy.catchUp(signal);
+        await stop();
+        writer.change(10);
+        await copy.finish([], signal);
+        expect([describeAll(to), describeAll(outside)]).toEqual([describeAll(from), before]);
+      }
+    },
+  );
 
-  test('takes only the changes in its last pass, also those that sizes and times hide', async () => {
+  test('copies only changes in the final pass, including those with the same size and mtime', async () => {
     const [from, to] = [folder(), folder()];
     const mark = (path: string, how: string) => `python3 -c 'import os; os.${how}' ${path}`;
     shell(
@@ -74,13 +77,13 @@ describe.each([
     expect(quiet()).toBe(copiedAt);
   });
 
-  test('mends what its live pass has got wrong', async () => {
+  test('repairs errors left by a live pass', async () => {
     const [from, to] = [folder(), folder()];
     shell('mkdir a b; echo 1 >a/f; echo 2 >b/f', from);
     await settle();
     const copy = new DiskCopy(clock, from, to, isSnapshot);
     await copy.catchUp(signal);
-    // As if the folders had been renamed for a moment.
+    // As if the directories had been renamed briefly.
     shell('rm -r a; ln -s /etc a; echo other >b/f; touch b/more', to);
     await copy.catchUp(signal);
     await copy.finish([], signal);
@@ -88,7 +91,7 @@ describe.each([
   });
 });
 
-test('a link that no listing shows does not lead a clone outside', async () => {
+test('a clone does not follow an unlisted symlink in the target', async () => {
   const [from, to, outside] = [folder(), folder(), folder()];
   shell('mkdir way; echo new >way/f; echo new >file', from);
   shell('echo old >f', outside);
@@ -99,7 +102,7 @@ test('a link that no listing shows does not lead a clone outside', async () => {
   expect([describeAll(to), shell('cat *', outside)]).toEqual([describeAll(from), 'old\n']);
 });
 
-test('a listing finds a change although somebody has set the clock back', async () => {
+test('a listing detects a change even after the clock is set back', async () => {
   const from = folder();
   shell('echo 1 >file', from);
   const before = await listDirectory({ ...clock, now: () => clock.now() + 3_600_000 }, from, {}, signal);

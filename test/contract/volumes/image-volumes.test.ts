@@ -1,4 +1,4 @@
-/** What a cell does with the data in a `VOLUME` when the container ends. The files are real, and the engine is not. */
+/** Tests what a cell does with `VOLUME` data when its container exits, with real files and a fake engine. */
 
 import * as fs from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -23,7 +23,7 @@ const name = 'a'.repeat(64);
 const volume = { domain: 'default', name: 'data', volumeId: 'volume1', epoch: 1 };
 const owner = { clusterId: 'c', cellId: 'a' };
 
-/** db/0 runs as an older release started it: its data lies in a volume of the engine, below its volume. */
+/** Runs db/0 as an older release would, with its data in an engine volume mounted inside its Skep volume. */
 async function fixture(instances = 1) {
   const dataDir = fs.mkdtempSync(join(tmpdir(), 'skep-image-volumes-'));
   const life = new AbortController();
@@ -98,7 +98,7 @@ async function fixture(instances = 1) {
 
 const text = (path: string): string => fs.readFileSync(path, 'utf8');
 
-test('it is in the volume when the container has gone, and only then does the engine lose it', async () => {
+test("moves the data into the volume after the container exits, then deletes the engine's copy", async () => {
   const { at, end, source, kept } = await fixture();
   expect(fs.readdirSync(at())).toEqual([]);
   await end();
@@ -108,7 +108,7 @@ test('it is in the volume when the container has gone, and only then does the en
   expect(await kept()).toEqual([]);
 });
 
-test('the cell tells a server whose directory has joined', async () => {
+test('reports which instance owns a merged directory', async () => {
   const { images, end } = await fixture();
   const owner = (subpath?: string) => images.ownerOf({ setId: 'set1', subpath, below: 'data' });
   expect(await owner()).toBeUndefined();
@@ -117,7 +117,7 @@ test('the cell tells a server whose directory has joined', async () => {
   await expect(owner('..')).rejects.toThrow('the volume');
 });
 
-test('it overwrites nothing that lay hidden in the volume', async () => {
+test('does not overwrite files that the mount was hiding', async () => {
   const { at, end } = await fixture();
   fs.mkdirSync(at('data'));
   fs.writeFileSync(at('data/orders'), 'hidden');
@@ -126,7 +126,7 @@ test('it overwrites nothing that lay hidden in the volume', async () => {
   expect(['data', ...aside].map((one) => text(at(one, 'orders')))).toEqual(['order-1', 'hidden']);
 });
 
-test('it follows no link that a container has left in the volume', async () => {
+test('does not follow symlinks that a container left in the volume', async () => {
   const { at, end, source } = await fixture();
   const outside = fs.mkdtempSync(`${source}-outside`);
   fs.symlinkSync(outside, at('data'));
@@ -137,13 +137,13 @@ test('it follows no link that a container has left in the volume', async () => {
   expect(text(at('data/orders'))).toBe('order-1');
 });
 
-test('a move takes along what a crashed container has', async () => {
+test("a move includes a crashed container's data", async () => {
   const { crash, move } = await fixture();
   crash();
   expect(await move()).toBe('order-1');
 });
 
-test('while it cannot be copied, it stays and no move goes on without it', async () => {
+test('keeps data that cannot be copied, and blocks moves until it can', async () => {
   const { files, end, move, kept } = await fixture();
   const copy = vi.spyOn(files, 'copyIn').mockRejectedValue(new Error('No space left on device'));
   await end();
@@ -153,7 +153,7 @@ test('while it cannot be copied, it stays and no move goes on without it', async
   expect(await move()).toBe('order-1');
 });
 
-test('after an agent died behind the copy, the next one does not copy over newer data', async () => {
+test('does not overwrite newer data if the previous agent died after copying', async () => {
   const { files, at, end } = await fixture();
   fs.mkdirSync(at('data'));
   fs.writeFileSync(at('data/orders'), 'newer');
@@ -162,7 +162,7 @@ test('after an agent died behind the copy, the next one does not copy over newer
   expect(text(at('data/orders'))).toBe('newer');
 });
 
-test('below a volume that instances share it is kept, and the next agent knows that', async () => {
+test('keeps the data separately if instances share the volume, and records it on disk', async () => {
   const { files, at, end, kept } = await fixture(2);
   await end();
   expect(fs.readdirSync(at())).toEqual([]);
@@ -177,7 +177,7 @@ test('an empty directory is not kept', async () => {
   await eventually(() => expect(fs.existsSync(source)).toBe(false));
 });
 
-test('what a volume has adopted is never deleted as kept data', async () => {
+test('never deletes kept data that a volume has adopted', async () => {
   const { images, folders, source, end, signal } = await fixture(2);
   await end();
   await folders.adopt({ ...volume, id: 'set2', volumeId: 'volume2' }, { name, path: source });

@@ -33,7 +33,7 @@ beforeEach(() => {
   return () => fs.rmSync(root, { recursive: true });
 });
 
-/** This machine, with the target in the test's directory. */
+/** A local shell that maps the backup target to the test directory. */
 const host: HostShell = {
   destination: 'local',
   async run(script, { input = '', output } = {}) {

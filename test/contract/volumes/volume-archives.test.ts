@@ -30,7 +30,7 @@ import {
 
 beforeEach(beginCell);
 
-test('a file that was written since the last flush is read again, although its size and time are the same', async () => {
+test('rereads a file written since the last flush, even with the same size and mtime', async () => {
   const [ledger, copy] = [join(cell.data, 'ledger'), join(cell.root, 'copy')];
   const since = await files.flush(cell.data, signal);
   write('ledger', 'first');
@@ -45,7 +45,7 @@ test('a file that was written since the last flush is read again, although its s
     before.mtimeNs,
     before.mode,
   ]);
-  // As a write through a shared mapping does.
+  // Simulate a write through a shared mapping.
   write('ledger', 'other');
   execFileSync('touch', ['-r', join(copy, 'ledger'), ledger]);
   await mirror.finish([], signal);
@@ -87,7 +87,7 @@ test.skipIf(because(noRoot)).each([
   expect([found[1]?.mode, fs.statSync(outside).uid, fs.statSync(cell.data).uid]).toEqual([0o104750, 0, 0]);
 });
 
-test('an export holds the last write, and an import keeps owners, modes, links and attributes', async () => {
+test('an export includes the last write, and an import keeps owners, modes, links and attributes', async () => {
   const xattr = { 'SCHILY.xattr.user.colour': 'green' };
   const owner = process.getuid?.() === 0 ? 70 : process.getuid?.();
   const first = await archiveOf(
@@ -116,7 +116,7 @@ test('an export holds the last write, and an import keeps owners, modes, links a
 const listing = `find . -printf '%p %y %m %U:%G %l\\n' -type f -printf '%p %n %T@\\n' -exec cksum {} ';' | sort`;
 const exporting = () => serve({ action: 'export', volume, pauseLimitMs: 170_000 });
 
-test('an export of a Docker volume on another disk holds what was replaced just before the pause', async () => {
+test('an export of a Docker volume on another disk includes files replaced just before the pause', async () => {
   cell.canSnapshot = true;
   await adoptData();
   shell(`${twoReleases}; ln ledger hard; mkfifo pipe; mknod null c 1 3; touch none; truncate -s 3M sparse; echo x >>sparse
@@ -132,7 +132,7 @@ test('a volume that is empty can be exported and imported', async () => {
   expect(fs.readdirSync(inNext('.'))).toEqual([]);
 });
 
-test('an import takes all of two joined archives, and the later of two entries with one name', async () => {
+test('an import reads concatenated archives, and the last duplicate entry wins', async () => {
   const later = await archiveOf({ name: 'b' }, { name: './a', type: 'symlink', linkname: 'b' });
   await importing(Buffer.concat([await archiveOf({ name: '/a' }), later]));
   expect([fs.readlinkSync(inNext('a')), fs.statSync(inNext('b')).size]).toEqual(['b', 2_048]);
@@ -141,7 +141,7 @@ test('an import takes all of two joined archives, and the later of two entries w
 test.each([
   ['a', 'printf x | dd of=a conv=notrunc status=none'],
   ['d', 'rmdir d'],
-])('an import fails when %s on the disk is not what was sent', async (name, script) => {
+])('an import fails if %s on disk differs from the archive', async (name, script) => {
   const spoil = `case "$*" in *--same-owner*) ${script};; esac`;
   fs.writeFileSync(join(cell.root, 'tar'), `#!/bin/sh -e\nPATH=\${PATH#*:}\ntar "$@"\n${spoil}\n`, {
     mode: 0o755,
@@ -153,7 +153,7 @@ test.each([
   expect(await sets()).toEqual(['now']);
 });
 
-test('an import names the entry that leads out of the volume', async () => {
+test('an import reports an entry that escapes the volume', async () => {
   await expect(importing(await archiveOf({ name: '../up' }))).rejects.toThrow(
     /^the archive contains a path outside the volume: \.\.\/up$/,
   );
@@ -165,14 +165,14 @@ test.each<[string, (whole: Buffer) => Uint8Array]>([
   ['a tar that ends in a file', (whole) => whole.subarray(0, 1_024)],
   ['a tar that ends after a file of zeros', (whole) => whole.subarray(0, 2_560)],
   ['a tar.gz without its checksum', (whole) => gzipSync(whole).subarray(0, -4)],
-])('an import of %s leaves no set', async (_, spoil) => {
+])('rejects an import of %s and leaves no data set', async (_, spoil) => {
   await expect(importing(spoil(await archiveOf({ name: 'a' }, { name: 'b' })))).rejects.toThrow(
     'not a complete tar',
   );
   expect(await sets()).toEqual(['now']);
 });
 
-test('an import waits for the end of the stream, also when tar has ended before', async () => {
+test('an import reads to the end of the stream, even if tar exits earlier', async () => {
   const padding = Array.from({ length: 16 }, () => packFrame('stdin', Buffer.alloc(2 ** 18)));
   await importing(await archiveOf({ name: 'a' }), [...padding, end]);
   expect(fs.statSync(inNext('a')).size).toBe(2_048);
@@ -186,7 +186,7 @@ test('neither an import nor an export fills the disk', async () => {
   expect(await sets()).toEqual(['now']);
 });
 
-test('an import whose client leaves before it says that this was all leaves no set', async () => {
+test('an import leaves no data set if the client disconnects before the end of input', async () => {
   await expect(importing(await archiveOf({ name: 'a' }), [])).rejects.toThrow('was lost');
   expect(await sets()).toEqual(['now']);
 });
@@ -199,12 +199,12 @@ test.each<[string, () => tar.Headers[]]>([
     () => [{ name: 'out', type: 'symlink', linkname: '../../now/data' }, { name: 'out/ledger' }],
   ],
   ['a hard link', () => [{ name: 'out', type: 'link', linkname: join(cell.data, 'ledger') }]],
-])('an entry does not leave the set by %s', async (_, entries) => {
+])('an entry cannot escape the data set through %s', async (_, entries) => {
   await expect(importing(await archiveOf(...entries()))).rejects.toThrow('the archive');
   expect([fs.readFileSync(join(cell.data, 'ledger'), 'utf8'), await sets()]).toEqual(['first', ['now']]);
 });
 
-test('new data names the joined directories that it lacks', async () => {
+test('reports the merged directories that are missing from new data', async () => {
   const [old, next] = [
     { ...set, id: 'old', volumeId: 'idle' },
     { ...set, volumeId: 'idle' },

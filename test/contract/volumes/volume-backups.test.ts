@@ -1,4 +1,4 @@
-/** Backups and restores on a cell, with the restic of the search path. */
+/** Tests backups and restores on a cell, using restic from the PATH. */
 import { execFileSync, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import * as fs from 'node:fs';
@@ -68,7 +68,7 @@ async function withTmpfs(folder: string, options: string, work: () => Promise<vo
 
 describe('a backup', () => {
   test.each([false, true])(
-    'holds the last write before the pause, and retention thins it out (snapshots: %s)',
+    'includes the last write before the pause, and retention prunes older ones (snapshots: %s)',
     async (isOn) => {
       cell.canSnapshot = isOn;
       fs.writeFileSync(join(cell.data, 'large'), Buffer.alloc(1_000, 'x'), { mode: 0o640 });
@@ -92,13 +92,13 @@ describe('a backup', () => {
     },
   );
 
-  test('stays against the rule while a backup of the cluster names it', async () => {
+  test('is exempt from retention while a cluster backup references it', async () => {
     const [named, , newest] = [await backUp(), await backUp(), await backUp()].map(({ backup }) => backup.id);
     await serve({ action: 'tidyBackups', volume, repository, keep: { last: 1 }, spared: [named ?? ''] });
     expect(await listed()).toEqual([newest, named]);
   });
 
-  test.each([false, true])('of two volumes holds one moment of both (snapshots: %s)', async (isOn) => {
+  test.each([false, true])('captures two volumes at the same point in time (snapshots: %s)', async (isOn) => {
     cell.canSnapshot = isOn;
     const other = { ...volume, id: 'w', name: 'dumps', data: 'other' };
     await directories().begin({ ...other, id: other.data, volumeId: other.id });
@@ -125,7 +125,7 @@ describe('a backup', () => {
     expect([held, pauses, await sets()]).toEqual([['data 1', 'dumps 1'], 1, ['now', 'other']]);
   });
 
-  test('holds files on another device, as overlayfs and subvolumes of btrfs have them, and so does an export', async () => {
+  test('includes files on another device, as with overlayfs and btrfs subvolumes, and so does an export', async () => {
     const inner = join(cell.data, 'inner');
     fs.mkdirSync(inner);
     await withTmpfs(inner, 'rw', async () => {
@@ -137,7 +137,7 @@ describe('a backup', () => {
   });
 
   test.each([2 ** 40, 2 ** 20])(
-    'of many small files is read from a copy, or in place with %d free bytes',
+    'of many small files is read from a copy only if there is space (%d bytes free)',
     async (free) => {
       cell.freeBytes = free;
       const count = vi.spyOn(files, 'count').mockResolvedValue({ entries: 30_000, diskBytes: 1_000 });
@@ -153,7 +153,7 @@ describe('a backup', () => {
     },
   );
 
-  test('that cannot fit into the pause does not try it, offers no live pass, and runs the last command', async () => {
+  test('that would exceed the pause limit fails without pausing, lists no backup and runs the after command', async () => {
     const pause = vi.fn();
     cell.lastWrite = pause;
     const failing = backUp({
@@ -166,7 +166,7 @@ describe('a backup', () => {
     expect(snapshotCount()).toBeGreaterThan(0);
   });
 
-  test('fails when the first command does, and only reports a failure of the last', async () => {
+  test('fails if the before command fails, but only reports a failed after command', async () => {
     const failing = backUp({ commands: { instanceGuid: 'i', before: 'false', after: 'tidy' } });
     await expect(failing).rejects.toThrow('the --before backup command failed: exit status 1: it said so');
     expect([cell.commands, snapshotCount()]).toEqual([['false', 'tidy'], 0]);
@@ -181,7 +181,7 @@ describe('a backup', () => {
     expect([backup.isPartial, await listed()]).toEqual([true, [backup.id]]);
   });
 
-  test('gets past the lock of a dead restic, but not past that of a living one', async () => {
+  test('gets past a stale restic lock, but not an active one', async () => {
     const env = {
       PATH: process.env['PATH'],
       RESTIC_PASSWORD: cheapPassword,
@@ -201,7 +201,7 @@ describe('a backup', () => {
     expect([(await backUp()).backup.id]).toEqual(await listed());
   });
 
-  test('shows damage when it is verified', async () => {
+  test('fails verification if it is corrupt', async () => {
     await backUp();
     const packs = fs.globSync(join(repository.target, 'data/*/*'));
     for (const pack of packs) fs.writeFileSync(pack, fs.readFileSync(pack).fill(0, 0, 8));
@@ -215,7 +215,7 @@ describe('a restore', () => {
   const restore = (backupId: string, options: Partial<ResticOptions> = {}) =>
     serve({ action: 'fetchBackup', set, repository, backupId }, options);
   const listing = `find . -printf '%p %y %m %U:%G %l\\n' -type f -printf '%p %n %T@\\n' -exec cksum {} ';' | sort`;
-  /** A restic that runs the script after a restore, in its target. */
+  /** Wraps restic to run the script in the target directory after a restore. */
   const resticThat = (script: string) => {
     const program = join(cell.root, 'restic');
     const after = `for word; do case $word in --target=*) cd "\${word#*=}"; ${script};; esac; done`;
@@ -223,7 +223,7 @@ describe('a restore', () => {
     return { program };
   };
 
-  test.each([false, true])('brings back an adopted Docker volume whole (snapshots: %s)', async (isOn) => {
+  test.each([false, true])('recovers an adopted Docker volume in full (snapshots: %s)', async (isOn) => {
     cell.canSnapshot = isOn;
     await adoptData();
     shell(`mkdir -p _data data/empty; ln ledger data/hard; ln -s /etc soft; mkfifo pipe; mknod null c 1 3; touch none
@@ -236,7 +236,7 @@ describe('a restore', () => {
   test.each([
     ['directory', nextRelease],
     ['file', 'cp -p next/conf current/conf'],
-  ])('from snapshots has a %s that was replaced by one with the same sizes and times', async (_, script) => {
+  ])('from snapshots includes a %s replaced by one with the same sizes and mtimes', async (_, script) => {
     cell.canSnapshot = true;
     shell(twoReleases);
     await backUp();
@@ -245,7 +245,7 @@ describe('a restore', () => {
     expect(fs.readFileSync(inNext('current/conf'), 'utf8')).toBe('price=99\n');
   });
 
-  test('from snapshots has a write through a shared mapping that changed no timestamp', async () => {
+  test('from snapshots includes a write through a shared mapping that changed no timestamp', async () => {
     cell.canSnapshot = true;
     shell('mkfifo in out', cell.root);
     const script = `import mmap, os
@@ -270,7 +270,7 @@ while True:
     expect(fs.readFileSync(inNext('ledger'), 'utf8')).toBe('later');
   });
 
-  test('from snapshots has an ordinary write without a full read', async () => {
+  test('from snapshots includes an ordinary write without a full read', async () => {
     cell.canSnapshot = true;
     await backUp();
     write('ledger', 'later');
@@ -280,25 +280,25 @@ while True:
     expect(shell(`${restic} dump ${id} /data/ledger`)).toBe('later');
   });
 
-  test('brings back a volume that is empty', async () => {
+  test('recovers an empty volume', async () => {
     shell('rm ledger; chown 70 .');
     await restore((await backUp()).backup.id);
     expect([fs.readdirSync(inNext('.')), fs.statSync(inNext('.')).uid]).toEqual([[], 70]);
   });
 
-  test('brings back the files of a volume that an admin has put behind a link', async () => {
+  test('recovers a volume whose data directory is a symlink', async () => {
     shell('mv data ../../-elsewhere; ln -s ../../-elsewhere data', join(cell.data, '..'));
     await restore((await backUp()).backup.id);
     expect(fs.readFileSync(inNext('ledger'), 'utf8')).toBe('first');
   });
 
-  test('keeps the holes of a sparse file, with its bytes and its time', async () => {
+  test("preserves a sparse file's holes, content and mtime", async () => {
     shell('truncate -s 20M sparse; echo x >>sparse; truncate -s 30M sparse; touch -d @1000000000.25 sparse');
     const before = shell('cksum <sparse');
     await restore((await backUp()).backup.id);
     const { blocks, mtimeMs } = fs.statSync(inNext('sparse'));
     expect([shell('cksum <sparse', inNext('.')), mtimeMs]).toEqual([before, 1_000_000_000_250]);
-    // restic leaves out only whole pieces of 512 KiB.
+    // restic only skips whole 512 KiB chunks.
     expect(blocks * 512).toBeLessThan(2 * 2 ** 20);
   });
 
@@ -307,16 +307,19 @@ while True:
     ['mv data ../away; ln -s ../away data', 'did not restore a directory'],
     ['rm data/ledger', '(0 entries, 0 bytes) does not match backup'],
     ['mv data/ledger data/other', 'does not match backup'],
-  ])('fails and leaves no set when restic ends well after: %s', async (script, refusal) => {
-    await expect(restore((await backUp()).backup.id, resticThat(script))).rejects.toThrow(refusal);
-    expect(await sets()).toEqual(['now']);
-  });
+  ])(
+    'fails and leaves no data set if restic succeeds but its output is altered by: %s',
+    async (script, refusal) => {
+      await expect(restore((await backUp()).backup.id, resticThat(script))).rejects.toThrow(refusal);
+      expect(await sets()).toEqual(['now']);
+    },
+  );
 
   test.each([
     ['ln -s ../volumes data', 'a symlink'],
     ['touch data', 'a file'],
     ['mkdir data; touch set.json', 'multiple entries'],
-  ])('refuses a backup of: %s', async (script, what) => {
+  ])('rejects a backup created with: %s', async (script, what) => {
     const restic = `RESTIC_PASSWORD=${cheapPassword} restic --no-cache -r ${repository.target}`;
     shell(`mkdir odd; cd odd; ${script}; ${restic} backup --tag skep-backup *`, cell.root);
     const [id = ''] = await listed();
@@ -324,7 +327,7 @@ while True:
     expect(await sets()).toEqual(['now']);
   });
 
-  test('is not completed when its data has become a link', async () => {
+  test('cannot be completed if its data directory has become a symlink', async () => {
     await restore((await backUp()).backup.id);
     shell('mv data away; ln -s away data', inNext('..'));
     await expect(directories().complete(set.id, { signal })).rejects.toThrow('is a symlink');
@@ -339,7 +342,7 @@ describe('a target on S3', () => {
     return s3;
   }
 
-  test('gets its bucket with the first backup', async () => {
+  test('has its bucket created by the first backup', async () => {
     await onS3();
     await expect(backUp()).rejects.toThrow('does not contain a repository');
     const { backup } = await backUp({ mayCreate: true });
@@ -347,47 +350,47 @@ describe('a target on S3', () => {
     expect(fs.readFileSync(inNext('ledger'), 'utf8')).toBe('first');
   });
 
-  test('that refuses the key says so', async () => {
+  test('reports a rejected access key', async () => {
     await onS3('wrong');
     await expect(listed()).rejects.toThrow('rejected the access key');
   });
 
-  test('that is down says so', async () => {
+  test('reports a refused connection', async () => {
     await (await onS3()).close();
     await expect(listed()).rejects.toThrow('connection refused');
   });
 });
 
 describe('a target', () => {
-  test('that is gone is not made again', async () => {
+  test('is not recreated if it has disappeared', async () => {
     fs.rmSync(repository.target, { recursive: true });
     await expect(backUp()).rejects.toThrow('does not contain a repository');
     expect(fs.existsSync(repository.target)).toBe(false);
   });
 
-  test('that is read-only says why it may be', async () => {
+  test('on a read-only file system reports the likely cause', async () => {
     await withTmpfs(join(cell.root, 'backups'), 'ro', async () => {
       await expect(backUp({ mayCreate: true })).rejects.toThrow('Under systemd');
     });
   });
 
-  test('that refuses the password says so', async () => {
+  test('reports a wrong password', async () => {
     repository.keys = { password: 'wrong' };
     await expect(backUp({ mayCreate: true })).rejects.toThrow('rejected the password');
   });
 
-  test('that has become read-only says so', async () => {
+  test('reports that it has become read-only', async () => {
     const folder = repository.target;
     execFileSync('mount', ['--bind', '-o', 'ro', folder, folder]);
     await expect(backUp().finally(() => execFileSync('umount', [folder]))).rejects.toThrow('is read-only');
   });
 
-  test('that is damaged says so in words', async () => {
+  test('reports corruption with a readable message', async () => {
     fs.truncateSync(join(repository.target, 'config'));
     await expect(listed()).rejects.toThrow(/data: config file has zero size, invalid repository\?$/);
   });
 
-  test('that fails again and again is given up with its last reason', async () => {
+  test('that keeps failing times out with the last error', async () => {
     const program = join(cell.root, 'restic');
     const line = 'Save(<data/00>) returned error, retrying after 1s: 503 Slow Down';
     fs.writeFileSync(program, `#!/bin/sh\necho '${line}' >&2; exec sleep 600\n`, { mode: 0o755 });
@@ -396,7 +399,7 @@ describe('a target', () => {
     );
   });
 
-  test('that does not answer is given up', async () => {
+  test('times out if it does not respond', async () => {
     const [key = ''] = fs.globSync(join(repository.target, 'keys/*'));
     fs.rmSync(key);
     execFileSync('mkfifo', [key]);
@@ -414,7 +417,7 @@ describe('a target', () => {
     ['backups', 'only allows backups under'],
     ['backups/link/x', 'only allows backups under'],
     ['backups/full', 'contains files that are not part of a backup repository'],
-  ])('in the folder %s is refused', async (path, refusal) => {
+  ])('in the directory %s is rejected', async (path, refusal) => {
     fs.symlinkSync(cell.data, join(cell.root, 'backups/link'));
     fs.cpSync(cell.data, join(cell.root, 'backups/full'), { recursive: true });
     repository.target = join(cell.root, path);

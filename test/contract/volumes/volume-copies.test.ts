@@ -1,4 +1,4 @@
-/** Copies from the disk of one cell to that of another, with the real rsync. */
+/** Tests copies between two cells' disks with real rsync. */
 import { globSync, mkdirSync, mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -35,12 +35,12 @@ beforeAll(() => {
 afterAll(() => xfs?.close());
 
 const listing = `find . -printf '%p %y %m %U:%G %l\\n' -type f -printf '%p %n %T@\\n' -exec cksum {} ';' | sort`;
-/** Files must be older than a tick of the slowest file system before a copy trusts their ctimes. */
+/** A copy only trusts ctimes that are older than the coarsest file system timestamp resolution. */
 const settle = 'sleep 1.1';
 const spoil = 'echo price=00 >current/conf; touch -d 2020-01-01 current/conf';
 
 const largeBytes = 2 ** 24;
-/** What the agents have read themselves, without their programs. */
+/** Bytes read by the agents themselves, excluding subprocesses. */
 const bytesRead = (): number =>
   globSync('/proc/self/task/*/io').reduce(
     (sum, file) => sum + Number(/\d+/.exec(readFileSync(file, 'utf8'))),
@@ -120,7 +120,7 @@ describe.each([
   ['in passes', () => tmpdir()],
   ['from snapshots', () => xfs.path],
 ])('%s', (_, disk) => {
-  test('both standby sets get a directory that was replaced, and no file is read that stayed', async () => {
+  test('both standby sets get a replaced directory, and unchanged files are not read', async () => {
     const { copy, home, copied, a } = await twoCells(disk());
     shell(`${twoReleases}; mkdir busy; truncate -s ${largeBytes} busy/quiet; ${settle}`, home());
     await copy();
@@ -138,19 +138,16 @@ describe.each([
     expect(bytesRead() - before).toBeLessThan(largeBytes);
   });
 
-  test.each([1, 2])(
-    'copies are whole although a program changes everything meanwhile, seed %d',
-    async (seed) => {
-      const { copy, home } = await twoCells(disk());
-      const writer = randomWriter(home(), seed);
-      for (const isMove of [false, false, false, true]) {
-        const stop = writer.start();
-        await copy({ isMove, between: () => stop().then(() => writer.change(10)) });
-      }
-    },
-  );
+  test.each([1, 2])('copies match despite concurrent random changes (seed %d)', async (seed) => {
+    const { copy, home } = await twoCells(disk());
+    const writer = randomWriter(home(), seed);
+    for (const isMove of [false, false, false, true]) {
+      const stop = writer.start();
+      await copy({ isMove, between: () => stop().then(() => writer.change(10)) });
+    }
+  });
 
-  test('a file that comes and goes all the time is deleted in the end', async () => {
+  test('deletes a file that keeps appearing and disappearing', async () => {
     const { copy, home, a } = await twoCells(disk());
     shell(`mkdir db; echo 1 >db/rows; echo 2 >db/journal; ${settle}`, home());
     await copy();
@@ -164,7 +161,7 @@ describe.each([
     await copy();
   });
 
-  test('many files are read by a process of its own, to the same proof', async () => {
+  test('verifies a large number of files in a separate process, and still detects a difference', async () => {
     const { copy, home } = await twoCells(disk());
     shell(
       `seq ${manyFiles + 200} | split -l 1 -a 4; echo 2 >"$(printf 'n\\nl\\377')"; seq 400000 >large; ${settle}`,
@@ -175,7 +172,7 @@ describe.each([
     await expect(copy({ between })).rejects.toThrow('differs from the original');
   });
 
-  test('a volume arrives empty, and then with links and special files', async () => {
+  test('copies an empty volume, then one with links and special files', async () => {
     const { copy, home } = await twoCells(disk());
     await copy();
     shell(
@@ -189,7 +186,7 @@ describe.each([
   });
 });
 
-test('with snapshots, a large file that changes is sent once, and after the pause', async () => {
+test('with snapshots, sends a large changing file once, after the pause', async () => {
   const { copy, home, a, b } = await twoCells(xfs.path);
   shell(`head -c ${largeBytes} /dev/urandom >table; ${settle}`, home());
   await copy();
@@ -222,7 +219,7 @@ test('without snapshots, a large file that changes all the time is sent once bef
   expect(new Set(sizes).size).toBe(2);
 });
 
-test('without snapshots, nobody is paused when the passes show that the pause cannot fit', async () => {
+test('without snapshots, does not pause if the passes show that the limit would be exceeded', async () => {
   const { copy, home, a } = await twoCells();
   shell('echo row >table', home());
   a.users.push({ id: 'db', state: 'running' });
@@ -231,11 +228,11 @@ test('without snapshots, nobody is paused when the passes show that the pause ca
     shell('echo row >>table', home());
     await send(...asked);
   });
-  // The engine of this test cannot pause, so a try would throw.
+  // This test's engine cannot pause, so an attempt would throw.
   await expect(copy({ limitMs: 1 })).rejects.toEqual({ lateMs: 0, expectedMs: expect.any(Number) });
 });
 
-test('a move brings a directory that was replaced after the standby copy, and reads only news while stopped', async () => {
+test('a move includes a directory replaced since the standby copy, and reads only changes while stopped', async () => {
   const { copy, home } = await twoCells();
   shell(`${twoReleases}; truncate -s ${largeBytes} quiet; ${settle}`, home());
   await copy();
@@ -249,7 +246,7 @@ test('a move brings a directory that was replaced after the standby copy, and re
   expect(bytesRead() - before).toBeLessThan(largeBytes);
 });
 
-test('a move mends a standby copy that somebody has changed', async () => {
+test('a move repairs a modified standby copy', async () => {
   const { copy, home, copied } = await twoCells();
   shell(`${twoReleases}; ${settle}`, home());
   await copy();
@@ -258,7 +255,7 @@ test('a move mends a standby copy that somebody has changed', async () => {
 });
 
 test.each([spoil, 'chmod 600 current/conf', 'rm current/conf'])(
-  'a copy fails that differs by: %s',
+  'fails if the copy is altered by: %s',
   async (script) => {
     const between = (set: string) => shell(script, set);
     const { copy, home, b } = await twoCells();
@@ -303,7 +300,7 @@ test('a Docker volume on another disk is copied without a snapshot', async () =>
   await copy();
 });
 
-describe('the bytes', () => {
+describe('transfers', () => {
   const bytes = 2 ** 21;
   async function filled() {
     const cells = await twoCells();
@@ -320,7 +317,7 @@ describe('the bytes', () => {
   }
   type Cells = Awaited<ReturnType<typeof filled>>;
 
-  /** @param use gets the socket of each copy */
+  /** @param use called with the socket of each copy */
   function afterDial({ a: { sockets } }: Cells, use: (socket: Socket) => void): void {
     const { dial } = directSockets(0);
     vi.spyOn(sockets, 'dial').mockImplementation(async (...args) => {
@@ -330,7 +327,7 @@ describe('the bytes', () => {
     });
   }
 
-  test('go straight to the other cell, and are counted', async () => {
+  test('go directly to the other cell and report their byte count', async () => {
     expect(await (await filled()).isRelayed()).toBe(false);
   });
 
@@ -345,13 +342,13 @@ describe('the bytes', () => {
       ({ b }) => vi.spyOn(b.sockets, 'listen').mockRejectedValue(new Error('not here')),
     ],
     ['the socket ends before a run', (cells) => afterDial(cells, (socket) => socket.close())],
-  ])('go through the server when %s', async (_, hinder) => {
+  ])('are relayed through the server when %s', async (_, hinder) => {
     const cells = await filled();
     hinder(cells);
     expect(await cells.isRelayed()).toBe(true);
   });
 
-  test('go through the server after a path has broken a copy', async () => {
+  test('are relayed through the server after a direct connection fails mid-copy', async () => {
     const cells = await filled();
     afterDial(cells, (socket) => {
       const send = socket.send.bind(socket);
@@ -364,7 +361,7 @@ describe('the bytes', () => {
     expect(await cells.isRelayed()).toBe(true);
   });
 
-  test('of a receiver that fails break no path, and the error is its own', async () => {
+  test('stay direct after a receiver error, which is attributed to the receiver', async () => {
     const cells = await filled();
     vi.spyOn(cells.b.copier, 'receive').mockRejectedValueOnce(new Error('its disk is gone'));
     await expect(cells.copy()).rejects.toMatchObject({ cellId: 'b' });

@@ -1,4 +1,4 @@
-/** What the folders of volumes promise, in memory and on XFS. */
+/** The VolumeDirectories contract, tested in memory and on XFS. */
 import { execFileSync } from 'node:child_process';
 import {
   existsSync,
@@ -65,7 +65,7 @@ describe.each([
   ['on XFS', onDisk],
   ['in memory', inMemory],
 ])('%s', (_name, open) => {
-  test('a snapshot keeps what was written before it, and goes without a trace', async () => {
+  test('a snapshot is unaffected by later writes and can be removed completely', async () => {
     const { folders, write, read } = open();
     for (const id of ['a', 'b']) await folders.begin(names(id));
     write('a', 'old');
@@ -80,7 +80,7 @@ describe.each([
     expect((await folders.list()).map(({ id }) => id)).toEqual(['a']);
   });
 
-  test('a copy can be begun again and renamed, but not a set that has counted', async () => {
+  test('a copy can be restarted and renamed, unless it has been the active data set', async () => {
     const { folders, write, read } = open();
     await folders.begin(names('a'));
     write('a', 'kept');
@@ -94,7 +94,7 @@ describe.each([
       expect((await refusal(change())).code).toBe('InvalidStateTransition');
   });
 
-  test('a new name does not make a set younger', async () => {
+  test("renaming the volume does not update a set's timestamp", async () => {
     const { folders } = open();
     await folders.begin(names('a'));
     const at = (await folders.read('a'))?.at ?? 0;
@@ -105,7 +105,7 @@ describe.each([
     expect((await folders.read('a'))?.at).toBeGreaterThan(at);
   });
 
-  test('nothing is made where the disk is not mounted', async () => {
+  test('creates nothing if the disk is not mounted', async () => {
     const { folders, unmount } = open();
     await folders.begin(names('a'));
     await folders.notePause('c1', true);
@@ -116,7 +116,7 @@ describe.each([
   });
 });
 
-test('the size counts the files on overlayfs, where they have another device than their folders', async () => {
+test("size includes files on overlayfs, whose device differs from their directory's", async () => {
   const top = mkdtempSync(join(disk.path, 'overlay-'));
   const [dataDir, lower] = [join(top, 'merged'), mkdtempSync(join(tmpdir(), 'skep-lower-'))];
   execFileSync('mkdir', ['merged', 'upper', 'work'], { cwd: top });
@@ -132,7 +132,7 @@ test('the size counts the files on overlayfs, where they have another device tha
   expect(await folders.size('a', call)).toBeGreaterThanOrEqual(2 ** 20);
 });
 
-test('a directory is emptied without deleting its files, and never through a link', async () => {
+test('moveAside empties a directory without deleting files or following symlinks', async () => {
   const fixture = onDisk();
   const { folders } = fixture;
   for (const id of ['a', 'b']) await folders.begin(names(id));
@@ -148,7 +148,7 @@ test('a directory is emptied without deleting its files, and never through a lin
 const noPython = existsSync('/usr/bin/python3') ? undefined : 'python3 is not installed';
 
 test.skipIf(because(noPython))(
-  'with the rights of the service, a snapshot keeps owners, set-id bits, special files and attributes',
+  "with the service's capabilities, a snapshot keeps owners, set-id bits, special files and attributes",
   async () => {
     const { folders } = onDisk();
     for (const id of ['a', 'b']) await folders.begin(names(id));

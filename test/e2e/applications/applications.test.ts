@@ -27,7 +27,7 @@ async function skep(words: string, code = 0) {
   return result;
 }
 
-/** `db` notes each start and its password in its volume. */
+/** `db` appends its password to a file in its volume on each start. */
 const composeFile = (db: string) => `
 name: shop
 x-quick: &quick
@@ -55,7 +55,7 @@ services:
     volumes: ['./seed:/data']
 `;
 
-test('up, up again, a bad update, a good one, rollback, down and up', async () => {
+test('keeps data through a repeated up, failed and successful updates, rollback, and down and up', async () => {
   const folder = join(cluster.folder, 'shop');
   mkdirSync(join(folder, 'seed'), { recursive: true });
   writeFileSync(join(folder, 'seed/starts'), 'seeded\n');

@@ -1,4 +1,4 @@
-/** A Compose file from the disk to the container and back, with real etcd and Docker. */
+/** Tests building, deploying and exporting Compose files with real etcd and Docker. */
 import { execFileSync, spawnSync } from 'node:child_process';
 import { randomUUID } from 'node:crypto';
 import { chmodSync, chownSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
@@ -67,7 +67,7 @@ async function seenIn(path: string): Promise<string> {
   return (await skep(0, 'exec', 'shop_web/0', '--', '/bin/sh', '-c', script)).stdout.trim();
 }
 
-test('a build that fails says so, and applies nothing', async () => {
+test('reports a failed build and applies nothing', async () => {
   const input = `services: {a: {build: {context: ${folder}/shop/web, dockerfile_inline: "FROM ${testImage}\\nCOPY gone /"}}}`;
   const { code, stderr } = await cluster.skep(['up', 'broken', '--yes', '-f', '-'], {
     input,
@@ -80,7 +80,7 @@ test('a build that fails says so, and applies nothing', async () => {
   expect((await skep(0, 'apps', '-o', 'name')).stdout).toBe('');
 }, 600_000);
 
-/** Debian's own command, also where a newer one comes first. */
+/** Use Debian's docker, even if a newer one is earlier on the PATH. */
 const debian = { PATH: `/usr/bin:${process.env['PATH']}` };
 const hasBuildKit = 'docker --version | grep -q "version 20" || docker buildx version';
 const noBuildKit =
@@ -89,7 +89,7 @@ const noBuildKit =
     : 'docker-buildx is not installed';
 
 test.skipIf(because(noBuildKit))(
-  'a build gets BuildKit, and the same sources are not built twice',
+  'builds with BuildKit and skips rebuilding unchanged sources',
   async () => {
     const dockerfile = `FROM ${testImage}\\nCOPY --chmod=600 built /\\nRUN --mount=type=secret,id=s grep kit /run/secrets/s`;
     const input = `
@@ -104,17 +104,17 @@ secrets: {s: {environment: WORD}}`;
   600_000,
 );
 
-test('the build of a rehearsal gets the tag of the file only from skep up', async () => {
+test("a rehearsal's build is only tagged with the file's image name by skep up", async () => {
   const input = `services: {a: {build: ${folder}/shop/base, image: ${image}-tried, scale: 0}}`;
   const up = (...flags: string[]) =>
     cluster.skep(['up', 'tried', '--yes', '-f', '-', ...flags], { input, deadlineMs: 400_000 });
   const hasTag = () => spawnSync('docker', ['image', 'inspect', `${image}-tried`]).status === 0;
-  // This cluster refuses the rehearsal itself, after the build.
+  // This cluster rejects the rehearsal itself, but only after the build.
   expect([(await up('--rehearse')).stderr, hasTag()]).toEqual([expect.stringContaining('Building'), false]);
   expect([(await up()).stderr, hasTag()]).toEqual([expect.not.stringContaining('Building'), true]);
 }, 600_000);
 
-test('a builder of the file makes the image, and one that makes none does not get the last one', async () => {
+test('uses a custom build command, and does not reuse the last image if it produces none', async () => {
   const up = (script: string) => {
     const service = { build: `${folder}/shop/base`, image: `${image}-own`, command: ['cat', '/base'] };
     const own = { build: { command: ['sh', '-c', script, '{image}'] } };
@@ -130,7 +130,7 @@ test('a builder of the file makes the image, and one that makes none does not ge
   await skep(0, 'down', 'own', '--yes', '--forget');
 }, 600_000);
 
-test('a service that reads its input ends, once a reload has allowed its path of the host', async () => {
+test('a service that reads stdin runs to completion once a reload allows its bind mount', async () => {
   const agent = cluster.agents[0]!;
   const script = 'cat; cat /host/one.txt; grep NoNewPrivs /proc/self/status';
   const input = `services: {a: {image: "${testImage}", command: [/bin/sh, -c, '${script}'], volumes: ["${folder}/shop:/host:ro"]}}`;
@@ -145,7 +145,7 @@ test('a service that reads its input ends, once a reload has allowed its path of
   await skep(0, 'down', 'once', '--yes', '--forget');
 }, 600_000);
 
-test('what was built, carried and hidden reaches the container, and its export changes nothing', async () => {
+test('built images, uploaded files and secrets reach the container, and reapplying the export changes nothing', async () => {
   const file = join(folder, 'shop/compose.yml');
   const checked = await skep(0, 'up', '--check', '-f', file, '-o', 'json');
   expect(JSON.parse(checked.stdout).services.web.environment).toEqual({ URL: 'db://me:hunter-2@db' });
@@ -158,7 +158,7 @@ test('what was built, carried and hidden reaches the container, and its export c
   expect(stat.stdout).toBe('600 999:70\n600 999:70\n');
   const before = await cluster.containers();
   expect(await seenIn('/base')).toBe('w');
-  // As on another machine.
+  // Simulate deploying from another machine.
   execFileSync('docker', ['rmi', image, `${image}-base`]);
   await skep(0, 'up', '--plan', '-f', file);
   expect((await skep(0, 'up', '--yes', '-f', file)).stderr).not.toContain('Building');

@@ -174,7 +174,7 @@ describe.skipIf(because(await whyNoHosts()))('continuity', () => {
       };
       for (const host of cluster.hosts) await cluster.rig.must(host, 'rm -f /etc/timezone');
       await deploy('order', { services: { db, app }, volumes: { data: {} } });
-      // A host that has just booted orders all starts anyway.
+      // Wait out the period after boot in which a host orders all starts anyway.
       await setTimeout(defaults.dependencyWaitMs);
 
       await skep('volume export order/data /root/order.tar');

@@ -1,4 +1,4 @@
-/** What the cases of test/parity show under Skep, against what Docker Compose was recorded to show. */
+/** Compares the test/parity cases under Skep with recorded Docker Compose results. */
 
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { skepProgram } from '../../kit/program.ts';
@@ -11,7 +11,7 @@ import { faultsOf } from '../../parity/judge.ts';
 import { type UnderSkep, underSkep } from '../../parity/under-skep.ts';
 
 describe.skipIf(because(await whyNoHosts()))(
-  'a service sees what it sees under Compose, or skep up says so',
+  'services behave as under Compose, or skep up reports the difference',
   () => {
     let shown: ReadonlyMap<string, UnderSkep>;
     beforeAll(async () => {
@@ -31,19 +31,22 @@ const commands =
   depends_restart_on_update run_before_up run_builds_first run_own_anonymous_volume restart_keeps_hostnames
   profiles_start_skips down_cancels_tasks logs_show_settings build_does_not_start`.split(/\s+/);
 
-describe.skipIf(because(await whyNoHosts()))('a command does what it does under Compose, or says so', () => {
-  let host: CommandHost;
-  beforeAll(async () => {
-    host = await startCommandHost(skepProgram.at(-1) ?? '');
-  }, 600_000);
-  afterAll(() => host?.remove(), 180_000);
+describe.skipIf(because(await whyNoHosts()))(
+  'commands behave as under Compose, or report the difference',
+  () => {
+    let host: CommandHost;
+    beforeAll(async () => {
+      host = await startCommandHost(skepProgram.at(-1) ?? '');
+    }, 600_000);
+    afterAll(() => host?.remove(), 180_000);
 
-  test.concurrent.each(commands)(
-    '%s',
-    async (name) => {
-      const skep = await host.run('skep', name);
-      expect(faultsOf([name], commandRecordOf(name), skep, differences), skep.said).toEqual([]);
-    },
-    600_000,
-  );
-});
+    test.concurrent.each(commands)(
+      '%s',
+      async (name) => {
+        const skep = await host.run('skep', name);
+        expect(faultsOf([name], commandRecordOf(name), skep, differences), skep.said).toEqual([]);
+      },
+      600_000,
+    );
+  },
+);

@@ -9,7 +9,7 @@ import { eventually } from '../../kit/wait.ts';
 
 const pkiOf = ({ folder }: TlsAgent) => new PkiDirectory(join(folder, 'data'));
 
-test('servers, a cell and a former server return by themselves, and a revoked cell does not', async () => {
+test('servers, a cell and a former server rejoin automatically, but a revoked cell does not', async () => {
   const cluster = await tlsCluster();
   onTestFinished(() => cluster.close(), 120_000);
   onTestFailed(() => cluster.tell());

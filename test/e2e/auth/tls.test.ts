@@ -1,6 +1,5 @@
 /**
- * A cluster with TLS on this machine: founded, joined by a server and a cell with tokens, used by a person with a
- * context; and what must stay shut. Real agents, real etcd, real Docker.
+ * Tests a local TLS cluster with real agents, etcd and Docker: joining with tokens, user contexts and access control.
  */
 
 import { readFileSync, statSync } from 'node:fs';
@@ -39,7 +38,7 @@ beforeAll(async () => {
 });
 afterAll(() => cluster?.close());
 
-test('a server and a cell join with tokens, which are good once', async () => {
+test('a server and a cell join with single-use tokens', async () => {
   tokens = {
     server: await cluster.token('server', 'token-server'),
     cell: await cluster.token('cell', 'token-cell'),
@@ -56,7 +55,7 @@ test('a server and a cell join with tokens, which are good once', async () => {
   expect(readFileSync(join(again.folder, 'agent.log'), 'utf8')).toContain('has reached its usage limit');
 });
 
-test('a person with a context does what the role allows, on any server', async () => {
+test("a user's context grants their role's permissions on any server", async () => {
   for (const [name, more] of [
     ['olga', ['--role', 'operator', '--console']],
     ['vera', ['--role', 'viewer']],
@@ -89,7 +88,7 @@ test('a person with a context does what the role allows, on any server', async (
   expect(stdout).toMatch(/console\.entered .*web\/0.*olga/);
 });
 
-test('the other server answers when the first one is gone', async () => {
+test('a context fails over to the second server when the first is down', async () => {
   const first = cluster.agent('a');
   first.process?.kill('SIGKILL');
   await eventually('the context continues to the other server', async () => {
@@ -100,7 +99,7 @@ test('the other server answers when the first one is gone', async () => {
   await cluster.settled();
 });
 
-/** What a port says to who speaks plain HTTP to it. */
+/** Sends a plain HTTP request to a port and returns the response. */
 function knockPlainly(port: number): Promise<string> {
   return new Promise((resolve) => {
     let text = '';
@@ -116,7 +115,7 @@ function knockPlainly(port: number): Promise<string> {
   });
 }
 
-test('plain HTTP is refused on every port: the API and both of etcd', async () => {
+test('rejects plain HTTP on the API port and both etcd ports', async () => {
   expect(await knockPlainly(ports.api)).toMatch(/^HTTP\/1.1 400[^]*this port requires TLS 1\.3/);
   expect(await knockPlainly(ports.etcdClient)).not.toContain('"health"');
   expect(await knockPlainly(ports.etcdPeer)).not.toContain('"health"');
@@ -124,7 +123,7 @@ test('plain HTTP is refused on every port: the API and both of etcd', async () =
   expect(readFileSync(join(folder, 'a/agent.log'), 'utf8')).toMatch(/requires TLS.*"msg":"api.refused"/);
 });
 
-test('etcd opens to servers only, on both ports', async () => {
+test('etcd accepts only server certificates, on both ports', async () => {
   const user = contextSchema.parse(JSON.parse(readFileSync(join(folder, 'olga.json'), 'utf8')));
   const cell = JSON.parse(readFileSync(join(folder, 'c/data/pki/host.json'), 'utf8')) as {
     cluster: { certificate: string; key: string };
@@ -146,7 +145,7 @@ test('etcd opens to servers only, on both ports', async () => {
 
 const rotate = (verb: string, more: readonly string[] = []) => skep(['cert', 'rotate-ca', verb, ...more]);
 
-/** With two servers nothing can be written while one of them restarts its etcd: what is told then is no answer. */
+/** Retries while the cluster is unavailable. With two servers, writes fail while either restarts its etcd. */
 async function answered(ask: () => Promise<CliResult>): Promise<CliResult> {
   return eventually('it is answered', async () => {
     const result = await ask();
@@ -163,8 +162,8 @@ async function untilPhase(phase: string, next: string): Promise<void> {
   });
 }
 
-test('the authorities are changed: nobody in order is refused, no container restarts, the old ones end', async () => {
-  // The server that came back stops what was replaced meanwhile.
+test('rotates the CAs without locking out valid clients or restarting containers, and retires the old ones', async () => {
+  // Wait for the restarted server to stop the instances that were replaced while it was down.
   const before = await eventually('three containers run', async () => {
     const now = await cluster.containers('web');
     if (now.trim().split('\n').length !== 3) throw new Error(now);
@@ -180,7 +179,7 @@ test('the authorities are changed: nobody in order is refused, no container rest
   expect(await answered(() => rotate('start'))).toMatchObject({ code: 4 });
   await untilPhase('reissue', 'finish');
   await cluster.settled();
-  // Who was away all the time knows the old authority only: a context, and a host with a token from before.
+  // A context and a join token from before the rotation only know the old CA.
   expect(await asPerson('olga', ['ps', 'web'])).toMatchObject({ code: 0, stderr: '' });
   start('e', '127.0.0.4', ['--join', `127.0.0.1:${ports.api}`, '--server=false', '--token-file', token]);
   await eventually('a host joined with the token of before', async () => {
@@ -202,7 +201,7 @@ test('the authorities are changed: nobody in order is refused, no container rest
   expect(await cluster.containers('web')).toBe(before);
 });
 
-test('a cell that is revoked is out at once, and its containers run on', async () => {
+test('a revoked cell is rejected, but its containers keep running', async () => {
   expect(await skep(['cert', 'revoke', 'c'])).toMatchObject({ code: 0 });
   await eventually('the cell is told why', async () => {
     const log = readFileSync(join(folder, 'c/agent.log'), 'utf8');
@@ -219,7 +218,7 @@ test('a cell that is revoked is out at once, and its containers run on', async (
 });
 
 longTest(
-  'a cell becomes a server over its own session, with the certificates of one, and a cell again',
+  'a cell is promoted to server over its own session, gets server certificates and is demoted again',
   async () => {
     const file = await cluster.token('cell', 'token-f');
     const to = ['--join', `127.0.0.1:${ports.api}`, '--token-file', file];
@@ -243,14 +242,17 @@ longTest(
     expect(events).toMatch(/server\.added +f:/);
     expect(events).toMatch(/f joined with role server and token/);
     expect(events).toMatch(/auth\.certificate +f: .*revoked for server use/);
-    // What it held as a server: the API takes it for a cell's and says since when, etcd for nobody's.
+    // The API now treats its old server certificate as a cell's and explains why. etcd rejects it entirely.
     const told = await knock(ports.api, { cert: certificate, key }, { path: '/v1/status' });
     expect(told).toMatch(/^HTTP\/1.1 403[^]*f was removed as a server at [^]*skep server add f/);
     await untilRefused(held, ['a', 'b']);
   },
 );
 
-/** An etcd that is just being started anew opens to nobody: a server's own certificate must open it meanwhile. */
+/**
+ * Waits until etcd rejects `held`. A restarting etcd rejects everyone, so the server's own certificate must work at the
+ * same time.
+ */
 async function untilRefused(held: string, by: readonly string[]): Promise<void> {
   await eventually(`etcd of ${by.join(' and ')} opens to its server and not to who left`, async () => {
     for (const { folder: of, address: host } of by.map((name) => cluster.agent(name))) {
@@ -272,9 +274,11 @@ async function untilLeads(name: string): Promise<void> {
   });
 }
 
-/** The leader is the one that is revoked: it must give up the lead although its certificate counts no more. */
+/**
+ * Makes a server the leader, to test that a revoked leader steps down even though its certificate is no longer valid.
+ */
 async function makeLead(name: string, other: TlsAgent): Promise<void> {
-  // A restart of the other one would not do: two servers lose their majority then, and either may win the election.
+  // Restarting the other server would not work: two servers would lose quorum, and either could win the election.
   const caFile = cluster
     .etcd(other)
     .args.find((word) => word.startsWith('--trusted-ca-file='))
@@ -286,7 +290,7 @@ async function makeLead(name: string, other: TlsAgent): Promise<void> {
   await untilLeads(name);
 }
 
-test('a server that is revoked leaves the store, and its certificate opens etcd no more', async () => {
+test('a revoked server leaves the store, and etcd rejects its certificate', async () => {
   await makeLead('b', cluster.agent('a'));
   const held = readFileSync(join(folder, 'b/data/pki/store.pem'), 'utf8');
   expect(await knock(ports.etcdClient, { cert: held, key: held })).toContain('"health":"true"');
@@ -302,7 +306,7 @@ test('a server that is revoked leaves the store, and its certificate opens etcd 
   expect(cluster.etcd(cluster.agent('a')).args.join(' ')).toContain('--client-crl-file=');
 });
 
-test('no log holds a key or a token, and what is secret is for its owner alone', () => {
+test('logs contain no keys or tokens, and key files are readable only by their owner', () => {
   const secrets = [tokens.server, tokens.cell].map(
     (file) => readFileSync(file, 'utf8').trim().split('-').at(-1) ?? '',
   );

@@ -1,6 +1,6 @@
 /**
- * `skep console` in a real terminal: left, killed, joined again, watched, listed and closed, through a server that is
- * not the instance's own host.
+ * Tests `skep console` in a real terminal (detach, kill, reattach, watch, list and close), through a server on a
+ * different host from the instance.
  */
 import { hostname } from 'node:os';
 import { afterAll, afterEach, beforeAll, expect, it } from 'vitest';
@@ -56,7 +56,7 @@ async function consoles(): Promise<{ session: string; clients: number; target: s
   return JSON.parse(listed.stdout) as { session: string; clients: number; target: string }[];
 }
 
-/** The one console there is, once so many look at it. */
+/** Waits until the only console has this many clients, and returns it. */
 const untilLookedAt = (clients: number): Promise<{ session: string; target: string }> =>
   eventually(`${clients} clients look at the console`, async () => {
     const [only, ...more] = await consoles();
@@ -69,7 +69,7 @@ const leftRunning = async (): Promise<string> => {
   return (await runProgram('docker', ['top', container?.id ?? ''], { deadlineMs: 20_000 })).stdout;
 };
 
-it('shows the same screen to who comes back after the client was killed', async () => {
+it('restores the screen on reattach after the client is killed', async () => {
   const first = open([far]);
   await first.untilScreen(/\$|#/);
   first.type('stty size\r');
@@ -91,7 +91,7 @@ it('shows the same screen to who comes back after the client was killed', async 
   expect(await again.ended).toBe(5);
 });
 
-it('goes on after Ctrl-] d, can be watched, and ends with Ctrl-] x', async () => {
+it('detaches with Ctrl-] d, can be watched and closes with Ctrl-] x', async () => {
   const first = open([far, '--', 'sh', '-c', 'echo begun; exec sleep 6611']);
   await first.untilScreen(/begun/);
   first.type('\u001dd');
@@ -120,7 +120,7 @@ it('goes on after Ctrl-] d, can be watched, and ends with Ctrl-] x', async () =>
   });
 });
 
-it('follows the size of the terminal', async () => {
+it('follows terminal resizes', async () => {
   const terminal = open([far], { columns: 101, rows: 33 });
   await terminal.untilScreen(/\$|#/);
   terminal.type('stty size\r');
@@ -134,7 +134,7 @@ it('follows the size of the terminal', async () => {
   expect(await terminal.ended).toBe(0);
 });
 
-it('opens a shell on the host, which is taken up again and told in the journal', async () => {
+it('opens a host shell that can be reattached and is recorded in the events', async () => {
   const args = ['cell', 'shell', host.name];
   const first = openSkep(args, { columns: 91, rows: 31 });
   await first.untilScreen(/\$|#/);
@@ -157,14 +157,14 @@ it('opens a shell on the host, which is taken up again and told in the journal',
   });
 });
 
-it('refuses what makes no sense with what to do', async () => {
+it('rejects invalid requests with a hint', async () => {
   const gone = await cluster.skep(['console', 'close', `${host.name}.nosuch`]);
   expect(gone).toMatchObject({ code: 3, stderr: expect.stringContaining('skep console ls') });
   const piped = await cluster.skep(['console', far]);
   expect(piped).toMatchObject({ code: 2, stderr: expect.stringContaining('skep exec NAME -- COMMAND') });
 });
 
-it('top shows what cells and instances use, once and live', async () => {
+it('top shows cell and instance usage, once and live', async () => {
   const cells = await cluster.skep(['top', '--once', '-o', 'json']);
   expect(cells, cells.stderr).toMatchObject({ code: 0 });
   const hosts = JSON.parse(cells.stdout) as { cellId: string; memoryBytes: number; cores: number }[];
@@ -181,7 +181,7 @@ it('top shows what cells and instances use, once and live', async () => {
   expect(await live.ended).toBe(130);
 });
 
-it('leaves nothing running when the agent of the cell is killed', async () => {
+it("cleans up a console's processes when a killed agent restarts", async () => {
   const terminal = open([far, '--', 'sleep', '6612']);
   await untilLookedAt(1);
   await eventually('it runs', async () => expect(await leftRunning()).toContain('6612'));

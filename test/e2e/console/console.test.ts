@@ -1,6 +1,6 @@
 /**
- * `exec` and `attach` as they are used: piped and in a real terminal, through a server that is not the
- * instance's own host, and with every end that such a session can have.
+ * Tests `exec` and `attach`, piped and in a real terminal, through a server on a different host from the instance.
+ * Covers each way a session can end.
  */
 import { createHash, randomBytes } from 'node:crypto';
 import { afterAll, afterEach, beforeAll, describe, expect, it } from 'vitest';
@@ -15,7 +15,7 @@ import { copyAndForward } from './copy-forward.contract.ts';
 let cluster: E2eCluster;
 let relay: LocalAgent;
 let host: LocalAgent;
-/** An instance of `web` on the second host; the CLI speaks to the first. */
+/** An instance of `web` on the second host. The CLI connects to the first. */
 let far: string;
 const children: CliChild[] = [];
 const terminals: TestTerminal[] = [];
@@ -56,7 +56,7 @@ function start(args: readonly string[], agent: LocalAgent = relay): CliChild {
   return child;
 }
 
-/** The command lines of what runs in the far instance, as the engine tells them. */
+/** Returns the command lines of the remote instance's processes, as the engine reports them. */
 async function commands(): Promise<string[]> {
   const [container] = (await cluster.containers()).filter((one) => one.instance === far);
   if (container === undefined) throw new Error(`${far} has no container`);
@@ -77,24 +77,24 @@ const untilGone = (words: string) =>
 describe('files and ports', () => copyAndForward(() => ({ cluster, far })));
 
 describe('exec without a terminal', () => {
-  it('[diego 228, 233-234] keeps standard output and error apart, and gives the status and the instance’s own variables', async () => {
+  it("[diego 228, 233-234] separates stdout and stderr, returns the exit status and sets the instance's variables", async () => {
     const result = await exec('sh', '-c', 'echo "i am $INSTANCE_INDEX"; echo wrong >&2; exit 3');
     expect(result).toEqual({ code: 3, stdout: `i am ${far.slice(4)}\n`, stderr: 'wrong\n' });
     expect(await exec('true')).toEqual({ code: 0, stdout: '', stderr: '' });
   });
 
-  it('gives 127 and the reason for a command that does not exist', async () => {
+  it('exits with 127 and an error for a missing command', async () => {
     const result = await exec('frobnicate');
     expect(result.code).toBe(127);
     expect(result.stderr).toMatch(/frobnicate.*not found/);
     expect(result.stdout).toBe('');
   });
 
-  it('gives 128 and the signal’s number when a signal ended the command', async () => {
+  it('exits with 128 plus the signal number if the command is killed', async () => {
     expect((await exec('sh', '-c', 'kill -9 $$')).code).toBe(137);
   });
 
-  it('pipes binary data through, every byte of it, both ways', async () => {
+  it('pipes binary data intact in both directions', async () => {
     const data = randomBytes(5 * 2 ** 20);
     const child = start(['exec', '-i', far, '--', 'sh', '-c', 'tee /tmp/copy; md5sum /tmp/copy >&2']);
     const hash = createHash('md5');
@@ -113,11 +113,11 @@ describe('exec without a terminal', () => {
     expect(child.stderr()).toContain(sum);
   });
 
-  it('holds a command back whose output nobody takes, and no other one', async () => {
+  it('applies backpressure to a command whose output is not read, without blocking others', async () => {
     const script = '/bin/dd if=/dev/zero bs=1M count=96 2>/dev/null; touch /tmp/written';
     const slow = start(['exec', far, '--', 'sh', '-c', script]);
     slow.process.stdout.pause();
-    // dd overwrites its own words, so that only its name is left of them.
+    // dd overwrites its arguments, so match only its name.
     await eventually('it runs', async () =>
       expect((await commands()).some((line) => line.startsWith('/bin/dd '))).toBe(true),
     );
@@ -135,7 +135,7 @@ describe('exec without a terminal', () => {
     expect((await exec('test', '-e', '/tmp/written')).code).toBe(0);
   });
 
-  it('passes SIGINT on, and gives the status that the command makes of it', async () => {
+  it("forwards SIGINT and returns the command's exit status", async () => {
     const child = start([
       'exec',
       far,
@@ -154,7 +154,7 @@ describe('exec without a terminal', () => {
     ['SIGTERM', 143, 'sleep 4241'],
     ['SIGHUP', 129, 'sleep 4242'],
     ['SIGKILL', 'SIGKILL', 'sleep 4243'],
-  ] as const)('that is ended by %s ends its command', async (signal, status, words) => {
+  ] as const)('stops the remote command when it receives %s', async (signal, status, words) => {
     const child = start(['exec', far, '--', 'sh', '-c', `echo ready; exec ${words}`]);
     await child.until(/ready/);
     await untilRuns(words);
@@ -164,7 +164,7 @@ describe('exec without a terminal', () => {
   });
 });
 
-describe('exec refuses', () => {
+describe('exec rejects', () => {
   it.each([
     ['an unknown LRP', 'nothing/0', 3, /service "nothing" not found/],
     [
@@ -181,7 +181,7 @@ describe('exec refuses', () => {
     expect(result.stdout).toBe('');
   });
 
-  it('an instance that has crashed, and says how', async () => {
+  it('a crashed instance, with the crash reason', async () => {
     const action = { kind: 'run' as const, args: ['sh', '-c', 'exit 7'] };
     await cluster.client().call('desireLrp', { body: { guid: 'fails', image: testImage, action } }, call());
     await eventually('it is CRASHED', async () => {
@@ -203,7 +203,7 @@ describe('exec refuses', () => {
   });
 });
 
-/** Runs `skep ARGS` in a shell of the terminal, between two looks at the terminal's modes. */
+/** Runs `skep ARGS` in a terminal, printing the terminal modes before and after. */
 function terminalWith(args: string): TestTerminal {
   const skep = skepProgram.map((word) => `'${word}'`).join(' ');
   const script = `stty -g; ${skep} ${args}; echo "status=$?"; stty -g; read -r _`;
@@ -216,7 +216,7 @@ function terminalWith(args: string): TestTerminal {
   return terminal;
 }
 
-/** Asks the other side for its size until that is right: before Docker 23 it comes a moment after the start. */
+/** Polls until the remote terminal has this size. Before Docker 23, it is set shortly after the start. */
 const untilSized = (terminal: TestTerminal, size: string) =>
   eventually(`the other side has the size ${size}`, async () => {
     terminal.type('clear; stty size\r');
@@ -224,12 +224,12 @@ const untilSized = (terminal: TestTerminal, size: string) =>
     expect(await terminal.screen()).toMatch(new RegExp(`^${size}$`, 'm'));
   });
 
-/** The terminal's modes before and after the command, as `stty -g` tells them. */
+/** Returns the `stty -g` output from before and after the command. */
 const modesOf = (terminal: TestTerminal): string[] =>
   terminal.output().match(/^[0-9a-f]+(:[0-9a-f]+){10,}/gm) ?? [];
 
 describe('exec in a terminal', () => {
-  it('[diego 229] is a shell of the right size, follows resizes, takes Ctrl-C, and leaves the terminal as it was', async () => {
+  it('[diego 229] opens a correctly sized shell, handles resizes and Ctrl-C, and restores the terminal modes', async () => {
     const terminal = terminalWith(`exec -it ${far} -- sh`);
     await terminal.untilScreen(/[#$] ?$/);
     await untilSized(terminal, '37 101');
@@ -247,13 +247,13 @@ describe('exec in a terminal', () => {
     expect(modesOf(terminal)[1]).toBe(modesOf(terminal)[0]);
   });
 
-  it('passes newlines on as they are: only the program knows whether they begin a line', async () => {
+  it('passes newlines through without adding carriage returns', async () => {
     const terminal = terminalWith(`exec -it ${far} -- sh -c 'stty -onlcr; printf "one\\ndown "'`);
     await terminal.untilScreen(/status=0/);
     expect(await terminal.screen()).toMatch(/^one\n {3}down status=0/m);
   });
 
-  it('opens an editor that fills the screen, and saves what was typed', async () => {
+  it('runs a full-screen editor and saves the typed text', async () => {
     const terminal = terminalWith(`exec -it ${far} -- vi /tmp/poem.txt`);
     await terminal.untilScreen(/~\n~[\s\S]*poem\.txt/);
     terminal.type('iso much depends\u001b');
@@ -263,7 +263,7 @@ describe('exec in a terminal', () => {
     expect((await exec('cat', '/tmp/poem.txt')).stdout).toBe('so much depends\n');
   });
 
-  it('is a shell when nothing is said, and Ctrl-D ends it', async () => {
+  it('opens a shell by default, and Ctrl-D exits it', async () => {
     const terminal = terminalWith(`exec ${far}`);
     await terminal.untilScreen(/[#$] ?$/);
     terminal.type('\u0004');
@@ -272,7 +272,7 @@ describe('exec in a terminal', () => {
 });
 
 describe('attach', () => {
-  it('shows what the main process writes, and leaves it running', async () => {
+  it("shows the main process's output and leaves it running", async () => {
     await run('ticker', '--', 'sh', '-c', ticks);
     const [before] = (await cluster.containers()).filter((one) => one.instance === 'ticker/0');
     const child = start(['attach', 'ticker']);
@@ -285,7 +285,7 @@ describe('attach', () => {
     expect((await cluster.skep(['rm', 'ticker', '--yes'])).code).toBe(0);
   });
 
-  it('passes what is typed on to it, until Ctrl-]', async () => {
+  it('forwards input to the main process until Ctrl-]', async () => {
     await run('echoer', '--', 'cat');
     const terminal = terminalWith('attach -i echoer');
     await terminal.untilScreen(/attached to echoer\/0/);
@@ -298,8 +298,8 @@ describe('attach', () => {
   });
 });
 
-describe('a server that is killed in the middle of a session', () => {
-  it('ends the CLI with 255 and a line, and the command with it', async () => {
+describe('when the server is killed mid-session', () => {
+  it('the CLI exits with 255 and an error, and the remote command stops', async () => {
     const script = 'echo ready; exec sleep 777';
     const piped = start(['exec', far, '--', 'sh', '-c', script]);
     await piped.until(/ready/);

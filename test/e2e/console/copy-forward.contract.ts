@@ -13,7 +13,7 @@ import { eventually } from '../../kit/wait.ts';
 
 interface Fixture {
   readonly cluster: E2eCluster;
-  /** An instance on another host than the server that the commands ask. */
+  /** An instance on a different host from the server that the CLI connects to. */
   readonly far: string;
 }
 
@@ -32,7 +32,7 @@ async function script(
 
 const newDirectory = ({ folder }: E2eCluster): string => fs.mkdtempSync(join(folder, 'cp-'));
 
-/** Returns a function for each port, which sends a text, ends its half, and reads the answer. */
+/** Starts `skep forward`. The returned `ask` sends text to one of the ports, half-closes and reads the response. */
 async function forward({ cluster }: Fixture, name: string, ...ports: number[]) {
   const child = startCli(cluster.agents[0]?.api ?? '', ['forward', name, ...ports.map((port) => `:${port}`)]);
   onTestFinished(() => child.kill());
@@ -65,7 +65,7 @@ export function copyAndForward(fixture: () => Fixture): void {
     );
   });
 
-  it('[diego 230, 233] forward reaches ports that are not published, also on the loopback of the container', async () => {
+  it("[diego 230, 233] forward reaches unpublished ports, including on the container's loopback", async () => {
     const { far } = fixture();
     const id = await script(
       fixture(),
@@ -78,8 +78,8 @@ export function copyAndForward(fixture: () => Fixture): void {
     expect([await child.ended, child.stderr()]).toEqual([130, 'Press Ctrl-C to stop.\n']);
   });
 
-  longTest('cp follows the path rules of docker cp, and passes a tar', () => pathRules(fixture()));
-  longTest('cp and forward reach a task and a sidecar, and say what a read-only root refuses', () =>
+  longTest('cp follows the path rules of docker cp and supports tar streams', () => pathRules(fixture()));
+  longTest('cp and forward work with tasks and sidecars, and cp reports a read-only root', () =>
     others(fixture()),
   );
 }

@@ -1,4 +1,6 @@
-/** What a name means is decided once, when somebody names the image: the whole way from `skep run` to the container. */
+/**
+ * Tests that an image tag is resolved to a digest once, when it is specified, from `skep run` through to the container.
+ */
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { docker } from '../../kit/cells/docker.ts';
 import { type E2eCluster, e2eCluster, testImage } from '../../kit/e2e-cluster.ts';
@@ -14,7 +16,7 @@ import { eventually } from '../../kit/wait.ts';
 const call = () => ({ signal: AbortSignal.timeout(30_000), deadlineMs: 25_000 });
 const sleeper = ['--', 'sleep', '1d'];
 
-describe.skipIf(because(noRegistry))('an image by name', () => {
+describe.skipIf(because(noRegistry))('image tags', () => {
   let cluster: E2eCluster;
   let registry: DockerRegistry;
   let image: string;
@@ -33,14 +35,14 @@ describe.skipIf(because(noRegistry))('an image by name', () => {
   };
   const lrp = async (guid: string) =>
     (await cluster.client().call('getLrp', { params: { guid } }, call())).desired;
-  /** Which push each instance runs. */
+  /** Returns the push label of the image that each instance runs. */
   async function pushes(name: string): Promise<string[]> {
     const mine = (await cluster.containers()).filter(({ instance }) => instance.startsWith(`${name}/`));
     const labels = mine.map(({ id }) => docker('inspect', '-f', '{{index .Config.Labels "made"}}', id));
     return (await Promise.all(labels)).toSorted();
   }
 
-  test('all instances run what the tag meant when somebody named it', async () => {
+  test('all instances run the digest that the tag had when it was deployed', async () => {
     const first = await pushImage(image, { label: 'first' });
     await run('web', '-n', '2');
     expect(await lrp('web')).toMatchObject({ image, imageDigest: first });
@@ -53,7 +55,7 @@ describe.skipIf(because(noRegistry))('an image by name', () => {
     expect(await pushes('other')).toEqual(['second']);
   });
 
-  test('an update to the same tag takes the image that is there now, and once', async () => {
+  test('an update to the same tag picks up the new digest, and repeating it changes nothing', async () => {
     const update = async () => {
       const body = { change: { image }, steadyMs: 0, watchMs: 0, atOnce: 4 };
       return await cluster.client().call('startUpdate', { params: { guid: 'web' }, body }, call());
@@ -69,7 +71,7 @@ describe.skipIf(because(noRegistry))('an image by name', () => {
     expect(await update()).toMatchObject({ definition: 2, fields: [] });
   });
 
-  test('an image that its registry does not know: the old instances run on, and the reason is told', async () => {
+  test('an update to an unknown image keeps the old instances and reports the reason', async () => {
     const before = (await cluster.containers()).map(({ id }) => id);
     const missing = `${registry.host}/team/none:1`;
     const question = { kind: 'update', guid: 'web', change: { image: missing } } as const;
@@ -95,11 +97,11 @@ describe.skipIf(because(noRegistry))('an image by name', () => {
     expect((await cluster.containers()).map(({ id }) => id)).toEqual(expect.arrayContaining(before));
   });
 
-  test('with its registry down, a host runs what it has under the name', async () => {
+  test('a host uses its local image when the registry is down', async () => {
     await registry.stop();
     await run('late');
     expect(await lrp('late')).not.toHaveProperty('imageDigest');
-    // `pushImage` has taken the tag from the first one.
+    // `pushImage` removed the tag from the first image.
     expect(await pushes('late')).toEqual(['second']);
     await registry.start();
   });

@@ -1,4 +1,4 @@
-/** A private registry with TLS and a password, and registries that misbehave: from the command to the container. */
+/** End-to-end tests with a private registry (TLS and password) and with misbehaving registries. */
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest';
 import { docker } from '../../kit/cells/docker.ts';
 import { type E2eCluster, e2eCluster } from '../../kit/e2e-cluster.ts';
@@ -28,7 +28,7 @@ describe.skipIf(because(noRegistry))('registries', () => {
     await registry?.close();
   });
 
-  /** All that it prints. */
+  /** Runs a command and returns its stdout and stderr. */
   async function skep(line: string, code = 0, input = ''): Promise<string> {
     const result = await cluster.skep(line.split(' '), { input, deadlineMs: 120_000 });
     expect(result.code, result.stderr).toBe(code);
@@ -39,12 +39,12 @@ describe.skipIf(because(noRegistry))('registries', () => {
   const push = (name: string, label: string) =>
     pushImage(`${host}/${name}`, { label, change: `ENV MADE=${label}`, loggedIn: registry.loggedIn });
 
-  test('[diego 39, 313] a login is tested, and then serves the lookup of the digest and the pull', async () => {
+  test('[diego 39, 313] verifies a login, then uses it for the digest lookup and the pull', async () => {
     const digest = await push('web:1', 'first');
     expect(await login('-u ann', 2, 'wrong')).toContain('rejected the credentials of ann');
     await login(`-u ann --ca ${registry.ca}`);
     let runs = 0;
-    // On a slow machine the lookup may be late, and then nothing is pinned.
+    // On a slow machine the lookup may time out, leaving the digest unpinned.
     const pins = (wanted: string) =>
       eventually('the digest is pinned', async () =>
         expect(await skep(`run web-${runs++} ${host}/web:1 -m 16 --disk 0 -o json -- sleep 1d`)).toContain(
@@ -55,7 +55,7 @@ describe.skipIf(because(noRegistry))('registries', () => {
     await pins(await push('web:1', 'second'));
   });
 
-  test('[diego 93] an expired login is named, and the next pull uses the new one', async () => {
+  test('[diego 93] reports expired credentials, and the next pull uses the new ones', async () => {
     await push('job:1', 'old');
     registry.allowOnly('bob');
     onTestFinished(() => registry.allowOnly('ann'));
@@ -65,7 +65,7 @@ describe.skipIf(because(noRegistry))('registries', () => {
     expect(await skep(`task run a ${host}/job:1 -- env`)).toContain('MADE=old');
   });
 
-  test('the login of a path serves the images below it, and no others', async () => {
+  test('credentials for a path apply only to the images under it', async () => {
     await push('team/job:1', 'team');
     await push('teams:1', 'other');
     await login('-u bob --no-test');
@@ -86,7 +86,7 @@ describe.skipIf(because(noRegistry))('registries', () => {
     expect(await skep('task run b 127.0.0.1:1/app:1 -- env')).toContain('MADE=mirrored');
   });
 
-  test('the policy "always" takes the newest image, or the one that is here while the registry is down', async () => {
+  test('the "always" policy pulls the newest image, falling back to the local one if the registry is down', async () => {
     const old = await docker('images', '-q', `${host}/job:1`);
     await push('job:1', 'new');
     await docker('tag', old, `${host}/job:1`);
@@ -96,7 +96,7 @@ describe.skipIf(because(noRegistry))('registries', () => {
     expect(await skep(`run never ${host}/none:1 --pull never`, 1)).toContain('the pull policy is "never"');
   });
 
-  test('a slow registry, an image for another processor, and an error page', async () => {
+  test('reports a slow pull, an image for another architecture and an error page', async () => {
     const { promise: layersAfter, resolve: send } = Promise.withResolvers<void>();
     const odd = await startRegistry({ architecture: 's390x', layersAfter });
     onTestFinished(() => odd.close());

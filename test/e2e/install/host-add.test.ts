@@ -1,4 +1,7 @@
-/** What `skep host add` does with bad hosts and a bad line, through a real sshd. Rows 81 and 100 install whole clusters. */
+/**
+ * Tests `skep host add` with unusable hosts and a flaky connection, through a real sshd. Reliability rows 81 and 100
+ * install whole clusters.
+ */
 import { randomBytes } from 'node:crypto';
 import { existsSync, mkdirSync, readdirSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -20,7 +23,7 @@ const [node, ...program] = skepProgram;
 const add = (...words: string[]) =>
   run(node, [...program, 'host', 'add', '--new', ...words], { env: hosts.env, deadlineMs: 150_000 });
 
-/** On the host, no directory of the PATH has these commands. */
+/** Hides these commands from the host's PATH. */
 const without = (...commands: string[]): string =>
   `for at in /usr/bin /usr/sbin /usr/local/bin /usr/local/sbin; do
     mkdir -p /run/hide$at; for name in ${commands.join(' ')}; do mknod /run/hide$at/$name c 0 0; done
@@ -36,7 +39,7 @@ function memberOf(cluster: string, name: string): void {
 }
 
 describe.skipIf(because(noRoot)).concurrent('skep host add', () => {
-  it('names every host that it cannot use, with what to do, and changes none', async () => {
+  it('lists every unusable host with a hint, and changes nothing', async () => {
     const good = hosts.add('good');
     hosts.add('locked', { sshd: ['AuthorizedKeysFile none'] });
     hosts.add('changed', { knownKey: 'other' });
@@ -65,7 +68,7 @@ describe.skipIf(because(noRoot)).concurrent('skep host add', () => {
     expect([code, readdirSync(good)]).toEqual([8, []]);
   });
 
-  it('refuses too little disk, and no Docker where it cannot install one', async () => {
+  it('rejects a host with too little disk space, or where Docker cannot be installed', async () => {
     hosts.add('full', { before: `mount -t tmpfs -o size=50m tmpfs $root\n${without(...noDocker)}` });
     hosts.add('alien', { before: without(...noDocker, 'apt-get') });
     const { code, stderr } = await add('--yes', '--anyway', 'full', 'alien');
@@ -86,7 +89,7 @@ describe.skipIf(because(noRoot)).concurrent('skep host add', () => {
     expect([code, roots.flatMap((root) => readdirSync(root))]).toEqual([0, []]);
   });
 
-  it('tries the ports, and tells a firewall in front of a host from its own', async () => {
+  it("probes ports and distinguishes an external firewall from the host's own", async () => {
     const drop = (table: string, hook: string, port: number): string =>
       `nft 'table ${table} t { chain c { type filter hook ${hook} priority 0; tcp dport ${port} drop; }; }'`;
     hosts.add('near', { address: '10.6.0.1', isOnSwitch: true });
@@ -110,7 +113,7 @@ describe.skipIf(because(noRoot)).concurrent('skep host add', () => {
     expect([code, readdirSync(root)]).toEqual([4, []]);
   });
 
-  it('plans Docker for a host without it, and waits for a yes', async () => {
+  it('plans to install Docker where it is missing, and requires confirmation', async () => {
     const root = hosts.add('bare', { address: '10.9.1.7', before: without(...noDocker) });
     const { code, stdout, stderr } = await add('bare');
     expect(stdout, stderr).toMatch(/^ {2}bare +bare +server and cell +10\.9\.1\.7 +Skep [\d.]+, Docker$/m);
@@ -118,7 +121,7 @@ describe.skipIf(because(noRoot)).concurrent('skep host add', () => {
     expect([code, readdirSync(root), hosts.connections('bare')]).toEqual([2, [], 1]);
   });
 
-  it('takes the etcd of another host where one has an old etcd and one has no apt, and the plan says so', async () => {
+  it("plans to use another host's etcd for hosts with an old etcd or no apt", async () => {
     writeFileSync(join(hosts.folder, 'old-etcd'), '#!/bin/sh\necho etcd Version: 3.3.25', { mode: 0o755 });
     const docker = `mkdir /run/bin; printf '#!/bin/sh' >/run/bin/docker; chmod 755 /run/bin/docker`;
     const sshd = (path: string) => [`ForceCommand PATH=${path}:$PATH; eval "$SSH_ORIGINAL_COMMAND"`];
@@ -134,8 +137,8 @@ describe.skipIf(because(noRoot)).concurrent('skep host add', () => {
     expect(code).toBe(0);
   });
 
-  it('continues an upload and an installation when the connection breaks', async () => {
-    // The first connection that carries more than 300 kB breaks there.
+  it('resumes an upload and an installation after the connection drops', async () => {
+    // Drop the first connection that reaches 300 kB.
     const cutOnce = `[ -e $root/cut ] || { mkfifo /run/line; exec 5<&0
       (dd bs=1 count=300000 <&5 2>/run/said; if grep -q '^300000+0' /run/said; then touch $root/cut; fi) >/run/line &
       exec </run/line; }`;
@@ -146,7 +149,7 @@ describe.skipIf(because(noRoot)).concurrent('skep host add', () => {
       flags: {},
       signal,
     } as unknown as Cli;
-    // In place of install.sh: it ends the connection that watches it, and continues.
+    // A stub install.sh that kills the connection watching it, then continues.
     const installer = `echo "$* $(cat)" >>${root}/ran; echo '==> 2/8 Container engine... '
       while [ ! -e ${root}/seen ]; do sleep 0.1; done
       kill -s KILL $(cat ${root}/sshd.pid); echo '    ufw is active. Other hosts need: a rule'; exit 0\n`;

@@ -1,6 +1,6 @@
 /**
- * What `skep host add --restore` makes of good and bad backups, through a real sshd and a real restic. Rows 130 and 131
- * restore whole clusters.
+ * Tests `skep host add --restore` with valid and invalid backups, through real sshd and restic. Reliability rows 130
+ * and 131 restore whole clusters.
  */
 import { execFileSync } from 'node:child_process';
 import { mkdirSync, mkdtempSync, readdirSync, rmSync, truncateSync, writeFileSync } from 'node:fs';
@@ -32,7 +32,7 @@ import { buildVolume, mountOf, volumeTexts } from '../../kit/volumes/volume-play
 
 const hosts = sshHosts();
 const top = mkdtempSync(join(tmpdir(), 'skep-restore-'));
-/** Where the hosts see `top`. They cannot write to it, as to a target that is full. */
+/** Where `top` is mounted on the hosts. It is read-only, like a full target. */
 const mounted = '/var/backups/skep';
 afterAll(() => {
   hosts.remove();
@@ -118,7 +118,7 @@ async function backUp(name: string, change: Change = {}): Promise<string> {
   return snapshot(`${name}/store`, folder, `--tag=${clusterTag}`, storeFile, manifestFile);
 }
 
-/** On a new host of this name, which must stay as it was. */
+/** Runs the restore command against a new host, and checks that the host is unchanged. */
 async function restore(name: string, words: string[] = ['--yes'], phrase = password) {
   const before = `mount -t tmpfs tmpfs /var/backups && mkdir ${mounted} && mount --bind -o ro ${top} ${mounted}`;
   const host = `${name}${readdirSync(top).length}`;
@@ -134,7 +134,7 @@ async function restore(name: string, words: string[] = ['--yes'], phrase = passw
 }
 
 describe.skipIf(because(noRoot))('skep host add --restore', () => {
-  it('shows the plan from a target that takes no writes, waits for a yes, and takes an earlier backup', async () => {
+  it('plans from a read-only target, requires confirmation and can select an earlier backup', async () => {
     const [first, second] = [await backUp('good'), await backUp('good')];
     const { code, text } = await restore('good', []);
     expect(text).toMatch(new RegExp(`Backup ${second} of cluster skep-old[^]*volume data .* good\\d+\\n`));
@@ -151,7 +151,7 @@ describe.skipIf(because(noRoot))('skep host add --restore', () => {
     );
   });
 
-  it('refuses a wrong passphrase', async () => {
+  it('rejects a wrong passphrase', async () => {
     await backUp('locked');
     expect(await restore('locked', ['--yes'], 'guess')).toMatchObject({
       code: 2,
@@ -159,7 +159,7 @@ describe.skipIf(because(noRoot))('skep host add --restore', () => {
     });
   });
 
-  it('refuses a target that is empty, or whose first backup has not ended', async () => {
+  it('rejects an empty target, or one whose first backup is incomplete', async () => {
     mkdirSync(join(top, 'empty'));
     expect((await restore('empty')).text).toContain('no cluster backups found');
     backUpVolume('half/volumes/v');
@@ -167,7 +167,7 @@ describe.skipIf(because(noRoot))('skep host add --restore', () => {
     expect((await restore('half')).text).toContain('has no complete backup');
   });
 
-  it('names a volume whose repository is gone, before anything changes', async () => {
+  it('reports a volume whose repository is missing, before changing anything', async () => {
     await backUp('torn');
     rmSync(join(top, 'torn/volumes'), { recursive: true });
     expect((await restore('torn', ['--plan'])).text).toMatch(
@@ -183,13 +183,13 @@ describe.skipIf(because(noRoot))('skep host add --restore', () => {
     ],
     ['a store in another cluster', { clusterId: 'skep-other' }, 'parts from different clusters'],
     ['more data than the disk takes', { bytes: 2 ** 50 }, 'no host has enough free space'],
-  ])('refuses a backup with %s', async (what, change, words) => {
+  ])('rejects a backup with %s', async (what, change, words) => {
     const name = what.replaceAll(' ', '').slice(0, 8);
     await backUp(name, change);
     expect((await restore(name)).text).toContain(words);
   });
 
-  it('finds the volumes of a file in their own targets, and refuses a file that is cut or of a later release', async () => {
+  it("finds a backup file's volumes in their own targets, and rejects a truncated or newer file", async () => {
     backUpVolume('own');
     const repository = { target: `${mounted}/own`, keys: { password } };
     const path = join(top, 'one.skep-backup');
@@ -207,13 +207,13 @@ describe.skipIf(because(noRoot))('skep host add --restore', () => {
     expect((await restore('file', ['--restore', path])).text).toContain('created by a newer Skep version');
   });
 
-  it.each(releasedBackups)('takes the file that $commit has written', async ({ file }) => {
+  it.each(releasedBackups)('accepts a backup file written by $commit', async ({ file }) => {
     const { code, text } = await restore('released', ['--restore', file, '--plan'], releasedPassphrase);
     expect(text).toMatch(/must be powered off: old\.[^]*regain access.*: ann \(admin\)/);
     expect([code, text.includes(': cannot be decrypted')]).toEqual([0, false]);
   });
 
-  it('stops while a server of the old cluster answers, but not in a drill, or for one of another cluster', async () => {
+  it('stops if a server of the old cluster is responding, except in a drill or for a different cluster', async () => {
     const server = await startTlsServer();
     try {
       const { address } = server.listening;

@@ -1,4 +1,4 @@
-/** install.sh as an operator runs it: set up, again, upgraded, broken, killed in the middle, taken away. */
+/** Tests install.sh end to end: install, rerun, upgrade, failures, interruption and uninstall. */
 
 import { execFileSync } from 'node:child_process';
 import {
@@ -42,7 +42,7 @@ const scripts = ['packaging', 'packaging/install'].flatMap((folder) =>
 );
 
 describe('the scripts', () => {
-  it('are plain POSIX sh: shellcheck, dash and busybox have nothing to say', () => {
+  it('pass shellcheck and the dash and busybox syntax checks', () => {
     execFileSync('shellcheck', [join(checkout, 'install.sh'), ...scripts], { stdio: 'pipe' });
     for (const script of scripts) {
       execFileSync('sh', ['-n', script], { stdio: 'pipe' });
@@ -51,7 +51,7 @@ describe('the scripts', () => {
   });
 });
 
-// Only root can set anything up.
+// Installing requires root.
 describe.skipIf(because(noRoot))('install.sh', () => {
   beforeAll(async () => {
     here = await installation();
@@ -62,14 +62,14 @@ describe.skipIf(because(noRoot))('install.sh', () => {
     for (const folder of others) rmSync(folder, { recursive: true, force: true });
   });
 
-  it('refuses an option that it does not have', async () => {
+  it('rejects an unknown option', async () => {
     const result = await here.install(['--demmo']);
     expect(result).toMatchObject({ code: 2, stdout: '' });
     expect(result.stderr).toContain("unknown option '--demmo'");
     expect(readdirSync(here.root)).toEqual([]);
   });
 
-  it('names a port that is taken, who has it, and what to do, before it changes anything', async () => {
+  it('reports a port in use, its process and the fix, before changing anything', async () => {
     const holder = await listenOn(here.portBase + 1);
     const result = await here.install([]);
     await holder.release();
@@ -80,7 +80,7 @@ describe.skipIf(because(noRoot))('install.sh', () => {
     expect(readdirSync(here.root)).toEqual([]);
   });
 
-  it('refuses an etcd that is too old, before it changes anything', async () => {
+  it('rejects an outdated etcd before changing anything', async () => {
     const folder = mkdtempSync(join(tmpdir(), 'skep-old-etcd-'));
     writeFileSync(join(folder, 'etcd'), '#!/bin/sh\necho "etcd Version: 3.3.25"\n', { mode: 0o755 });
     const path = here.env['PATH'];
@@ -93,7 +93,7 @@ describe.skipIf(because(noRoot))('install.sh', () => {
     expect(readdirSync(here.root)).toEqual([]);
   });
 
-  it('says with --dry-run what it would do, and does nothing', async () => {
+  it('--dry-run prints the planned changes without making them', async () => {
     const result = await here.install(['--dry-run', '--demo']);
     expect(result.code, result.stderr).toBe(0);
     expect(result.stdout).toContain(`would write ${here.root}/etc/skep/agent.yaml`);
@@ -101,7 +101,7 @@ describe.skipIf(because(noRoot))('install.sh', () => {
     expect(readdirSync(here.root)).toEqual([]);
   });
 
-  it('waits for nobody: a second run beside the first is refused', async () => {
+  it('rejects a concurrent run', async () => {
     const release = await holdLock(here.root);
     const result = await here.install([]);
     await release();
@@ -109,7 +109,7 @@ describe.skipIf(because(noRoot))('install.sh', () => {
     expect(result.stderr).toContain('another install.sh is running');
   });
 
-  it('leaves nothing when the agent of a first set-up does not start', async () => {
+  it('leaves nothing behind if the agent fails to start on first install', async () => {
     const broken = other();
     breakProgram(broken, "process.argv.includes('agent')");
     const result = await here.install([], join(broken, 'install.sh'));
@@ -120,7 +120,7 @@ describe.skipIf(because(noRoot))('install.sh', () => {
     expect(here.processes()).toEqual([]);
   });
 
-  longTest('leaves nothing when it is interrupted', async () => {
+  longTest('leaves nothing behind when interrupted', async () => {
     const ended = await here.signalAt('==> 8/8', 'SIGINT', []);
     expect(ended.code).toBe(130);
     expect(ended.stderr).toContain('interrupted in step 8/8');
@@ -128,7 +128,7 @@ describe.skipIf(because(noRoot))('install.sh', () => {
     expect(here.processes()).toEqual([]);
   });
 
-  it('goes on from what a killed run left, and runs the demo', async () => {
+  it('resumes after a killed run and runs the demo', async () => {
     const killed = await here.signalAt('==> 5/10', 'SIGKILL', ['--demo']);
     expect(killed.killedBy).toBe('SIGKILL');
     expect(here.release()).not.toBe('');
@@ -147,7 +147,7 @@ describe.skipIf(because(noRoot))('install.sh', () => {
     expect({ pid: here.agentPid(), containers: await here.containers(), files: files() }).toEqual(before);
   });
 
-  longTest('takes back a program that cannot be built, without a pause of the one that runs', async () => {
+  longTest('rolls back a broken program without interrupting the running agent', async () => {
     const broken = other();
     breakProgram(broken, 'true');
     const before = { pid: here.agentPid(), release: here.release() };
@@ -158,7 +158,7 @@ describe.skipIf(because(noRoot))('install.sh', () => {
     expect({ pid: here.agentPid(), release: here.release() }).toEqual(before);
   });
 
-  it('goes go back to the previous release when the new agent does not start', async () => {
+  it('rolls back to the previous release if the new agent does not start', async () => {
     const broken = other();
     breakProgram(broken, "process.argv.includes('agent')");
     const before = { containers: await here.containers(), release: here.release() };
@@ -166,7 +166,7 @@ describe.skipIf(because(noRoot))('install.sh', () => {
     expect(result.code).toBe(9);
     expect(result.stderr).toContain('the agent exited');
     expect(result.stderr).toContain(`${before.release} is active again`);
-    // What ended was told of its restart, and ended only when its cell was known to stay, or nobody answered.
+    // The old agent announced its restart, and stopped only after extending its presence or failing to.
     const log = readFileSync(join(here.root, 'var/log/skep/agent.log'), 'utf8');
     const told =
       /agent\.restart_announced[^]*?"presence\.(?:registered|not_prolonged)[^]*?"agent\.stopped/.exec(log);
@@ -175,7 +175,7 @@ describe.skipIf(because(noRoot))('install.sh', () => {
     expect({ containers: await here.containers(), release: here.release() }).toEqual(before);
   });
 
-  it('upgrades: containers run on, edited settings stay', async () => {
+  it('an upgrade keeps containers running and preserves edited settings', async () => {
     const next = other();
     appendFileSync(join(next, 'src/cli/main.ts'), '// another release\n');
     appendFileSync(join(next, 'packaging/agent.yaml'), '# another template\n');
@@ -193,7 +193,7 @@ describe.skipIf(because(noRoot))('install.sh', () => {
     expect((await here.install([], join(next, 'install.sh'))).stdout).toContain('Nothing to do');
   });
 
-  longTest('runs the same LRPs again when it is set up after a removal that kept the data', async () => {
+  longTest('restores the LRPs when reinstalled after an uninstall that kept the data', async () => {
     const removed = await here.install(['--uninstall', '--yes']);
     expect(removed.code, removed.stdout + removed.stderr).toBe(0);
     expect(await here.containers()).toEqual([]);
@@ -203,7 +203,7 @@ describe.skipIf(because(noRoot))('install.sh', () => {
     expect(await pages()).toEqual(['Hello from hello/0', 'Hello from hello/1', 'Hello from hello/2']);
   });
 
-  it('takes everything away', async () => {
+  it('--uninstall --purge removes everything', async () => {
     expect((await here.containers()).length).toBe(3);
     const unasked = await here.install(['--uninstall', '--purge']);
     expect(unasked).toMatchObject({ code: 10 });
@@ -218,7 +218,7 @@ describe.skipIf(because(noRoot))('install.sh', () => {
   });
 });
 
-/** What each instance of hello answers, without the guid. */
+/** Returns each hello instance's response, without the GUID. */
 async function pages(): Promise<string[]> {
   const { stdout } = await here.skep('ps', 'hello');
   const addresses = stdout.match(/127\.[\d.]+:\d+/g) ?? [];
@@ -231,7 +231,7 @@ async function pages(): Promise<string[]> {
   return texts.sort();
 }
 
-/** Every file that a second run could have written, with when it was. */
+/** Lists the files that a second run could have written, with their mtimes. */
 function files(): string[] {
   const list = execFileSync('find', [here.root, '-type', 'f', '-printf', '%p %T@\n'], { encoding: 'utf8' });
   return list

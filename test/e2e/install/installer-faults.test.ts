@@ -1,8 +1,8 @@
 /**
- * install.sh ended by kill -9 before any of its deeds, on a bare host and on one with a release: what ran before runs
- * on, or nothing does; the next run goes on to the same end as one that was never disturbed; and when the next run
- * fails too, all is as before the first. Kills at the last deed of each step, shared out among the tests;
- * SKEP_FAULTS=all: at every deed in each of them (some minutes).
+ * Kills install.sh with kill -9 between operations, on a bare host and during an upgrade. The old release, if any, must
+ * keep running, the next run must reach the normal result, and a failed next run must restore the original state.
+ * The tests share out the last operation of each step. SKEP_FAULTS=all kills at every operation in every test, which
+ * takes minutes.
  */
 
 import { execFileSync, spawn, spawnSync } from 'node:child_process';
@@ -26,7 +26,7 @@ import { type InstallerSpy, shellReleases, spyOnInstaller } from '../../kit/inst
 import { longTest } from '../../kit/long-run.ts';
 import { because, noRoot } from '../../kit/skips.ts';
 
-/** The steps that do anything, on a bare host and in an upgrade. */
+/** The steps that perform operations, both on a bare host and in an upgrade. */
 const steps = [1, 2, 4, 5, 6, 7, 8];
 const isWhole = process.env['SKEP_FAULTS'] === 'all';
 
@@ -40,7 +40,7 @@ interface Ended {
   readonly said: string;
 }
 
-/** Runs a release file; it is killed before that deed. */
+/** Runs a release file, killing it before operation number `killAt`. */
 async function install(file: string, killAt?: number, flags: readonly string[] = []): Promise<Ended> {
   const env = { ...here.env, ...watched.reset(killAt), PATH: `${watched.path}:${here.env['PATH']}` };
   const command = 'DEEDS_GROUP=$$ exec sh "$@"';
@@ -57,7 +57,9 @@ async function install(file: string, killAt?: number, flags: readonly string[] =
   return { code, said };
 }
 
-/** Whether an agent that a killed run began does not serve yet. Until then, its forks look like a second agent. */
+/**
+ * Whether an agent launched by a killed run is still starting. Until it is ready, its forks look like a second agent.
+ */
 function isStarting(): boolean {
   const pidFile = join(here.root, 'run/skep/agent.pid');
   if (!existsSync(pidFile)) return false;
@@ -67,7 +69,7 @@ function isStarting(): boolean {
     const isServing = existsSync(serving) && Number(readFileSync(serving, 'utf8')) === here.agentPid();
     return words.includes(here.root) && !isServing;
   } catch {
-    // It has ended.
+    // The process has exited.
     return false;
   }
 }
@@ -77,7 +79,7 @@ async function installed(file: string): Promise<void> {
   expect(code, said).toBe(0);
 }
 
-/** The version that is in use: of the link, and of the agent that runs; undefined when there is none. */
+/** Returns the versions of the `current` symlink and of the running agent, each undefined if there is none. */
 function inUse(): { readonly link: string | undefined; readonly agent: string | undefined } {
   const current = join(here.root, 'opt/skep/current');
   const link = existsSync(current) ? basename(readlinkSync(current)) : undefined;
@@ -87,7 +89,7 @@ function inUse(): { readonly link: string | undefined; readonly agent: string | 
   return { link, agent: agent?.split('/').at(-2) };
 }
 
-/** Everything below the root that a run is responsible for, with what is in it. */
+/** Lists every installer-managed path under the root, with its contents. */
 function tree(): string[] {
   const paths = readdirSync(here.root, { recursive: true, encoding: 'utf8' });
   return paths
@@ -102,14 +104,15 @@ function tree(): string[] {
 }
 
 /**
- * Where a run is killed: deeds of the run before, counted from 1.
- * @param share the steps that are this test's, unless all are
+ * Returns the kill points, as 1-based indexes into the previous run's operations.
+ * @param share the steps this test covers, unless SKEP_FAULTS=all
  */
 function points(share: readonly number[]): number[] {
   const done = watched.done();
-  // 0 is before the first step. Step 2 asks for Docker only, and 3 has nothing to do: the release brings an etcd.
+  // 0 means before the first step. Step 2 only checks for Docker, and step 3 does nothing because the release includes
+  // etcd.
   expect([...new Set(done.map(({ step }) => step))]).toEqual([0, ...steps]);
-  // The first step leaves nothing, but while it looks whether a folder can be written.
+  // The first step can only leave something behind while it tests whether a directory is writable.
   const probing = done.findIndex(
     ({ command }, at) => command === 'rmdir' && done[at - 1]?.command === 'mkdir',
   );
@@ -120,20 +123,20 @@ function points(share: readonly number[]): number[] {
   });
 }
 
-/** A whole release: everything that its own list of sums names is there. */
+/** Checks that every file in the release's checksum list exists. */
 function expectWhole(release: string): void {
   const at = join(here.root, 'var/lib/skep/releases', release);
   const names = readFileSync(join(at, 'SHA256SUMS'), 'utf8').split('\n').filter(Boolean);
   for (const line of names) expect(existsSync(join(at, line.slice(66)))).toBe(true);
 }
 
-/** The script holds its lock on /var/lib, so every host has one. */
+/** Empties the host except for /var/lib, which the script locks. */
 function bare(): void {
   for (const name of readdirSync(here.root)) rmSync(join(here.root, name), { recursive: true });
   mkdirSync(join(here.root, 'var/lib'), { recursive: true });
 }
 
-/** As bare as at first. */
+/** Kills the agent and resets the host to its bare state. */
 async function removed(): Promise<void> {
   if (inUse().agent !== undefined) process.kill(here.agentPid(), 'SIGKILL');
   await expect.poll(() => here.processes()).toEqual([]);
@@ -159,14 +162,14 @@ afterAll(async () => {
   rmSync(folder, { recursive: true, force: true });
 });
 
-/** Of one test: with every deed it is some hundred runs. */
+/** Per-test timeout. Killing at every operation takes a few hundred runs. */
 const deadlineMs = isWhole ? 3_600_000 : 400_000;
 
 describe.skipIf(because(noRoot))('install.sh killed with kill -9', { timeout: deadlineMs }, () => {
-  // One that fails leaves its host in the middle of something.
+  // A failed test leaves the host in an intermediate state.
   beforeEach(removed);
 
-  it('on a bare host: the next run sets up the same as one that nobody disturbed', async () => {
+  it('on a bare host, the next run gives the same result as an uninterrupted one', async () => {
     await installed(files.old);
     const [whole, kills] = [tree(), points([1, 5, 8])];
     await removed();
@@ -180,68 +183,71 @@ describe.skipIf(because(noRoot))('install.sh killed with kill -9', { timeout: de
     }
   });
 
-  longTest('on a bare host, and the next run fails: nothing is left, or what answers already', async () => {
-    await installed(files.old);
-    const [kills, { link }] = [points([4, 6, 7]), inUse()];
-    await removed();
-    for (const at of kills) {
-      await install(files.old, at);
-      const isUp = inUse().agent !== undefined;
-      const { code, said } = await install(files.broken);
-      expect(code, said).toBe(9);
-      if (isUp) {
-        expect(inUse(), `killed at ${at}`).toEqual({ link, agent: link });
-        await removed();
-      } else {
-        expect(inUse(), `killed at ${at}`).toEqual({ link: undefined, agent: undefined });
-        expect(tree(), `killed at ${at}\n${said}`).toEqual(['var', 'var/lib']);
-      }
-    }
-  });
-
-  longTest('on a host with a release: that one runs on, and the next run upgrades it', async () => {
-    await installed(files.old);
-    await installed(files.next);
-    const [whole, kills] = [tree(), points([2, 4, 6, 7])];
-    for (const at of kills) {
-      await removed();
-      await installed(files.old);
-      const before = inUse();
-      await install(files.next, at);
-      const { link, agent } = inUse();
-      expectWhole(link ?? '');
-      // From the switch on it is being replaced; until then nothing has happened to it.
-      if (link === before.link) expect(agent).toBe(before.agent);
-      await installed(files.next);
-      expect(tree(), `killed at ${at}`).toEqual(whole);
-      expect(inUse().agent).toBe(inUse().link);
-    }
-    await removed();
-  });
-
   longTest(
-    'on a host with a release, and the next run fails: that release runs, and all is as before',
+    'on a bare host, a failed next run leaves nothing unless the agent was already running',
     async () => {
       await installed(files.old);
-      const [before, whole] = [inUse(), tree()];
-      await installed(files.next);
-      const [kills, after] = [points([5, 8]), inUse()];
+      const [kills, { link }] = [points([4, 6, 7]), inUse()];
       await removed();
-      await installed(files.old);
       for (const at of kills) {
-        await install(files.next, at);
-        const isUp = inUse().agent === after.agent;
+        await install(files.old, at);
+        const isUp = inUse().agent !== undefined;
         const { code, said } = await install(files.broken);
         expect(code, said).toBe(9);
-        expect(inUse(), `killed at ${at}\n${said}`).toEqual(isUp ? after : before);
-        if (isUp) await installed(files.old);
-        else expect(tree(), `killed at ${at}\n${said}`).toEqual(whole);
+        if (isUp) {
+          expect(inUse(), `killed at ${at}`).toEqual({ link, agent: link });
+          await removed();
+        } else {
+          expect(inUse(), `killed at ${at}`).toEqual({ link: undefined, agent: undefined });
+          expect(tree(), `killed at ${at}\n${said}`).toEqual(['var', 'var/lib']);
+        }
       }
     },
   );
+
+  longTest(
+    'during an upgrade, the old release keeps running and the next run completes the upgrade',
+    async () => {
+      await installed(files.old);
+      await installed(files.next);
+      const [whole, kills] = [tree(), points([2, 4, 6, 7])];
+      for (const at of kills) {
+        await removed();
+        await installed(files.old);
+        const before = inUse();
+        await install(files.next, at);
+        const { link, agent } = inUse();
+        expectWhole(link ?? '');
+        // The old agent is untouched until the symlink is switched.
+        if (link === before.link) expect(agent).toBe(before.agent);
+        await installed(files.next);
+        expect(tree(), `killed at ${at}`).toEqual(whole);
+        expect(inUse().agent).toBe(inUse().link);
+      }
+      await removed();
+    },
+  );
+
+  longTest('during an upgrade, a failed next run restores the working release', async () => {
+    await installed(files.old);
+    const [before, whole] = [inUse(), tree()];
+    await installed(files.next);
+    const [kills, after] = [points([5, 8]), inUse()];
+    await removed();
+    await installed(files.old);
+    for (const at of kills) {
+      await install(files.next, at);
+      const isUp = inUse().agent === after.agent;
+      const { code, said } = await install(files.broken);
+      expect(code, said).toBe(9);
+      expect(inUse(), `killed at ${at}\n${said}`).toEqual(isUp ? after : before);
+      if (isUp) await installed(files.old);
+      else expect(tree(), `killed at ${at}\n${said}`).toEqual(whole);
+    }
+  });
 });
 
-/** Copies of a release file, each with one byte that is not as it was signed, and where that is. */
+/** Returns copies of a release file that each have one corrupted byte, with its location. */
 function damaged(file: string): [where: string, path: string][] {
   const bytes = readFileSync(file);
   const text = bytes.toString('latin1');
@@ -260,7 +266,8 @@ function damaged(file: string): [where: string, path: string][] {
     at,
     bytes[at] === 0x37 ? 0x38 : 0x37,
   ]);
-  // 64 bytes end in a character of which two bits count: the next one of the alphabet decodes to the same bytes.
+  // Only two bits of a 64-byte signature's last base64 character matter, so the next character in the alphabet decodes
+  // to the same bytes.
   const last = text.indexOf('==\n', text.indexOf('\n#signature ')) - 1;
   expect('AQgw', 'the last character of the signature').toContain(text[last]);
   spoiled.push(['bits of #signature that mean nothing', last, (bytes[last] ?? 0) + 1]);
@@ -274,7 +281,7 @@ function damaged(file: string): [where: string, path: string][] {
 }
 
 describe.skipIf(because(noRoot))('install.sh on a host with a release', { timeout: deadlineMs }, () => {
-  it('refuses a file with one wrong byte, wherever it is, and one that is cut off', async () => {
+  it('rejects a truncated file, or one with a corrupted byte in any section', async () => {
     await installed(files.old);
     const [before, whole] = [inUse(), tree()];
     const cut = join(folder, 'cut.run');
@@ -288,14 +295,14 @@ describe.skipIf(because(noRoot))('install.sh on a host with a release', { timeou
     expect(tree()).toEqual(whole);
   });
 
-  it('that goes on from a killed run waits for somebody else who installs packages', async () => {
+  it("waits for another process's dpkg lock when resuming a killed run", async () => {
     await removed();
     await installed(files.old);
     const at = watched.done().findIndex(({ step }) => step === 7) + 1;
     await removed();
     expect((await install(files.old, at)).code).toBe(null);
     const asked = join(folder, 'dpkg-asked');
-    // Its lock is held at first; then nothing is left to do.
+    // The dpkg lock is held on the first attempt. After that, there is nothing to configure.
     const body = [
       '#!/bin/sh',
       'case "$*" in',
@@ -313,11 +320,11 @@ describe.skipIf(because(noRoot))('install.sh on a host with a release', { timeou
     }
   });
 
-  longTest('goes back when the disk fills up meanwhile, and upgrades when there is room again', async () => {
+  longTest('rolls back if the disk fills up, and upgrades once space is freed', async () => {
     await removed();
     const disk = join(here.root, 'var/lib');
     execFileSync('mount', ['-t', 'tmpfs', '-o', 'size=3m', 'tmpfs', disk]);
-    // It fills up after it was looked at.
+    // Stub df, as if the disk filled up after the free space check.
     writeFileSync(join(watched.path, 'df'), '#!/bin/sh\necho; echo x 9 1 9999999 1% /\n', { mode: 0o755 });
     try {
       await installed(files.old);
@@ -337,10 +344,10 @@ describe.skipIf(because(noRoot))('install.sh on a host with a release', { timeou
   });
 });
 
-describe.skipIf(because(noRoot))('what install.sh tells people to type', () => {
+describe.skipIf(because(noRoot))('commands suggested by install.sh', () => {
   beforeEach(removed);
 
-  it('names the file that was run, and after a removal one that is still there', async () => {
+  it('refer to the file that was run, or after an uninstall to one that still exists', async () => {
     expect((await install(files.old, undefined, ['--no-such'])).said).toContain(`See sh ${files.old} --help`);
     await installed(files.old);
     const release = join(here.root, 'opt/skep/current/install.sh');
@@ -353,8 +360,8 @@ describe.skipIf(because(noRoot))('what install.sh tells people to type', () => {
     expect(tree()).toEqual(['var', 'var/lib']);
   });
 
-  it('sends the user of a cell alone to a server, also to free the name of a host that goes', async () => {
-    // It has joined already: nobody has to answer.
+  it('on a cell-only host, refer to a server, including for freeing the name after uninstall', async () => {
+    // Mark the host as already joined, so no server is needed.
     mkdirSync(join(here.root, 'var/lib/skep/pki'), { recursive: true });
     writeFileSync(join(here.root, 'var/lib/skep/pki/host.json'), '{}');
     const flags = ['cell', '--join', '10.0.0.11:7400', '--name', 'b4'];
@@ -368,7 +375,7 @@ describe.skipIf(because(noRoot))('what install.sh tells people to type', () => {
     expect(gone.said).toContain('skep host forget b4');
   });
 
-  it('says nothing when its reader goes away after all is done', async () => {
+  it('cause no error if the output pipe closes after the install', async () => {
     const { path } = watched;
     const env = { ...here.env, ...watched.reset(undefined), PATH: `${path}:${here.env['PATH']}` };
     const command = 'sh "$1" | sed "/is installed/q"';
@@ -378,7 +385,7 @@ describe.skipIf(because(noRoot))('what install.sh tells people to type', () => {
   });
 });
 
-/** Leaves no byte free; what was said then. */
+/** Fills the disk and returns the resulting error output. */
 function fill(path: string): string {
   return spawnSync('sh', ['-c', 'head -c 100m /dev/zero >"$1"', 'sh', path], { encoding: 'utf8' }).stderr;
 }

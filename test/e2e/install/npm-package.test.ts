@@ -1,4 +1,4 @@
-/** The package that `npm pack` makes, installed outside of the checkout: `skep dev` from it, driven by its own command. */
+/** Tests the `npm pack` output, installed outside the checkout, by running `skep dev` and the CLI from it. */
 import { type ChildProcess, execFileSync, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import {
@@ -23,7 +23,7 @@ import { openTerminal } from '../../kit/tui/pty.ts';
 
 const folder = mkdtempSync(join(tmpdir(), 'skep-npm-'));
 const installed = join(folder, 'node_modules/skep');
-/** With the host's own Node, as whoever installs a package has it. */
+/** Use the host's own Node, as a user installing the package would. */
 const path = (process.env['PATH'] ?? '').split(':').filter((entry) => !entry.includes('node_modules'));
 const env = { ...process.env, PATH: path.join(':'), NO_COLOR: '1' };
 let dev: ChildProcess | undefined;
@@ -38,7 +38,7 @@ beforeAll(async () => {
   npm(copy, 'pack', '--pack-destination', folder);
   rmSync(copy, { recursive: true });
   const [archive = ''] = readdirSync(folder);
-  // What the package depends on is taken from the checkout: npm refuses other versions than the package names.
+  // Install the dependencies from the checkout. npm rejects versions that do not match the package's.
   const modules = join(checkout, 'node_modules');
   const own = [`node-linux-${process.arch}`, `@lydell/node-pty-linux-${process.arch}`];
   npm(folder, 'install', `./${archive}`, ...own.map((name) => join(modules, name)));
@@ -52,7 +52,7 @@ afterAll(async () => {
   rmSync(folder, { recursive: true, force: true });
 });
 
-it('has the program and its texts, and neither sources nor tests', () => {
+it('contains the program and its notices, but no sources or tests', () => {
   expect(readdirSync(installed).sort()).toEqual(['LICENSE', 'README.md', 'bin', 'dist', 'package.json']);
   expect(existsSync(join(installed, 'dist/install.sh'))).toBe(true);
   const notices = readFileSync(join(installed, 'dist/THIRD-PARTY-NOTICES.txt'), 'utf8');
@@ -61,8 +61,8 @@ it('has the program and its texts, and neither sources nor tests', () => {
 });
 
 /**
- * The nearest to a Mac that Linux offers: `uname` and Node say so, there is no /proc and no /sys, and npm has brought
- * no Node. The pseudo-terminals of Linux stand in for those of macOS.
+ * Simulates macOS on Linux: `uname` and Node report it, /proc and /sys are hidden, and npm has not installed Node.
+ * Linux pseudo-terminals stand in for those of macOS.
  */
 function macCommand(): [string, ...string[]] {
   const mac = join(folder, 'mac');
@@ -107,7 +107,7 @@ async function tryAsMac(port: number): Promise<void> {
   }
 }
 
-it('runs a cluster with containers, whatever Node the host has, and its client needs nothing of Linux', async () => {
+it("runs a cluster regardless of the host's Node, and its client works on simulated macOS", async () => {
   const skep = join(folder, 'node_modules/.bin/skep');
   const port = await portsInARow();
   dev = spawn(skep, ['dev', '--cells', '1', '--port', String(port)], { env, cwd: '/', stdio: 'pipe' });

@@ -1,4 +1,4 @@
-/** A release file as an operator uses it: refused when it is not right, set up, upgraded, killed, gone back from. */
+/** Tests a release file end to end: validation, install, upgrade, interruption and rollback. */
 
 import { execFileSync } from 'node:child_process';
 import { generateKeyPairSync } from 'node:crypto';
@@ -28,7 +28,7 @@ const current = (): string => basename(readlinkSync(join(here.root, 'opt/skep/cu
 const kept = (): string[] => readdirSync(join(here.root, 'var/lib/skep/releases')).sort();
 const left = (): string[] => readdirSync(here.root, { recursive: true, encoding: 'utf8' });
 
-/** @throws when the file is not refused, or anything was changed */
+/** @throws if the file is accepted or anything was changed */
 async function refusal(file: string, ...flags: string[]): Promise<string> {
   const result = await here.install(['--from-file', file, ...flags], releases.tiny('script.run'));
   expect(result.code, result.stdout + result.stderr).toBe(5);
@@ -49,7 +49,7 @@ describe.skipIf(because(noRoot))('a release file', () => {
     releases.remove();
   });
 
-  it('is plain POSIX sh in front, and says what it is', async () => {
+  it('starts with a POSIX sh script and reports its version', async () => {
     const script = join(releases.folder, 'front.sh');
     const text = readFileSync(first).subarray(0, 200_000).toString('latin1');
     writeFileSync(script, text.slice(0, text.indexOf('\nmain "$@"\n') + 11));
@@ -61,7 +61,7 @@ describe.skipIf(because(noRoot))('a release file', () => {
     expect(readFileSync(`${first}.sha256`, 'utf8')).toContain(basename(first));
   });
 
-  it('is refused, and nothing changed, when it is damaged, foreign or unsigned', async () => {
+  it('is rejected without changes if it is corrupt, unsigned or signed with another key', async () => {
     const other = generateKeyPairSync('ed25519').privateKey;
     const flip = (bytes: Buffer): Buffer => {
       bytes[bytes.length - 3] = 0;
@@ -79,7 +79,7 @@ describe.skipIf(because(noRoot))('a release file', () => {
     expect(await refusal(releases.tiny('u.run', { key: null }))).toContain('is not signed');
   });
 
-  it('tells everything that is wrong at once, and --allow-unsigned lets no bad signature through', async () => {
+  it('reports all errors at once, and --allow-unsigned does not accept a bad signature', async () => {
     const other = generateKeyPairSync('ed25519').privateKey;
     const file = releases.tiny('both.run', { arch: 'mips', key: other });
     const said = await refusal(file, '--allow-unsigned');
@@ -88,7 +88,7 @@ describe.skipIf(because(noRoot))('a release file', () => {
     expect(await refusal(releases.tiny('a.run', { arch: 'mips', key: null }))).toContain('is not signed');
   });
 
-  it('finds the newest for this processor in a folder, and says when there is none', async () => {
+  it('finds the newest release for this architecture in a directory, or reports that there is none', async () => {
     const empty = join(releases.folder, 'empty');
     mkdirSync(empty);
     const none = await here.install(['--offline', empty]);
@@ -99,7 +99,7 @@ describe.skipIf(because(noRoot))('a release file', () => {
     expect(left()).toEqual([]);
   });
 
-  it('takes a token from a file or standard input only', async () => {
+  it('accepts a token only from a file or standard input', async () => {
     expect((await here.install(['cell', '--join', '127.0.0.1:1', '--token', 'SKEP1-a-b'])).code).toBe(2);
     const bad = await here.install(['cell', '--join', '127.0.0.1:1', '--token-file', '/etc/hostname']);
     expect(bad.code).toBe(4);
@@ -107,7 +107,7 @@ describe.skipIf(because(noRoot))('a release file', () => {
     expect((await here.install(['cell'])).stderr).toContain('--join HOST:7400');
   });
 
-  it('leaves nothing when the disk is full, and says so', async () => {
+  it('reports a full disk and leaves nothing behind', async () => {
     const data = join(here.root, 'var/lib/skep');
     mkdirSync(data, { recursive: true });
     execFileSync('mount', ['-t', 'tmpfs', '-o', 'size=60m', 'tmpfs', data]);
@@ -115,7 +115,7 @@ describe.skipIf(because(noRoot))('a release file', () => {
       const unfit = await here.install([]);
       expect(unfit.code).toBe(4);
       expect(unfit.stderr).toMatch(/has \d+ MB free/);
-      // Another process fills the disk after it was looked at.
+      // Simulate the disk filling up after the free space check.
       const full = await withCommand('df', 'echo; echo x 9999999 1 9999999 1% /', () => here.install([]));
       expect(full.code, full.stdout + full.stderr).toBe(7);
       expect(full.stderr).toContain('disk');
@@ -127,7 +127,7 @@ describe.skipIf(because(noRoot))('a release file', () => {
     }
   });
 
-  it('sets everything up from one file, without a network', async () => {
+  it('installs everything offline from one file', async () => {
     const log = join(releases.folder, 'install.log');
     const result = await unshared(() => here.install(['--quiet', '--log', log]));
     expect(result.code, result.stdout + result.stderr).toBe(0);
@@ -137,13 +137,14 @@ describe.skipIf(because(noRoot))('a release file', () => {
     expect(here.processes().join('\n')).toContain('etcd --name=');
   });
 
-  it('killed in any phase of an upgrade leaves a release in use that works, and is gone on from', async () => {
+  it('leaves a working release if killed during an upgrade, and can resume', async () => {
     const [before] = kept();
     const pid = here.agentPid();
     for (const step of isLongRun ? [1, 4, 5, 6] : [4]) {
       const killed = await here.signalAt(`==> ${step}/8`, 'SIGKILL', [], second);
       expect(killed.killedBy).toBe('SIGKILL');
-      // Steps 5 and 6 take milliseconds: the signal may come after the switch. installer-faults.test.ts kills at deeds.
+      // Steps 5 and 6 take milliseconds, so the signal may arrive after the switch. installer-faults.test.ts kills at
+      // exact operations.
       expect(current()).toMatch(step < 5 ? `${before}` : new RegExp(`^${before}$|^0\\.1\\.2-`));
       expect(here.agentPid()).toBe(pid);
     }
@@ -156,7 +157,7 @@ describe.skipIf(because(noRoot))('a release file', () => {
     expect((await here.skep('version')).stdout).toContain('server  0.1.2');
   });
 
-  it('goes back on demand, and says when there is nothing to go back to', async () => {
+  it('rolls back on request, and reports if there is no earlier release', async () => {
     const settings = join(here.root, 'etc/skep/agent.yaml');
     appendFileSync(settings, 'logLevel: warn\n');
     const installed = join(here.root, 'opt/skep/current/install.sh');
@@ -169,7 +170,7 @@ describe.skipIf(because(noRoot))('a release file', () => {
     expect(again.stderr).toContain('cannot roll back from 0.1.1-');
   });
 
-  it('goes away by the script that it brought', async () => {
+  it('uninstalls with its own bundled script', async () => {
     const copy = join(releases.folder, 'uninstall.sh');
     execFileSync('cp', [join(here.root, 'opt/skep/current/install.sh'), copy]);
     const result = await here.install(['--uninstall', '--purge', '--yes'], copy);
@@ -178,7 +179,7 @@ describe.skipIf(because(noRoot))('a release file', () => {
     expect(here.processes()).toEqual([]);
   });
 
-  it('is also the command alone, for an operator of another host', async () => {
+  it('can install only the CLI', async () => {
     const result = await here.install(['cli'], releases.small('1.0.1'));
     expect(result.code, result.stdout + result.stderr).toBe(0);
     expect((await here.skep('--version')).stdout).toBe('1.0.1\n');
@@ -186,7 +187,7 @@ describe.skipIf(because(noRoot))('a release file', () => {
     expect(here.processes()).toEqual([]);
   });
 
-  it('keeps the role and three releases, and goes down as it goes up', async () => {
+  it('keeps the role and three releases, and supports downgrades', async () => {
     for (const version of ['1.0.2', '1.0.3', '1.0.4', '1.0.1']) {
       const result = await here.install([], releases.small(version));
       expect(result.code, result.stdout + result.stderr).toBe(0);
@@ -197,7 +198,7 @@ describe.skipIf(because(noRoot))('a release file', () => {
   });
 });
 
-/** With a command of that name before all others on PATH. */
+/** Runs `task` with a stub command first on the PATH. */
 async function withCommand<T>(name: string, body: string, task: () => Promise<T>): Promise<T> {
   const folder = join(releases.folder, `with-${name}`);
   mkdirSync(folder);
@@ -211,7 +212,7 @@ async function withCommand<T>(name: string, body: string, task: () => Promise<T>
   }
 }
 
-/** Whoever asks for a package or a download is refused. */
+/** Runs `task` with apt-get and npm stubbed to fail. */
 async function unshared<T>(task: () => Promise<T>): Promise<T> {
   return await withCommand('apt-get', 'exit 1', () => withCommand('npm', 'exit 1', task));
 }

@@ -1,6 +1,6 @@
 /**
- * skep upgrade over a cluster that was set up from release files: three servers that run containers, versions N and N+1
- * together, the leader last. No container is started anew by any of it.
+ * Tests `skep upgrade` on three servers installed from release files: versions N and N+1 coexist, the leader goes last,
+ * and no container restarts.
  */
 
 import { generateKeyPairSync } from 'node:crypto';
@@ -38,7 +38,7 @@ async function leader(): Promise<string> {
   return (JSON.parse(stdout) as { leader: { server: string } }).leader.server;
 }
 
-/** `ID STARTED` of every container, once so many run. */
+/** Waits until `count` containers are running, and returns their IDs and start times. */
 async function containers(count: number): Promise<string[]> {
   return eventually(`${count} containers run`, async () => {
     const ids = await server.containers();
@@ -50,7 +50,7 @@ async function containers(count: number): Promise<string[]> {
   });
 }
 
-/** What the command says of each host: all of what ran there ran on. */
+/** Checks that the output reports every instance on each host as still running. */
 function expectAllRanOn({ stderr }: CliResult, hostCount: number): void {
   const told = [...stderr.matchAll(/ is healthy; (\d+) of (\d+) instances? kept running/g)];
   expect(told, stderr).toHaveLength(hostCount);
@@ -97,7 +97,7 @@ describe.skipIf(because(noRoot))('skep upgrade', () => {
     releases.remove();
   });
 
-  it('is not begun on a host that could not join: install.sh says why, and changes nothing', async () => {
+  it('install.sh explains why a host cannot join, and changes nothing', async () => {
     const stranger = await installation(second);
     made.unshift(stranger);
     const token = join(releases.folder, 'token');
@@ -128,7 +128,7 @@ describe.skipIf(because(noRoot))('skep upgrade', () => {
     expect(good.code, good.stderr).toBe(0);
   });
 
-  it('refuses what is no release file, and a version that is two', async () => {
+  it('rejects a non-release file and files with different versions', async () => {
     const none = await server.skep('upgrade', '/etc/hostname');
     expect(none).toMatchObject({ code: 2 });
     expect(none.stderr).toContain('this is not a release file');
@@ -137,14 +137,14 @@ describe.skipIf(because(noRoot))('skep upgrade', () => {
     );
   });
 
-  longTest('looks first: --check changes nothing', async () => {
+  longTest('--check changes nothing', async () => {
     const result = await server.skep('upgrade', second, '--check');
     expect(result.code, result.stdout + result.stderr).toBe(0);
     expect(result.stdout).toBe('Ready to upgrade: 3 hosts.\n');
     expect(await hosts()).toEqual(['one 0.1.1', 'three 0.1.1', 'two 0.1.1']);
   });
 
-  it('stops at the first host that refuses the file, which runs on as before', async () => {
+  it('stops at the first host that rejects the file, leaving all hosts unchanged', async () => {
     const forged = releases.tiny('forged.run', { key: generateKeyPairSync('ed25519').privateKey });
     const result = await server.skep('upgrade', forged, '--yes');
     expect(result.code).toBe(4);
@@ -154,7 +154,7 @@ describe.skipIf(because(noRoot))('skep upgrade', () => {
     expect(await hosts()).toEqual(['one 0.1.1', 'three 0.1.1', 'two 0.1.1']);
   });
 
-  it('upgrades one server of three, and N works with N+1; the rest follows, the leader last; containers run on', async () => {
+  it('runs with mixed versions, then upgrades the rest with the leader last and no container restarts', async () => {
     const alone = await other.install([], second);
     expect(alone.code, alone.stdout + alone.stderr).toBe(0);
     await expect.poll(hosts).toEqual(['one 0.1.1', 'three 0.1.1', 'two 0.1.2']);
@@ -174,7 +174,7 @@ describe.skipIf(because(noRoot))('skep upgrade', () => {
   }, 600_000);
 
   longTest(
-    'takes all of it back, the leader last, and containers run on',
+    'rolls back every host, with the leader last and no container restarts',
     async () => {
       const before = await containers(6);
       const last = await leader();

@@ -1,6 +1,6 @@
 /**
- * A mesh on three hosts with wireguard-go: h1 is the server, h2 a cell without an endpoint, and h3 tries to join in
- * wrong ways. Each test goes on where the one before has ended.
+ * A wireguard-go mesh of three hosts: h1 is the server, h2 is a cell without an endpoint, and h3 makes invalid join
+ * attempts. Each test builds on the previous one.
  */
 import { afterAll, beforeAll, expect, onTestFailed, test } from 'vitest';
 import { readBackup, verifyBackup } from '../../../src/store/backup-file.ts';
@@ -65,7 +65,7 @@ hostTest('hosts get addresses, and a service crosses the tunnel', async () => {
   const visitor = { guid: 'visitor', domain: 'shop', everyCell: true, ...idler };
   await net.api().call('desireLrp', { body: visitor }, limits());
   await untilServed();
-  // Each host repeats its sync all day.
+  // Hosts sync constantly, so these requests must not be logged.
   expect(await rig.must('h1', 'cat /var/log/agent.log')).not.toContain('/v1/mesh/sync');
 });
 
@@ -77,7 +77,7 @@ hostTest('a packet from outside with a source in the mesh reaches nothing', asyn
     nft 'add table ip seen; add chain ip seen in { type filter hook input priority 0; }
       add rule ip seen in ip saddr 198.18.0.1 ${count}; add rule ip seen in ip saddr 10.77.0.13 ${count}'`,
   );
-  // The honest packet comes second, and shows that the forged one has had its chance.
+  // Send a legitimate packet second. Its arrival shows that the forged one had time to arrive.
   await rig.must(
     'h3',
     `ip address add 198.18.0.1/32 dev lo

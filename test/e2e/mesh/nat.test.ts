@@ -8,7 +8,7 @@ const rig = meshRig();
 afterAll(() => rig.run(['down']));
 
 longTest(
-  'hosts behind NAT take a relay, another one when it dies, and the direct path when there is one',
+  'hosts behind NAT use a relay, fail over to another and switch to a direct path when possible',
   async () => {
     const hosts = ['h1', 'h2', 'h3', 'h4'];
     const net = await meshHosts(rig, { count: 4, hosts, endpoints: ['h1', 'h2'], internet: true });
@@ -26,14 +26,14 @@ longTest(
     };
     await untilPath('h1');
 
-    // The relay is the only server too, so nobody can tell the two what to do.
+    // The relay is also the only server, so the two hosts must fail over on their own.
     await rig.run(['kill', 'h1']);
     await untilPath('h2');
     await rig.run(['start', 'h1']);
     await net.settled();
     await untilPath('h2');
 
-    // Without their agents, the two keep their paths. The relay must not answer for the dead one.
+    // Paths keep working without an agent. The relay must not respond on behalf of a dead host.
     const dead = await net.addressOf('h4');
     await net.signalAgent('h3', 'KILL');
     expect(await net.reaches('h3', dead)).toBe(true);

@@ -1,6 +1,6 @@
 /**
- * Three servers that listen only on IPv6: hosts join with TLS, and what runs there is reached, read and entered. Then a
- * server is lost. Real agents, real etcd, real Docker.
+ * Tests three IPv6-only servers with real agents, etcd and Docker: joining over TLS, ports, logs, exec and losing a
+ * server.
  */
 import { join } from 'node:path';
 import { afterAll, afterEach, beforeAll, expect, test } from 'vitest';
@@ -41,7 +41,7 @@ test('hosts join with tokens', async () => {
   expect(await knock(cluster.ports.api, {})).toBe('ECONNREFUSED');
 });
 
-test('what runs there is reached, read and entered', async () => {
+test('ports, logs and exec work over IPv6', async () => {
   const program = ['--', 'sh', '-c', 'echo alive; exec httpd -f -p 80 -h /etc'];
   await done(
     'run',
@@ -68,7 +68,7 @@ test('what runs there is reached, read and entered', async () => {
   expect(await done('exec', 'web/2', '--', 'echo', 'inside')).toContain('inside');
 });
 
-test('a person with a context goes on when a server is lost', async () => {
+test("a user's context keeps working when a server is lost", async () => {
   const file = join(cluster.folder, 'olga.json');
   await done('user', 'add', 'olga', '--role', 'operator', '--file', file);
   await done('ctx', 'add', file, '--name', 'olga');

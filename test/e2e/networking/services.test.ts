@@ -1,6 +1,6 @@
 /**
- * Names, addresses and ports of services on three hosts, as containers, hosts and a machine outside of the cluster meet
- * them. Each test goes on where the one before has ended. test/reliability has the long rounds of this.
+ * Tests service names, addresses and ports on three hosts, from containers, hosts and an external machine. Each test
+ * builds on the previous one. test/reliability has longer versions.
  */
 import { spawnSync } from 'node:child_process';
 import { cpSync } from 'node:fs';
@@ -24,12 +24,12 @@ const hostTest = test.skipIf(because(reason));
 const hosts = ['h1', 'h2', 'h3'] as const;
 const noMusl =
   spawnSync('sh', ['-c', 'command -v musl-gcc']).status === 0 ? undefined : 'musl-gcc is not installed';
-/** What musl says of a name that does not exist. */
+/** musl's error message for an unknown name. */
 const unknown = 'Name does not resolve';
 let net: NetworkHosts;
-/** An address of the machine outside that port 8081 is open to. */
+/** An address of the external machine that is allowed to reach port 8081. */
 let guest: string;
-/** What a web server answers: the index of its instance. */
+/** Matches a web server's response, which is its instance index. */
 const index = expect.stringMatching(/^\d$/);
 const never = new AbortController().signal;
 const limits = { signal: never, deadlineMs: 20_000 };
@@ -74,7 +74,7 @@ async function runs(guid: string, count: number): Promise<void> {
   });
 }
 
-/** Asks each `HOST:PORT` over HTTP, one after the other. Returns what was answered, '' for nothing. */
+/** Sends an HTTP request to each `HOST:PORT` in turn and returns the responses, with '' for no response. */
 async function answers(spot: NetworkEndpoint, ...targets: string[]): Promise<string[]> {
   const ask = `printf 'GET / HTTP/1.0\\r\\n\\r\\n' | busybox timeout 5 busybox nc -w 3`;
   const said = await net.at(
@@ -88,7 +88,7 @@ async function answers(spot: NetworkEndpoint, ...targets: string[]): Promise<str
   return lines.map((line) => line.slice(1));
 }
 
-/** The host of the only instance of db, and each way to it. */
+/** The host of db's only instance, and each address it can be reached at. */
 interface Database {
   readonly host: string;
   readonly address: string;
@@ -136,8 +136,8 @@ hostTest('a service is reached by name from every host, also by itself', async (
   }
 });
 
-// The other tests ask with glibc.
-test.skipIf(because(reason ?? noMusl))('programs that were built with musl find the names', async () => {
+// The other tests resolve names with glibc.
+test.skipIf(because(reason ?? noMusl))('programs built with musl resolve service names', async () => {
   const { address } = await database();
   const [service] = address.split(':');
   const [visitor] = (await instances('visitor')).filter(({ cellId }) => cellId === 'h1');
@@ -181,7 +181,7 @@ hostTest('a published port answers on every host, for whom it may', async () => 
   }
 });
 
-/** Only what must be refused: the same ways are open to those who may, which the tests before show. */
+/** Returns the targets that must be blocked. Earlier tests show that authorized clients can reach them. */
 async function closedTargets(): Promise<{ db: Database; fromOutside: string[]; fromStranger: string[] }> {
   const db = await database();
   const shut = `${net.rig.addressOf('h2')}:8081`;
@@ -239,7 +239,7 @@ hostTest('the doctor and `why URL` name a port at which no packet arrives', asyn
   expect(await portChecks()).toEqual(Array(4).fill(expect.stringMatching(/^ok .* reachable on/)));
   expect((await net.skep(['why', 'http://web.test/'])).stdout).toContain('h2 can reach TCP port 80 on h1');
 
-  // In front of Skep's rules, as a provider's firewall is. A reset looks like a port without a listener.
+  // Block traffic ahead of Skep's rules, like a provider's firewall. A reset looks like a closed port.
   const block = (host: string, ...rules: string[]) =>
     net.rig.must(
       host,
@@ -264,7 +264,7 @@ hostTest('another application on the same host gets in after a restart of Docker
   });
 });
 
-// It comes before the firewall is flushed, because Docker can publish no port after that.
+// This test must precede the firewall flush, after which Docker cannot publish ports.
 hostTest('applications on a shared network reach each other there, and nothing else', async () => {
   const on = (host: string) => ({ placement: { constraints: [`node.hostname == ${host}`] } });
   const networks = [{ name: 'Proxy_net' }];
@@ -282,7 +282,7 @@ hostTest('applications on a shared network reach each other there, and nothing e
       ...web,
       networks: [{ name: 'Proxy_net', aliases: ['news'] }],
       service: { name: 'app', nameInstances: true, dnsrr: true },
-      // It asks for itself before it is ready.
+      // The health check connects to the service's own name before it is ready.
       extraHosts: [{ name: 'app', address: 'self' }],
       healthcheck: { test: ['CMD-SHELL', 'wget -q -O /dev/null http://app/'], intervalMs: 500, retries: 60 },
     },
@@ -319,7 +319,7 @@ hostTest('applications on a shared network reach each other there, and nothing e
     const all = await answers(gate, 'blog_app:80', 'news.:80', '1.news:80', 'gate_host:8099');
     expect(all).toEqual([index, index, '1', '0']);
   });
-  // Its own `app` has no ports, and `db` is not on the network.
+  // The gate application's own `app` has no ports, and `db` is not on the shared network.
   expect(await answers(gate, 'app:80', 'db:80', 'db.blog.skep.internal:80')).toEqual(['', '', '']);
   expect(await answers({ host: 'h1', in: 'stranger' }, 'news:80', `${full}:80`)).toEqual(['', '']);
   const found = await net.at(gate, `nslookup -type=a tasks.${full}; nslookup -type=a ${full}`);
@@ -338,7 +338,7 @@ hostTest('nobody else gets in', async () => {
   const { db, fromOutside, fromStranger } = await closedTargets();
   expect(await answers({ host: 'h1', in: 'friend' }, db.address)).toEqual(['0']);
   for (const host of hosts) {
-    // Somebody on the network routes the range to a host.
+    // Simulate a machine on the network that routes the service range to a host.
     await net.rig.must('client', `ip route replace 198.19.0.0/16 via ${net.rig.addressOf(host)}`);
     expect(await answers('client', ...fromOutside)).toEqual(fromOutside.map(() => ''));
     expect(await answers({ host, in: 'stranger' }, ...fromStranger)).toEqual(fromStranger.map(() => ''));
@@ -429,7 +429,7 @@ hostTest('a host that loses its power takes no new connection with it', async ()
     });
   }, ['h1', 'h2']);
   for (const report of reports) {
-    // What was with an instance there is lost with it.
+    // Connections already open to an instance on the lost host are expected to fail.
     const refused = report.failed.filter(({ isConnected }) => !isConnected);
     expect(refused, told(report)).toEqual([]);
   }

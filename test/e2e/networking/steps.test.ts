@@ -1,4 +1,4 @@
-/** Downloads, set-ups and uploads from the command line, on two hosts with names and network rules. */
+/** Tests downloads, setup steps and uploads from the CLI, on two hosts with service DNS and network rules. */
 import { expect } from 'vitest';
 import { testImage } from '../../kit/e2e-cluster.ts';
 import { longTest } from '../../kit/long-run.ts';
@@ -7,7 +7,7 @@ import { eventually } from '../../kit/wait.ts';
 
 const on = (host: string) => ['--constraint', `node.hostname == ${host}`];
 
-/** It serves two versions of a program, takes uploads, and redirects to whatever the query names. */
+/** Serves two versions of a program, accepts uploads, and redirects to the host in the query string. */
 const fileServer = `cd /www; mkdir cgi-bin
 for v in 1 2; do echo "echo version $v; exec sleep 1000" >run.sh; tar czf $v.tgz run.sh; done
 printf '#!/bin/sh\\necho "got $(head -c $CONTENT_LENGTH)" >/www/got; echo\\n' >cgi-bin/up
@@ -99,7 +99,7 @@ async function updatesAndUploads(net: NetworkHosts): Promise<void> {
 }
 
 longTest(
-  'a program runs from an archive that only its application reaches, and its set-up outlives a killed agent',
+  'runs a program from an archive that only its application can reach, and setup survives a killed agent',
   async () => {
     const net = await networkHosts({ servers: 1, count: 2 });
     try {

@@ -1,4 +1,4 @@
-/** `skep host rm --no-uninstall` with real agents, etcd and Docker. Row 102 has the part with ssh. */
+/** Tests `skep host rm --no-uninstall` with real agents, etcd and Docker. Reliability row 102 covers the SSH part. */
 import { expect, onTestFinished } from 'vitest';
 import type { Servers } from '../../../src/api/auth/server-shapes.ts';
 import { testImage } from '../../kit/e2e-cluster.ts';
@@ -7,7 +7,7 @@ import { tlsCluster } from '../../kit/tls-cluster.ts';
 import { eventually } from '../../kit/wait.ts';
 
 longTest(
-  'a server that still runs is removed, and then a dead one',
+  'removes a running server, then a dead one',
   async () => {
     const cluster = await tlsCluster();
     onTestFinished(() => cluster.close(), 120_000);

@@ -1,11 +1,11 @@
-/** The agent of the last server ends, although its connection to a dead server neither opens nor fails. */
+/** The last server's agent must exit even if its connection to a dead server hangs. */
 import { once } from 'node:events';
 import { createServer, type Socket } from 'node:net';
 import { expect, onTestFinished, test } from 'vitest';
 import { tlsCluster } from '../../kit/tls-cluster.ts';
 import { eventually } from '../../kit/wait.ts';
 
-test('it ends by itself after SIGTERM', async () => {
+test('exits after SIGTERM despite a hanging connection', async () => {
   const cluster = await tlsCluster();
   const held: Socket[] = [];
   const silent = createServer((socket) => held.push(socket.on('error', () => undefined)));
@@ -38,6 +38,6 @@ test('it ends by itself after SIGTERM', async () => {
   const last = cluster.agent('a');
   last.process?.kill('SIGTERM');
   await eventually('the agent has ended', async () => expect(last.process?.exitCode).toBe(0));
-  // All parts had ended, and only that connection held the process.
+  // Every component had stopped, and only that connection kept the process alive.
   expect(cluster.log(last)).toMatch(/agent\.stopped[\s\S]*TCPSocketWrap.*agent\.exit_forced/);
 });

@@ -1,9 +1,9 @@
-/** The way from the demo to a cluster: the only server gets another address, and then a second one joins. */
+/** Tests growing the demo into a cluster: the only server changes its address, then a second one joins. */
 import { expect, onTestFinished, test } from 'vitest';
 import { tlsCluster } from '../../kit/tls-cluster.ts';
 import { eventually } from '../../kit/wait.ts';
 
-test('a server joins a founder that has changed its address', async () => {
+test('a server joins after the first server has changed its address', async () => {
   const cluster = await tlsCluster('127.0.0.1');
   onTestFinished(() => cluster.close());
   const token = await cluster.token('server', 'token-b');

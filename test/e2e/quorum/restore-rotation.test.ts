@@ -1,4 +1,4 @@
-/** Three servers with TLS return after the restore of a backup from the middle of a CA rotation. */
+/** Tests that three TLS servers recover after restoring a backup taken during a CA rotation. */
 import { renameSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, onTestFinished } from 'vitest';
@@ -53,9 +53,9 @@ longTest(
     }
     expect(JSON.parse(await must('cert', 'rotate-ca', 'status', '-o', 'json')).phase).toBe('steady');
     await untilThree();
-    // The old CA may have been stolen, so it must not count again.
+    // The old CA may have been compromised, so it must not be trusted again.
     expect(cluster.host(a).cluster.ca.match(/BEGIN CERTIFICATE/g)).toHaveLength(1);
-    // The socket is enough to ask its own server, also without the settings that name the certificates.
+    // The doctor can query the local server through its socket, without the certificate settings.
     expect((await cluster.skep(['doctor'])).stdout).toMatch(/^server a\n(?: .*\n)*? .* etcd/m);
   },
   600_000,

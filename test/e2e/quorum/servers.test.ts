@@ -1,6 +1,6 @@
 /**
- * Servers that come and go: hosts with `server: auto` become servers by themselves, one is removed by hand, one is lost
- * and replaced. No container starts anew through all of it, and every acknowledged write is there at the end.
+ * Tests server membership: automatic promotion with `server: auto`, manual removal, and replacing a lost server. No
+ * container may restart, and no acknowledged write may be lost.
  */
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import type { LocalAgent } from '../../../src/cli/run/local-cluster.ts';
@@ -28,7 +28,7 @@ async function write(agent: LocalAgent): Promise<void> {
   written.push(name);
 }
 
-/** @param without a host that was lost, whose instances are replaced as those of any cell */
+/** @param without a lost host to exclude, since its instances are replaced as usual */
 const started = async (without = '') =>
   (await cluster.containers())
     .filter(({ cell }) => cell !== without)
@@ -36,8 +36,8 @@ const started = async (without = '') =>
     .sort();
 
 /**
- * What runs once just the four that are desired do, each the one that the store names. A host that was away still runs
- * what was replaced meanwhile until it is told to stop it.
+ * Waits until exactly the four containers recorded in the store are running. A returning host keeps its replaced
+ * instances until it is told to stop them.
  */
 const startedOnce = (agent: LocalAgent): Promise<string[]> =>
   eventually('the four that the store names run, and no other', async () => {
@@ -56,7 +56,7 @@ const voters = async (agent: LocalAgent) => {
     .map(({ server }) => server);
 };
 
-it('three hosts become servers by themselves, one after the other, and no container notices', async () => {
+it('hosts are promoted automatically until there are three servers, without restarting containers', async () => {
   const run = ['run', 'web', testImage, '-n', '4', '-m', '32', '--stop-grace', '1s', ...program];
   const result = await cluster.skep(run);
   expect(result, result.stderr).toMatchObject({ code: 0 });
@@ -66,7 +66,7 @@ it('three hosts become servers by themselves, one after the other, and no contai
   expect(await started()).toEqual(before);
 });
 
-it('a server that is lost is replaced by the fourth host, and comes back as a cell', async () => {
+it('a lost server is replaced by the fourth host and rejoins as a cell', async () => {
   await expect(cluster.skep(['server', 'auto', '3', '--replace-after', '4s'])).resolves.toMatchObject({
     code: 0,
   });
@@ -93,7 +93,7 @@ it('a server that is lost is replaced by the fourth host, and comes back as a ce
   expect(await started(lost.name)).toEqual(expect.arrayContaining(before));
 });
 
-it('the leader is removed by hand: what breaks the quorum is refused, and it is a cell from then on', async () => {
+it('removing the leader requires --force if it reduces fault tolerance, and leaves it as a cell', async () => {
   const before = await startedOnce(first);
   const { leader } = await cluster.client(first).call('status', {}, call());
   const gone = leader?.server ?? '';

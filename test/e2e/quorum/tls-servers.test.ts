@@ -1,6 +1,6 @@
 /**
- * Three servers with TLS: one leads the change of the authorities and dies in the midst of each phase; one is removed
- * while it is dead and comes back as the server that it was. Real agents, real etcd, real Docker: no container notices.
+ * Three TLS servers with real agents, etcd and Docker. The leader dies in each phase of a CA rotation, and a server
+ * removed while down restarts with its old identity. No container may restart.
  */
 
 import { readFileSync } from 'node:fs';
@@ -14,7 +14,7 @@ import { eventually } from '../../kit/wait.ts';
 let cluster: TlsCluster;
 let containers: string;
 const serverNames = ['a', 'b', 'c'];
-/** Held still, or dead: it is not asked. */
+/** The server that is currently frozen or dead, which commands skip. */
 let away: string | undefined;
 
 afterEach(({ task }) => {
@@ -25,7 +25,7 @@ interface Servers {
   readonly rows: readonly { readonly server: string; readonly isLeader: boolean; readonly role: string }[];
 }
 
-/** By whichever of the servers answers: the others may be dead just now. */
+/** Runs a command on whichever server responds, since others may be down. */
 async function asked(args: readonly string[]): Promise<CliResult> {
   return await eventually(`${args.join(' ')} is answered`, async () => {
     const said: string[] = [];
@@ -38,7 +38,7 @@ async function asked(args: readonly string[]): Promise<CliResult> {
   });
 }
 
-/** What may be asked once only: an answer that was lost is no reason to ask again. */
+/** Runs a non-idempotent command, checking `isDone` before each attempt in case a response was lost. */
 async function done(args: readonly string[], isDone: () => Promise<boolean>): Promise<void> {
   await eventually(`${args.join(' ')} is done`, async () => {
     for (const by of serverNames.filter((one) => one !== away)) {
@@ -105,7 +105,7 @@ beforeAll(async () => {
   cluster.start('d', '127.0.0.4', [...to, '--server=false', '--token-file', file]);
   await untilThree();
   await untilPresent(4);
-  // A cell that dies with its server has its instances replaced, as ever: here none is on one of those.
+  // Keep instances off the servers, because killing a server would cause them to be replaced.
   for (const name of serverNames) {
     const cordoned = await cluster.skep(['cell', 'cordon', name]);
     expect(cordoned, cordoned.stderr).toMatchObject({ code: 0 });
@@ -118,7 +118,7 @@ beforeAll(async () => {
 });
 afterAll(() => cluster?.close());
 
-/** Kills a server, its etcd too, and starts it again once another one leads. */
+/** Kills a server and its etcd, and restarts it once another server is the leader. */
 async function lose(gone: TlsAgent): Promise<void> {
   away = gone.name;
   await cluster.kill(gone);
@@ -129,7 +129,7 @@ async function lose(gone: TlsAgent): Promise<void> {
   away = undefined;
 }
 
-/** Whoever leads is held still, so that it cannot do its part, and killed when the others have done theirs. */
+/** Freezes the leader so it cannot finish the phase, then kills it once the others have. */
 async function loseInTheMidst(phase: string, work: () => Promise<void>): Promise<void> {
   const gone = await leader();
   away = gone.name;
@@ -140,7 +140,7 @@ async function loseInTheMidst(phase: string, work: () => Promise<void>): Promise
 }
 
 longTest(
-  'a change of the authorities goes on when its leader is killed, in every phase',
+  'a CA rotation survives losing the leader in every phase',
   async () => {
     const before = readFileSync(join(cluster.folder, 'a/data/pki/store.pem'), 'utf8');
     const old = cluster.host(cluster.agent('a')).cluster.ca;
@@ -178,7 +178,7 @@ longTest(
   600_000,
 );
 
-test('a server that is removed while it is dead comes back as a cell: the store refuses it, the API says why', async () => {
+test('a server removed while down rejoins as a cell, and etcd rejects its old certificate', async () => {
   const gone = cluster.agent((await servers()).rows.find(({ isLeader }) => !isLeader)?.server ?? '');
   const held = readFileSync(join(gone.folder, 'data/pki/store.pem'), 'utf8');
   const others = cluster.agents.filter(({ name }) => name !== gone.name && name !== 'd');
@@ -191,7 +191,7 @@ test('a server that is removed while it is dead comes back as a cell: the store 
     for (const { folder, address } of others) {
       const own = readFileSync(join(folder, 'data/pki/store.pem'), 'utf8');
       const theirs = await knock(cluster.ports.etcdClient, { cert: held, key: held }, { host: address });
-      // One that is just being started anew opens to nobody.
+      // A restarting etcd rejects everyone, so check a valid certificate too.
       const ours = await knock(cluster.ports.etcdClient, { cert: own, key: own }, { host: address });
       if (!ours.includes('"health":"true"') || theirs.includes('health'))
         throw new Error(`${ours} ${theirs}`);

@@ -1,6 +1,6 @@
 /**
- * The shapes that a cluster may have beside three servers: a host that is a cell only, and servers on an etcd of the
- * operator's own. And a server that is stopped in order, or whose agent alone is lost.
+ * Tests topologies other than three servers: a cell-only host, and servers on an external etcd. Also covers graceful
+ * shutdown and losing only an agent.
  */
 import { readFileSync } from 'node:fs';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
@@ -27,7 +27,7 @@ async function run(cluster: E2eCluster, agent: LocalAgent, name: string, instanc
 const statusFrom = (cluster: E2eCluster, agent: LocalAgent) =>
   cluster.client(agent).call('status', {}, call());
 
-/** Whether a process runs. One that has ended and that nobody has asked for does not. */
+/** Whether a process is running. Zombies do not count. */
 function isRunning(pid: number | undefined): boolean {
   try {
     return !/^State:\s+[ZX]/m.test(readFileSync(`/proc/${pid}/status`, 'utf8'));
@@ -36,7 +36,7 @@ function isRunning(pid: number | undefined): boolean {
   }
 }
 
-describe('one server and a host that is a cell only', () => {
+describe('one server and a cell-only host', () => {
   let cluster: E2eCluster;
   let server: LocalAgent;
   let cell: LocalAgent;
@@ -51,7 +51,7 @@ describe('one server and a host that is a cell only', () => {
       .filter((one) => one.instance.startsWith(`${name}/`))
       .sort((a, b) => a.instance.localeCompare(b.instance));
 
-  it('run instances on both, with one etcd', async () => {
+  it('runs instances on both hosts with a single etcd', async () => {
     await run(cluster, server, 'web', 4);
     const cells = (await cluster.containers()).map((one) => one.cell).sort();
     expect(cells).toEqual(['cell-1', 'cell-1', 'cell-2', 'cell-2']);
@@ -60,7 +60,7 @@ describe('one server and a host that is a cell only', () => {
     expect((await statusFrom(cluster, server)).servers.map((one) => one.server)).toEqual(['cell-1']);
   });
 
-  /** While no server runs nobody can renew a lease: waits until etcd, which goes on, has ended that of the cell. */
+  /** Waits for etcd, which is still running, to expire the cell's lease. It cannot be renewed without a server. */
   async function untilLeaseHasEnded(): Promise<void> {
     const endpoints = [`http://${server.address}:${cluster.ports.etcdClient}`];
     const bbs = etcdBbs({ endpoints, clock: systemClock, log: silentLog, rng: seededRng(1) });
@@ -74,7 +74,7 @@ describe('one server and a host that is a cell only', () => {
     }
   }
 
-  it('adopt the etcd and the containers of an agent that was killed alone, and lose no cell meanwhile', async () => {
+  it('a killed agent adopts its etcd and containers on restart, without losing a cell', async () => {
     const before = await containersOf('web');
     const etcd = cluster.etcdPid(server);
     await cluster.kill(server, 'SIGKILL');
@@ -89,7 +89,7 @@ describe('one server and a host that is a cell only', () => {
     expect(rows.map((row) => row.crashCount)).toEqual([0, 0, 0, 0]);
   });
 
-  it('stop a server in order, leave its containers alone, and take it back', async () => {
+  it('a server stops gracefully and rejoins with its containers untouched', async () => {
     const before = await containersOf('web');
     const etcd = cluster.etcdPid(server);
     const agent = server.process;
@@ -106,7 +106,7 @@ describe('one server and a host that is a cell only', () => {
     expect((await cluster.skep(['rm', 'web', '--yes'])).code).toBe(0);
   });
 
-  it('stop a cell in order, leave its containers alone, and take it back', async () => {
+  it('a cell stops gracefully and rejoins with its containers untouched', async () => {
     await run(cluster, server, 'kept', 2);
     const before = await containersOf('kept');
     expect(before.map((one) => one.cell).sort()).toEqual(['cell-1', 'cell-2']);
@@ -119,7 +119,7 @@ describe('one server and a host that is a cell only', () => {
   });
 });
 
-describe('two servers on an etcd of the operator’s own', () => {
+describe('two servers on an external etcd', () => {
   let etcd: TestEtcd;
   let cluster: E2eCluster;
   beforeAll(async () => {
@@ -135,7 +135,7 @@ describe('two servers on an etcd of the operator’s own', () => {
   const leaderOf = async (agent: LocalAgent): Promise<string> =>
     (await statusFrom(cluster, agent)).leader?.server ?? '';
 
-  it('start no etcd, elect one of them by lease, and the other when it is killed', async () => {
+  it('start no etcd, elect a leader by lease and fail over when it is killed', async () => {
     const [first, second] = cluster.agents as [LocalAgent, LocalAgent];
     expect([cluster.etcdPid(first), cluster.etcdPid(second)]).toEqual([undefined, undefined]);
     await run(cluster, second, 'web', 2);
@@ -149,7 +149,7 @@ describe('two servers on an etcd of the operator’s own', () => {
     expect(await leaderOf(leader)).toBe(other.name);
   });
 
-  it('hand over at once when the leader is stopped in order', async () => {
+  it('hand over leadership when the leader stops gracefully', async () => {
     const [first] = cluster.agents as [LocalAgent];
     const leader = cluster.agentNamed(await leaderOf(first));
     const other = cluster.agents.find((agent) => agent !== leader) as LocalAgent;

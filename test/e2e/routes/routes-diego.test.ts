@@ -1,4 +1,4 @@
-/** What Diego's tests verify of routes and egress rules, on two hosts: scripts/conformance. Only the long run starts them. */
+/** Diego's route and egress tests (see scripts/conformance), on two hosts. The hosts only start in the long run. */
 
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import type { DesiredLrpInput } from '../../../src/model/desired-lrp.ts';
@@ -17,7 +17,7 @@ let net: NetworkHosts;
 
 const skep = (words: string) => net.insist(words.split(' '));
 
-/** It answers with its port and its index, /slow after 8 s. At SIGTERM it drops every connection. */
+/** Responds with its port and index, after 8 s for /slow. Drops every connection on SIGTERM. */
 const talk = `while read -r line; do case $line in *' /slow '*) touch /busy; sleep 8;; esac
   [ \${#line} -gt 1 ] || printf 'HTTP/1.1 204 OK\\r\\nX-Name: %s/%s\\r\\n\\r\\n' $0 $INSTANCE_INDEX; done`;
 
@@ -29,7 +29,7 @@ async function run(guid: string, more: Partial<DesiredLrpInput> = {}): Promise<v
   await skep(`scale ${guid} ${more.instances ?? 1}`);
 }
 
-/** The different answers to so many requests, each on a connection of its own. */
+/** Sends `times` requests on separate connections and returns the distinct responses. */
 async function visit(url: string, times = 1, flags = ''): Promise<string[]> {
   const curl = `curl -s -D - --noproxy '*' --connect-to ::${net.rig.addressOf('h1')}: ${flags} http://${url}`;
   const heads = await net.rig.must('client', `for _ in $(seq ${times}); do ${curl}; done`);
@@ -46,18 +46,15 @@ async function underLoad(hosts: readonly string[], work: () => Promise<unknown>)
   return Object.keys(JSON.parse(await load.stop()) as Visits).sort();
 }
 
-test.each(['10.0.0.300', '10.0.0.1-10.0.0.9', 'a.test'])(
-  '[diego 331] the destination %s is refused',
-  (one) => {
-    const egress = [{ protocol: 'all', destinations: ['10.0.0.1', one] }];
-    expect(serviceSettingsSchema.safeParse({ egress }).error?.issues[0]?.path).toEqual([
-      'egress',
-      0,
-      'destinations',
-      1,
-    ]);
-  },
-);
+test.each(['10.0.0.300', '10.0.0.1-10.0.0.9', 'a.test'])('[diego 331] rejects the destination %s', (one) => {
+  const egress = [{ protocol: 'all', destinations: ['10.0.0.1', one] }];
+  expect(serviceSettingsSchema.safeParse({ egress }).error?.issues[0]?.path).toEqual([
+    'egress',
+    0,
+    'destinations',
+    1,
+  ]);
+});
 
 describe.skipIf(because(reason))('on two hosts', () => {
   beforeAll(async () => {
@@ -66,7 +63,7 @@ describe.skipIf(because(reason))('on two hosts', () => {
   });
   afterAll(() => net?.remove());
 
-  test('[diego 70, 88, 325, 326, 328] routes to several ports and hosts are in force when their command ends', async () => {
+  test('[diego 70, 88, 325, 326, 328] routes for several ports and hosts take effect before the command returns', async () => {
     await skep('route add web.test web --port 80 --https off');
     expect([await visit('web.test'), await visit('admin.test')]).toEqual([['80/0'], ['404']]);
     const met = await underLoad(['web.test'], async () => {
@@ -82,7 +79,7 @@ describe.skipIf(because(reason))('on two hosts', () => {
     expect(met).toEqual(['80/0']);
   });
 
-  test('[diego 116] no request fails while it is scaled between 3 and 1 four times', async () => {
+  test('[diego 116] no request fails while scaling between 3 and 1 four times', async () => {
     const met = await underLoad(['web.test'], async () => {
       for (const count of [3, 1, 3, 1, 3, 1, 3, 1, 3]) await skep(`scale web ${count}`);
     });
@@ -90,7 +87,7 @@ describe.skipIf(because(reason))('on two hosts', () => {
     expect(met.length).toBeGreaterThan(1);
   });
 
-  test('[diego 327] a cookie keeps a visitor with one instance, and without it all answer', async () => {
+  test('[diego 327] a cookie pins a client to one instance, and without it all instances respond', async () => {
     await skep('route add sticky.test web --port 80 --https off --sticky');
     await eventually('all answer', async () => expect(await visit('sticky.test', 30)).toHaveLength(3));
     const jar = (await net.rig.must('client', 'mktemp')).trim();
@@ -98,20 +95,20 @@ describe.skipIf(because(reason))('on two hosts', () => {
     await net.rig.must('client', `rm ${jar}`);
   });
 
-  test('[diego 114] scaled from 5 to 1, only index 0 answers', async () => {
+  test('[diego 114] only index 0 responds after scaling from 5 to 1', async () => {
     await skep('scale web 5');
     await skep('scale web 1');
     expect(await visit('web.test', 30)).toEqual(['80/0']);
   });
 
-  test('[diego 115] a request that is open when the LRP is scaled to 0 gets its answer', async () => {
+  test('[diego 115] an in-flight request completes when the LRP is scaled to 0', async () => {
     const slow = visit('web.test/slow');
     await eventually('it has arrived', () => skep('exec web/0 -- test -e /busy'));
     await skep('scale web 0 --yes');
     expect(await slow).toEqual(['80/0']);
   });
 
-  test('[diego 236, 238] routes answer throughout a drain, also that of a single instance', async () => {
+  test('[diego 236, 238] routes keep serving during a drain, even for a single instance', async () => {
     await skep('scale web 3');
     await skep('cell cordon h1');
     await run('solo');
@@ -134,7 +131,7 @@ describe.skipIf(because(reason))('on two hosts', () => {
     afterAll(() => receiver.stop());
     const status = async (words: string) => (await net.skep(words.split(' '))).code;
 
-    test('[diego 329, 331] let an LRP reach only what they name: an address, a range, or a list', async () => {
+    test('[diego 329, 331] limit an LRP to the given address, range or list', async () => {
       const rules = {
         none: 1,
         [`tcp:${outside}:8098`]: 1,
@@ -148,12 +145,12 @@ describe.skipIf(because(reason))('on two hosts', () => {
       }
     });
 
-    test('[diego 330] hold for a task too', async () => {
+    test('[diego 330] also apply to tasks', async () => {
       expect(await status(`task run --like limited-0 -- wget -qO- ${url}`)).toBe(1);
       expect(await status(`task run --like limited-2 -- wget -qO- ${url}`)).toBe(0);
     });
 
-    test('hold for a callback, which also finds only the services of its application', async () => {
+    test("apply to callbacks, which can only reach their own application's services", async () => {
       const web = 'http://web.default.skep.internal/';
       await skep(`task run open --like limited-2 --callback ${url}open -- true`);
       await skep(`task run closed --like limited-0 --callback ${url}closed -- true`);

@@ -1,4 +1,7 @@
-/** Routes on three hosts, as visitors from outside meet them. test/contract/routes/proxy.test.ts has each feature. */
+/**
+ * Tests routes on three hosts from an external client. test/contract/routes/proxy.test.ts covers the individual
+ * features.
+ */
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import type { DesiredLrpInput } from '../../../src/model/desired-lrp.ts';
 import { type NetworkHosts, networkHosts } from '../../kit/networking/network-hosts.ts';
@@ -16,7 +19,7 @@ const skep = (words: string) => net.insist(words.split(' '));
 const update = (guid: string, version: string, healthyFor = '0s') =>
   skep(`update ${guid} -e VERSION=${version} --healthy-for ${healthyFor} --watch-for 0s --stop-first --yes`);
 
-/** It keeps connections open, is nearly always in a request, and drops them all when it must stop. */
+/** A server that uses keep-alive, is almost always mid-request, and drops all connections when stopped. */
 const talk = `while read -r line; do [ \${#line} -gt 1 ] || { sleep 0.05; printf 'HTTP/1.1 204 OK\\r\\nX-Name: %s\\r\\n\\r\\n' $VERSION; }; done`;
 
 async function run(guid: string, more: Partial<DesiredLrpInput>): Promise<void> {
@@ -35,7 +38,7 @@ const answers = (host: string) =>
     net.rig.must('client', `curl -fsS --noproxy '*' -H 'Host: ${host}' ${net.rig.addressOf('h1')}`),
   );
 
-/** Returns all that visitors have met meanwhile. */
+/** Runs `work` under load and returns the distinct results that the clients saw. */
 async function underLoad(hosts: readonly string[], work: () => Promise<void>): Promise<string[]> {
   for (const host of hosts) await answers(host);
   const load = await net.start('client', 'visitors', net.rig.addressOf('h1'), ...hosts);
@@ -58,7 +61,7 @@ hostTest('status and doctor name the program that has port 80', async () => {
   await skep('route add shop.test web --https off');
   await answers('shop.test');
   expect((await net.skep(['doctor'])).stdout).toMatch(/network\.haproxy .*\d\.\d+\.\d/);
-  // As after a reboot, the other program is first.
+  // Let another program take the port first, as can happen after a reboot.
   await net.rig.must(
     'h1',
     `kill -STOP $(cat /run/agent.pid); kill $(pidof haproxy)
@@ -90,11 +93,11 @@ hostTest(
 );
 
 hostTest('requests wait while the only instance stops before the new one starts', async () => {
-  // A second one would need the same port of the same host.
+  // A second instance would need the same port on the same host.
   await run('solo', { fixedPorts: [{ hostPort: 8080, containerPort: 80 }], placement: { sticky: true } });
   await skep('route add solo.test solo --https off');
   const met = await underLoad(['solo.test'], async () => {
-    // HAProxy tries a held request every half second, so each version must stay for longer than that.
+    // HAProxy retries a held request every half second, so each version must run for longer than that.
     await update('solo', 'two', '2s');
     await update('solo', 'three', '2s');
     await answers('solo.test');

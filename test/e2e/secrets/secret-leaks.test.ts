@@ -1,6 +1,6 @@
 /**
- * A secret, a login and a sink go through a new key, a change of servers and a restore. Then everything that the cluster
- * wrote or answers is searched for them. Real agents with TLS, real etcd, real Docker.
+ * Takes a secret, registry credentials and a sink through key rotation, server changes and a restore, then searches
+ * everything the cluster wrote or returned for leaks. Uses real TLS agents, etcd and Docker.
  */
 import { randomBytes } from 'node:crypto';
 import { once } from 'node:events';
@@ -38,19 +38,19 @@ import { eventually } from '../../kit/wait.ts';
 
 const draw = (): string => `x${randomBytes(16).toString('base64url')}`;
 const [secret, password, passphrase, sinkPassword] = [draw(), draw(), draw(), draw()] as const;
-/** The control: it is not secret, so the same search must find it. */
+/** A non-secret control value, which the same search must find. */
 const plain = draw();
 
 let cluster: TlsCluster;
-/** Where the cell keeps the files of its containers. It outlives the agent. */
+/** The directory of container secret files on the cell. It outlives the agent. */
 let inMemory: ReturnType<typeof secretDirectory>;
 let registryHost: string;
 const limits = { signal: new AbortController().signal, deadlineMs: 60_000 };
 const waitMs = 120_000;
-/** Everything that was read, with its place. */
+/** All collected text, with its source. */
 const seen: [place: string, text: string][] = [];
 
-/** It wants a login, and has no image. */
+/** A registry that requires credentials and has no images. */
 const serveNoImage: RequestListener = ({ url, headers: { authorization } }, answer) => {
   const status = authorization === undefined ? 401 : url === '/v2/' ? 200 : 404;
   answer
@@ -101,19 +101,19 @@ async function skep(line: string, codes = [0]): Promise<string> {
   return stdout + stderr;
 }
 
-/** Returns the id of its container. */
+/** Starts a service and returns its container ID. */
 async function start(guid: string, flags: string): Promise<string> {
   await skep(`run ${guid} ${testImage} -m 16 ${flags} -- sleep 100000`);
   return (await cluster.containers(guid)).trim().split(' ')[0] ?? '';
 }
 
-/** Each takes a secret that no container has had, so the cell cannot have kept it. */
+/** Checks that a secret can be decrypted. Each call uses a fresh one, so the cell cannot have cached it. */
 async function expectOpens(name: string): Promise<void> {
   const value = await docker('exec', await start(name, `--secret ${name}`), 'cat', `/run/secrets/${name}`);
   expect(value).toBe(secret);
 }
 
-/** For the test, a server decrypts the URL again. */
+/** Checks log delivery. `sink test` also makes a server decrypt the URL again. */
 async function expectSinkWorks(name: string): Promise<void> {
   await skep(`task run ${name} ${testImage} -m 16 -- echo line-of-${name}`);
   await eventually('the sink has the line', async () =>
@@ -155,7 +155,7 @@ afterAll(async () => {
 const keysIn = async (file: string) =>
   (await secretsIn(await inspectBackup(at(file))))?.values.map(({ keyId }) => keyId) ?? [];
 
-test('new authorities give every value a new key, and it still opens', async () => {
+test('a CA rotation re-encrypts every value with a new key, and they stay readable', async () => {
   expect(await skep(`backup save ${at('old.skep-backup')}`)).toContain('skep backup passphrase');
   await skep(`backup passphrase --passphrase-file ${at('phrase')}`);
   await ask('startRotation');
@@ -192,7 +192,7 @@ async function viewerTls(name: string) {
   return { current: () => ({ ca, certificate, key }) };
 }
 
-test('a viewer reads the stored lines of what was removed, and can find no secret in them', async () => {
+test("a viewer can read a removed service's stored logs, but finds no secrets in them", async () => {
   const spelled = draw();
   const script = 'echo "is $(cat /run/secrets/db) and $0"; exec sleep 100000';
   const command = ['sh', '-c', script, `postgres://ann:${spelled}@db`];
@@ -210,7 +210,7 @@ test('a viewer reads the stored lines of what was removed, and can find no secre
   seen.push(['stored lines', all]);
   expect(all).toContain('is [secret db] and postgres://ann:[password of the command]@db');
   for (const text of [secret, spelled, 'sleep 100000']) expect(all).not.toContain(text);
-  // An expression that matched the hidden text would give it away piece by piece.
+  // If grep matched redacted text, it could be used to recover the secret piece by piece.
   const lines = await Promise.all(
     ['postgres', secret.slice(0, 6), spelled.slice(0, 6)].map((grep) => found({ lrp: ['gone'], grep })),
   );
@@ -230,7 +230,7 @@ async function hostOf(server: Server): Promise<string> {
   return `127.0.0.1:${(server.address() as AddressInfo).port}`;
 }
 
-test('a viewer gets no password, whatever fails', async () => {
+test('no response or error reveals a password to a viewer', async () => {
   const planter = new Planter(client(), {
     registry: await hostOf(createServer(serveNoImage)),
     rude: await hostOf(createServer((request) => request.socket.destroy())),
@@ -262,7 +262,8 @@ test('a viewer gets no password, whatever fails', async () => {
   expect([...leaks, ...routesWith(btoa(marker))]).toEqual([]);
   expect(cluster.log(cluster.agent('a'))).not.toContain(marker);
   expect(hiddenFields.filter((field) => !planter.planted.has(field))).toEqual([]);
-  // These log somebody in, or need a copy of a volume. Any other route here needs its input in viewer-answers.ts.
+  // These routes authenticate a caller or need a volume copy. Any other route that appears here needs its input added
+  // to viewer-answers.ts.
   const refused = viewerTargets().flatMap(({ name }) => (viewer.answered.has(name) ? [] : name));
   expect(refused.sort()).toEqual([
     'challenge',
@@ -289,7 +290,7 @@ test('a server that joins gets the key, and deletes it when it is removed', asyn
   expect(existsSync(at(keyFile('b/data')))).toBe(false);
 }, 600_000);
 
-/** Asks every route that reads, so a new one cannot escape the search. Refusals are searched too. */
+/** Calls every read route, so new ones are searched automatically. Errors are searched too. */
 async function readAnswers(): Promise<void> {
   const inputs: Partial<Record<RouteName, object>> = {
     getTask: { params: { guid: 'job' } },
@@ -347,7 +348,7 @@ test('only the container has the secret, and only the registry has the password'
   await until('drainCell', 'revision', { params: { id: 'b' }, body: {} });
   await start('other', `-e PLAIN=${plain}`);
   await ask('desireTask', { body: { guid: 'job', image: `${registryHost}/missing:1`, memoryMb: 16 } });
-  // A program that prints its secret when it crashes: its last words go into records and events.
+  // This program prints its secret and crashes. Its last output goes into records and events.
   await cluster.skep([
     'run',
     'loud',

@@ -1,4 +1,4 @@
-/** Secrets and files from the command to the container, with real etcd and Docker. */
+/** End-to-end tests of secrets and files with real etcd and Docker. */
 import { execFileSync } from 'node:child_process';
 import { existsSync, mkdirSync, mkdtempSync, rmSync, statfsSync, symlinkSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -24,7 +24,7 @@ async function skep(words: string, { input = '', script = '' } = {}): Promise<st
 
 const tmpfs = 0x01021994;
 
-test('a container reads them from memory, follows new versions, and leaves nothing behind', async () => {
+test('secrets and files are mounted from memory, updated with new versions and deleted on removal', async () => {
   const settings = '\uFEFFlevel = 1\r\n';
   await skep('secret set shop_db-password', { input: 'first-password' });
   await skep('file set app.conf', { input: settings });
@@ -58,7 +58,7 @@ test('a container reads them from memory, follows new versions, and leaves nothi
   await eventually('the values are gone', async () => expect(existsSync(source)).toBe(false));
 }, 600_000);
 
-test("references are filled in and never shown, a folder arrives, and the image's check runs", async () => {
+test("substitutes references without revealing them, mounts a directory and runs the image's health check", async () => {
   const folder = mkdtempSync(join(tmpdir(), 'skep-folder-'));
   const image = `skep-test/checked:${process.pid}`;
   onTestFinished(() => {

@@ -1,6 +1,6 @@
 /**
- * Backup, restore and the recovery from a lost majority on real Docker: the state comes back, cells come back by
- * themselves, and no container is stopped or started by it, also none that the state is too old to know.
+ * Tests backup, restore and recovery from quorum loss on real Docker. State is restored, cells reconnect automatically,
+ * and no container is stopped or started, even one that is newer than the backup.
  */
 
 import { existsSync, readdirSync, readFileSync, renameSync, writeFileSync } from 'node:fs';
@@ -40,16 +40,16 @@ const untilBack = (agent: LocalAgent, cells: number): Promise<void> =>
 const lives = (containers: readonly DockerContainer[]): string[] =>
   containers.map(({ id, startedAt, instance }) => `${instance} ${id} ${startedAt}`).sort();
 
-/** Every cell of the cluster has said that it holds a link with a server of the new store. */
+/** Returns the subjects of all events of this type. */
 const eventsOf = async (agent: LocalAgent, type: string): Promise<readonly string[]> => {
   const { rows } = await cluster.client(agent).call('listEvents', { query: {} }, limits());
   return rows.filter((event) => event.type === type).map(({ subject }) => subject);
 };
 
-/** Each wait has its own deadline; on a machine with fifty processes for two cores a test of them takes 190 s. */
+/** Each wait has its own deadline. A whole test takes 190 s with fifty processes on two cores. */
 const unhurried = { timeout: 400_000 };
 
-test('a restore restarts no container, not even one that the backup does not know', unhurried, async () => {
+test('a restore restarts no containers, even those missing from the backup', unhurried, async () => {
   cluster = await e2eCluster({ cells: 2, servers: 1 });
   const [first, second] = cluster.agents as [LocalAgent, LocalAgent];
   await run('web', 4);
@@ -87,14 +87,14 @@ test('a restore restarts no container, not even one that the backup does not kno
   expect(lives(await cluster.containers())).toEqual(before);
   expect((await cluster.skep(['ps', 'late'])).code).toBe(3);
 
-  // The cell whose agent ran on takes the word of the new store, whose revisions are lower than those it knew.
+  // The cell whose agent kept running must accept the new store, although its revisions are lower.
   expect((await cluster.skep(['scale', 'web', '6'])).code).toBe(0);
   await untilRunning('web', 6);
   const after = await cluster.containers();
   expect(new Set(after.map(({ cell }) => cell))).toEqual(new Set([first.name, second.name]));
   expect(lives(after)).toEqual(expect.arrayContaining(before));
 
-  // An LRP of the same name is wanted again: removing it ends the older containers too.
+  // Recreating an LRP with the same name and removing it also stops the older containers.
   expect((await cluster.skep(['status'])).stdout).toMatch(
     /NOTE +restored at .*unknown containers still running: 2 \(late\/[01], late\/[01]\)/,
   );
@@ -106,14 +106,14 @@ test('a restore restarts no container, not even one that the backup does not kno
 });
 
 longTest(
-  'the loss of the majority: one command keeps everything, and others join again',
+  'skep server recover keeps all state after quorum loss, and other hosts can rejoin',
   async () => {
     cluster = await e2eCluster({ cells: 3, servers: 3 });
     const [first, second, third] = cluster.agents as [LocalAgent, LocalAgent, LocalAgent];
     await run('web', 6);
     await untilRunning('web', 6);
     const before = lives(await cluster.containers());
-    // Two hosts are gone for good: their agents, their etcd, their data.
+    // Permanently lose two hosts, including their agents, etcd and data.
     for (const lost of [first, second]) {
       const etcd = cluster.etcdPid(lost);
       await cluster.kill(lost, 'SIGKILL');
@@ -128,7 +128,7 @@ longTest(
 
     cluster.start(third);
     await untilBack(third, 1);
-    // Nobody has heard of the others, so nothing is claimed of them, replaced, or placed there.
+    // The other hosts have not been seen since the restore, so nothing is assumed about them, replaced or placed there.
     const cells = await cluster.skep(['cell', 'ls'], { agent: third });
     for (const lost of [first, second]) {
       expect(cells.stdout).toMatch(new RegExp(`^${lost.name} +not seen .*since the restore`, 'm'));
@@ -138,7 +138,7 @@ longTest(
       /2 of 6 instances running, 4 suspect/,
     );
 
-    // A lost host comes again, with empty data, and becomes a server and a cell as before.
+    // A lost host returns with empty data and becomes a server and a cell again.
     const joined = { ...second, process: undefined };
     const settings = readFileSync(second.configPath, 'utf8').replace(
       /join:[\s\S]*?(?=\n\w)/,

@@ -1,4 +1,7 @@
-/** `skep backup to` with real etcd, Docker, restic and sshd. Plain restic and the passphrase then read all of it. */
+/**
+ * Tests `skep backup to` with real etcd, Docker, restic and sshd, then reads the backup with plain restic and the
+ * passphrase.
+ */
 import { execFileSync } from 'node:child_process';
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -26,10 +29,10 @@ afterAll(async () => {
   removeOwnImage();
 }, 120_000);
 
-/** It writes each number to both volumes, so they differ by one at most at any moment. */
+/** Writes each number to both volumes, so they never differ by more than one. */
 const counter = 'n=0; while :; do n=$((n+1)); echo $n >> /a/log; echo $n >> /b/log; usleep 20000; done';
 
-test('one command backs up the store, the volumes of one moment and an image that no registry has', async () => {
+test('one command backs up the store, mutually consistent volumes and a local-only image', async () => {
   const nas = await sftpServer();
   const at = (name: string): string => join(nas.folder, name);
   const skep = async (words: string, { code = 0, script = '', input = '' } = {}): Promise<string> => {

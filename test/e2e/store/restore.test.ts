@@ -1,6 +1,7 @@
 /**
- * The store is lost on all three servers and restored on one, while one host stays away: nothing is claimed of that host
- * or placed there, what the backup does not know is named, and `skep rm` ends all of it, there too once it is back.
+ * The store is lost on all three servers and restored on one while another host stays down. Nothing may be assumed
+ * about or placed on that host. Containers missing from the backup are reported, and `skep rm` stops them, including on
+ * that host once it returns.
  */
 import { renameSync } from 'node:fs';
 import { connect, type TcpNetConnectOpts } from 'node:net';
@@ -14,7 +15,7 @@ let cluster: E2eCluster;
 let first: LocalAgent;
 let second: LocalAgent;
 let away: LocalAgent;
-/** Host ports of the instances that the backup does not know, by index. */
+/** Host ports of the instances missing from the backup, by index. */
 let ports: TcpNetConnectOpts[];
 
 beforeAll(async () => {
@@ -60,10 +61,10 @@ async function loseStore(agent: LocalAgent): Promise<void> {
   renameSync(join(agent.folder, 'data/etcd'), join(agent.folder, 'data/etcd.lost'));
 }
 
-/** Each wait has its own deadline; this is for a machine with fifty processes for two cores. */
+/** Each wait has its own deadline. This timeout allows for fifty processes on two cores. */
 const unhurried = { timeout: 400_000 };
 
-it('a host that is still away is not heard of, and nothing is placed there', unhurried, async () => {
+it('nothing is placed on a host that has not been seen since the restore', unhurried, async () => {
   await run('web');
   const file = join(cluster.folder, 'cluster.skep-backup');
   await skep('backup', 'save', file);
@@ -92,23 +93,27 @@ it('a host that is still away is not heard of, and nothing is placed there', unh
   expect(await containersOf('web')).toEqual(before);
 });
 
-it('what the backup does not know is named, and ends with its LRP on every host', unhurried, async () => {
-  await eventually('the two that are heard of are named', async () => {
-    expect(await skep('status')).toMatch(/unknown containers still running: 2 \(late\/\d, late\/\d\)/);
-  });
-  expect(await Promise.all(ports.map(isTaken))).toEqual([true, true, true]);
-  expect(await skep('rm', 'late', '--yes')).toContain('late has been removed');
-  expect(await skep('status')).not.toContain('unknown containers');
-  expect((await containersOf('late')).map((line) => line.split(' ')[0])).toEqual([away.name]);
-  cluster.start(away);
-  await eventually('the third ends its own too', async () => {
-    expect(await containersOf('late')).toEqual([]);
-  });
-  expect(await Promise.all(ports.map(isTaken))).toEqual([false, false, false]);
-  // The cell reports the end only after the container has gone.
-  await eventually('the servers know that', async () => {
-    const status = await cluster.client().call('status', {}, call());
-    expect(status.strays).toBeUndefined();
-    expect(status.notes).toEqual([]);
-  });
-});
+it(
+  'reports containers missing from the backup, and skep rm stops them on every host',
+  unhurried,
+  async () => {
+    await eventually('the two that are heard of are named', async () => {
+      expect(await skep('status')).toMatch(/unknown containers still running: 2 \(late\/\d, late\/\d\)/);
+    });
+    expect(await Promise.all(ports.map(isTaken))).toEqual([true, true, true]);
+    expect(await skep('rm', 'late', '--yes')).toContain('late has been removed');
+    expect(await skep('status')).not.toContain('unknown containers');
+    expect((await containersOf('late')).map((line) => line.split(' ')[0])).toEqual([away.name]);
+    cluster.start(away);
+    await eventually('the third ends its own too', async () => {
+      expect(await containersOf('late')).toEqual([]);
+    });
+    expect(await Promise.all(ports.map(isTaken))).toEqual([false, false, false]);
+    // The cell only reports the exit after the container is gone.
+    await eventually('the servers know that', async () => {
+      const status = await cluster.client().call('status', {}, call());
+      expect(status.strays).toBeUndefined();
+      expect(status.notes).toEqual([]);
+    });
+  },
+);

@@ -1,4 +1,7 @@
-/** A migration runs once, through a new secret and a restore of the store. The agent starts anew, so only its disk knows. */
+/**
+ * Tests that a migration runs only once across a secret change and a store restore. The agent restarts, so the only
+ * record is on its disk.
+ */
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, it } from 'vitest';
@@ -39,7 +42,7 @@ function up(migration: string): Promise<string> {
 
 const runs = () => skep('exec', 'shop_web/0', '--', 'cat', '/data/runs');
 
-it('a migration runs once, and the plan says when its data has gone back', { timeout: 400_000 }, async () => {
+it('a migration runs once, and the plan warns if its data was reverted', { timeout: 400_000 }, async () => {
   const [agent] = cluster.agents as [LocalAgent];
   const [backup, archive] = [join(cluster.folder, 'store.skep-backup'), join(cluster.folder, 'data.tar')];
   await skep('secret', 'set', 'pw', '--from-file', fileWith('pw', 'first'));

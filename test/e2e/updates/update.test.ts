@@ -1,6 +1,6 @@
 /**
- * Replacing instances for real: restarts, updates and the way back, while clients ask the ready instances over HTTP. No
- * request fails, and the cluster goes on without the client that asked for the change.
+ * Tests restarts, updates and rollbacks of real instances under HTTP load. No request may fail, and a change must
+ * continue after the client that started it exits.
  */
 import { spawn } from 'node:child_process';
 import { afterAll, afterEach, beforeAll, beforeEach, expect, test } from 'vitest';
@@ -36,7 +36,7 @@ const instances = async (): Promise<ActualLrp[]> =>
   (await cluster.client().call('listInstances', { query: { guid: 'web' } }, { signal })).rows;
 const containersNow = async () => new Set((await cluster.containers()).map(({ id }) => id));
 
-/** Waits until it has ended and the last old instance has stopped. */
+/** Waits until the rollout has ended and the last old instance has stopped. */
 async function ended(id: string | undefined): Promise<NonNullable<LrpView['rollout']>> {
   const rollout = await eventually('it has ended', async () => {
     const now = (await viewOf()).rollout;
@@ -51,7 +51,7 @@ async function ended(id: string | undefined): Promise<NonNullable<LrpView['rollo
   return rollout;
 }
 
-/** Also for a while after a change that took only a moment. */
+/** Checks that no request failed, after waiting for enough requests in case the change was quick. */
 async function failedNothing(): Promise<void> {
   await eventually('clients have asked often', async () => {
     expect(load.asked).toBeGreaterThan(5 * count);
@@ -61,12 +61,12 @@ async function failedNothing(): Promise<void> {
   expect(load.least).toBeGreaterThanOrEqual(count);
 }
 
-/** Faster than an operator would want it. */
+/** Shorter waits than an operator would use. */
 const quick = { steadyMs: 500, watchMs: 3_000 } as const;
 const update = (change: Record<string, unknown>) =>
   cluster.client().call('startUpdate', { params, body: { change, ...quick } as never }, { signal });
 
-/** Asks for a restart, and is killed when the second instance has its turn. */
+/** Starts `skep restart` and kills it when it reaches the second instance. */
 async function killedClient(): Promise<void> {
   const [program, ...args] = skepProgram;
   const env = { ...process.env, SKEP_SERVER: cluster.agents[0]?.api, NO_COLOR: '1' };
@@ -80,7 +80,7 @@ async function killedClient(): Promise<void> {
   expect(await exit, said).toBe('SIGKILL');
 }
 
-test('a restart outlives the client that asked for it, and fails no request', async () => {
+test('a restart continues after its client is killed, with no failed requests', async () => {
   const old = await containersNow();
   await killedClient();
   const rollout = await ended(undefined);
@@ -94,7 +94,7 @@ test('a restart outlives the client that asked for it, and fails no request', as
   );
 });
 
-test('an update gives all instances the new definition, and fails no request', async () => {
+test('an update moves all instances to the new definition, with no failed requests', async () => {
   const old = await containersNow();
   const { id, definition, fields } = await update({ env: [{ name: 'COLOUR', value: 'blue' }] });
   expect([definition, fields]).toEqual([2, ['env']]);
@@ -110,7 +110,7 @@ test('an update gives all instances the new definition, and fails no request', a
   });
 });
 
-test('a definition that crashes is taken back without an operator, and no old instance has stopped', async () => {
+test('a crashing definition is rolled back automatically without stopping old instances', async () => {
   const old = await containersNow();
   const { id } = await update({ action: { kind: 'run', args: ['/bin/busybox', 'false'] } });
   const rollout = await ended(id);
@@ -123,7 +123,7 @@ test('a definition that crashes is taken back without an operator, and no old in
   await failedNothing();
 });
 
-test('an image that nobody has stops no old instance, and the reason says so', async () => {
+test('an update to a missing image reports it without stopping old instances', async () => {
   const old = await containersNow();
   const { id } = await update({ image: 'localhost:1/skep-test/missing:1' });
   const rollout = await ended(id);

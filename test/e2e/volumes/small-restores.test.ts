@@ -1,4 +1,4 @@
-/** Files and volumes come back from each kind of restore point, with real etcd, Docker and restic. */
+/** Tests restoring files and volumes from each kind of restore point, with real etcd, Docker and restic. */
 
 import { execFileSync } from 'node:child_process';
 import { readFileSync, symlinkSync, writeFileSync } from 'node:fs';
@@ -26,7 +26,7 @@ async function skep(words: string, { code = 0, script = '', input = '' } = {}): 
 }
 const inWeb = (script: string) => skep('exec web', { script });
 
-test('files come back from a backup, a standby copy and an old copy', async () => {
+test('restores files from a backup, a standby copy and an old copy', async () => {
   const nas = await sftpServer();
   const at = (name: string): string => join(nas.folder, name);
   execFileSync('ssh-keygen', ['-q', '-t', 'ed25519', '-N', '', '-f', at('key')]);

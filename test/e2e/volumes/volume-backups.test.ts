@@ -1,4 +1,4 @@
-/** Backups, restores, exports and imports from the command to the container, with real etcd, Docker and restic. */
+/** End-to-end tests of backup, restore, export and import, with real etcd, Docker and restic. */
 import { execFileSync } from 'node:child_process';
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { access } from 'node:fs/promises';
@@ -11,7 +11,7 @@ import { eventually } from '../../kit/wait.ts';
 
 let cluster: E2eCluster;
 let backups: string;
-/** The same files under another name, as another version of a database. */
+/** A second tag of the test image, which stands in for an older database version. */
 const olderImage = `skep-test/older:${process.pid}`;
 
 beforeAll(async () => {
@@ -36,10 +36,10 @@ async function skep(words: string, { input = '', script = '', last = '', code = 
 const limits = () => ({ signal: AbortSignal.timeout(60_000) });
 const volume = (name = 'data') =>
   cluster.client().call('getVolume', { params: { domain: 'default', name } }, limits());
-/** It stands for a database that refuses the files of a newer version. */
+/** Simulates a database that rejects files written by a newer version. */
 const database = '[ "$(cat /data/version)" -gt "$VERSION" ] && exit 3; sleep 600 & wait';
 
-test('a volume is backed up, fails loudly, and comes back: also into an older image, and without its home', async () => {
+test('backs up a volume, reports failures, and restores it, even for an older image or with its host down', async () => {
   const target = cheapRepository(join(backups, 'data'));
   await skep('volume create data --cell cell-2');
   await skep(`run db ${testImage} -v data:/data -e VERSION=2 --stop-grace 0s`, { script: database });
@@ -93,11 +93,11 @@ test('a volume is backed up, fails loudly, and comes back: also into an older im
   expect(await skep('audit')).toMatch(/fresh.*requested a full export/);
 }, 600_000);
 
-test('a Compose project takes the volume of another over, and its backups list, thin and restore', async () => {
+test("a Compose project takes over another project's volume, and can list, prune and restore its backups", async () => {
   const file = join(backups, 'compose.yaml');
   const db = { image: testImage, command: ['sleep', '600'], stop_grace_period: '0s', volumes: ['pg:/data'] };
   writeFileSync(file, JSON.stringify({ services: { db }, volumes: { pg: { name: 'skep-test-pg' } } }));
-  // The first test has left a cell away, which might have a Docker volume of the name.
+  // The first test left a host down, and that host might have a Docker volume with this name.
   await skep(`up -f ${file} blog --empty skep-test-pg --yes`);
   await skep('exec blog_db/0', { script: 'echo first > /data/post' });
   await skep('down blog --yes');
@@ -127,7 +127,7 @@ test('a Compose project takes the volume of another over, and its backups list, 
   expect(await skep('exec news_db/0', { script: 'cat /data/post' })).toContain('first');
 }, 600_000);
 
-test('a password that Skep draws is shown once, and is in no record and no log', async () => {
+test('shows a generated password once, and never writes it to etcd or the log in plain text', async () => {
   await skep('volume create empty');
   const command = `volume backup empty --to ${join(backups, 'empty')}`;
   const [, password = ''] =

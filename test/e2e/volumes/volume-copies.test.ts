@@ -1,4 +1,4 @@
-/** A ledger on three hosts with an engine each: it moves, gets a standby copy, loses its home, and is taken over. */
+/** Tests volume moves, standby copies and failover with a ledger workload, on three hosts with their own engines. */
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import type { VolumeView } from '../../../src/api/volumes/volume-routes.ts';
 import { testImage } from '../../kit/e2e-cluster.ts';
@@ -22,18 +22,18 @@ const volume = (name = 'data'): Promise<VolumeView> =>
     .api()
     .call('getVolume', { params: { domain: 'default', name } }, { signal: AbortSignal.timeout(30_000) });
 
-/** Each number goes to `wal` first and then to `data`, with the name of the container. A start goes on after the last one. */
+/** Appends each number and the container's name to `wal`, then to `data`. Resumes after the last number on restart. */
 const ledger = `trap exit TERM; n=$(cat /data/rows 2>/dev/null | wc -l); head -n $n /wal/rows >/wal/new; mv /wal/new /wal/rows
 while :; do n=$((n+1)); echo $n $HOSTNAME >>/wal/rows; echo $n $HOSTNAME >>/data/rows; sleep 0.1; done`;
 
-/** The rows of a set, which must have no gap. */
+/** Returns the rows of a data set, and asserts that there are no gaps. */
 async function rowsOn(host: string, set: string): Promise<string[]> {
   const rows = (await net.rig.must(host, `cat /var/lib/skep/volumes/${set}/data/rows`)).trim().split('\n');
   expect(rows.map((row) => Number.parseInt(row, 10))).toEqual(rows.map((_, place) => place + 1));
   return rows;
 }
 
-/** Waits until the ledger has grown beyond these rows, at its home. */
+/** Waits until the volume is on `host` and the ledger has grown beyond `before`. */
 const goesOn = (host: string, before: readonly string[]) =>
   eventually(`the ledger continues at ${host}`, async () => {
     const { home, data } = await volume();
@@ -47,7 +47,7 @@ const copyOf = async (name: string) =>
   (await volume(name)).sets.find(({ kind }) => kind === 'standby')?.id ?? '';
 
 test.skipIf(because(reason))(
-  'no row is lost in a move, and a takeover loses only the period that it names',
+  'a move loses no rows, and a takeover loses only the period it reports',
   async () => {
     await skep('volume create data --cell h1');
     await skep(`run db ${testImage} -v data:/data -v wal:/wal -- sh -c`, ledger);
@@ -66,7 +66,7 @@ test.skipIf(because(reason))(
     expect(await notDirect('h1')).toBe('');
 
     await net.rig.must('h3', 'iptables -I INPUT -p tcp --dport 7404 -j DROP');
-    // The second and third refresh begin with an older copy.
+    // The second and third refreshes start from an older copy.
     await skep('volume standby data --cell h3 --pause-limit 2m --now');
     expect(await notDirect('h2')).toContain('port 7404 did not respond');
     await net.rig.must('h3', 'iptables -D INPUT -p tcp --dport 7404 -j DROP');

@@ -1,4 +1,4 @@
-/** The home of a volume with real etcd and Docker: an update, a drain, a lost cell, and the end. */
+/** Tests volume placement through an update, a drain, a lost host and removal, with real etcd and Docker. */
 import { existsSync, readFileSync } from 'node:fs';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import type { VolumeView } from '../../../src/api/volumes/volume-routes.ts';
@@ -30,7 +30,7 @@ const runsOn = async (): Promise<string[]> =>
   (await cluster.containers()).filter(({ running }) => running).map(({ cell }) => cell);
 const ledger = 'trap "echo -$V >>/data/log; exit" TERM; echo +$V >>/data/log; sleep 3600 & wait';
 
-test('[diego 320] an instance follows its volume, and never starts on an empty one unless an operator says so', async () => {
+test("[diego 320] an instance follows its volume, and starts on an empty volume only at an operator's request", async () => {
   const [server = '', other = ''] = cluster.agents.map(({ name }) => name);
   await skep(`volume create data --cell ${server}`);
   await skep(`run db ${testImage} -m 16 -e V=1 -v data:/data`, ledger);

@@ -1,4 +1,4 @@
-/** Volumes and host folders from the command to the container, with real etcd, Docker and XFS. */
+/** End-to-end tests of volumes and bind mounts, with real etcd, Docker and XFS. */
 
 import { execFileSync } from 'node:child_process';
 import { existsSync, mkdirSync, readFileSync, renameSync, symlinkSync, writeFileSync } from 'node:fs';
@@ -12,7 +12,7 @@ import { eventually } from '../../kit/wait.ts';
 let cluster: E2eCluster;
 let disk: SmallDisk;
 let volumeImage: string;
-/** A volume of the engine that outlives the cluster. */
+/** A Docker volume that outlives the cluster. */
 let recovered: string | undefined;
 const on = (...parts: string[]) => join(disk.path, ...parts);
 
@@ -47,7 +47,7 @@ const volume = (name: string) =>
 const fileOf = async (name: string, file: string) => on('volumes', (await volume(name)).data, 'data', file);
 const logs = 'echo "v$V" >>/data/log; exec sleep 3600';
 
-test('a volume begins with the files of the image, and an instance waits while its data is away', async () => {
+test('populates a new volume from the image, and holds back an instance while its data is missing', async () => {
   await skep(`run db ${testImage} --stop-grace 0s -e V=1 -v data:/data -v tools:/bin`, logs);
   expect(existsSync(await fileOf('tools', 'sh'))).toBe(true);
   const [first] = await cluster.containers();
@@ -72,7 +72,7 @@ test('a volume begins with the files of the image, and an instance waits while i
   );
 }, 600_000);
 
-test('an update keeps a snapshot, and an undo returns to it although the leader dies meanwhile', async () => {
+test('an update takes a snapshot, and a rollback restores it even if the leader dies midway', async () => {
   const quick = '-y --healthy-for 0s --watch-for 0s';
   expect(await skep(`update db ${quick} -e V=2 --stop-grace 2s`)).toContain(
     'Skep will take a snapshot of data, tools',
@@ -101,7 +101,7 @@ test('an update keeps a snapshot, and an undo returns to it although the leader 
   );
 }, 600_000);
 
-test('an update that returns by itself says how to return the data too', async () => {
+test('an automatic rollback explains how to roll back the data too', async () => {
   const broken = 'echo half >>/data/log; exit 1';
   expect(await skep('update db -y --healthy-for 2s', broken, 1)).toContain(
     'to roll back the data too: skep rollback db --data',
@@ -110,7 +110,7 @@ test('an update that returns by itself says how to return the data too', async (
   expect(readFileSync(await fileOf('data', 'log'), 'utf8')).not.toContain('half');
 }, 600_000);
 
-test('a task gets an allowed host folder, but not what a link in it leads to', async () => {
+test('a task can mount an allowed host directory, but not a symlink that points outside it', async () => {
   writeFileSync(on('shared', 'note'), 'from the host');
   mkdirSync(on('private'));
   symlinkSync(on('private'), on('shared', 'link'));
@@ -122,7 +122,7 @@ test('a task gets an allowed host folder, but not what a link in it leads to', a
   );
 }, 600_000);
 
-test('a link does not lead out of a granted directory', async () => {
+test('a symlink cannot escape a granted directory', async () => {
   for (const name of ['shop', 'blog']) mkdirSync(on('shared', name));
   symlinkSync('../blog', on('shared', 'shop', 'link'));
   const task = (name: string, code: number) =>
@@ -134,7 +134,7 @@ test('a link does not lead out of a granted directory', async () => {
   await task('granted', 0);
 }, 600_000);
 
-test('[diego 41, 321] a task writes to a volume, which stays for the instance that shares it', async () => {
+test('[diego 41, 321] data that a task writes to a shared volume outlives the task', async () => {
   await skep(`run sharing ${testImage} -v both:/data --stop-grace 0s`, 'exec sleep 3600');
   await skep(`task run writes ${testImage} -v both:/out`, 'echo from the task >/out/note');
   await skep('task rm writes --yes');
@@ -142,7 +142,7 @@ test('[diego 41, 321] a task writes to a volume, which stays for the instance th
   expect(readFileSync(await fileOf('both', 'note'), 'utf8')).toBe('from the task\n');
 }, 600_000);
 
-/** The data of the image lies in a `VOLUME` of its own, below the directory that people mount. */
+/** The image declares its data directory as a `VOLUME`, inside the directory that users mount. */
 const imageData = '/var/lib/db/data';
 const appends = `echo start >>${imageData}/log; exec sleep 3600`;
 const logOf = (guid: string) => skep(`exec ${guid}/0`, `cat ${imageData}/seed ${imageData}/log`);
@@ -177,7 +177,7 @@ test('data in a VOLUME without a mount survives a crash and a restart, and is ke
   expect(await kept()).toEqual([]);
 }, 600_000);
 
-test('the VOLUME of a sidecar survives a restart, and an update asks for it, also after a stop', async () => {
+test("a sidecar's VOLUME survives a restart, and an update prompts about its data, even after a stop", async () => {
   const action = (script: string) => ({ kind: 'run' as const, args: ['/bin/sh', '-c', script] });
   const sidecars = [{ name: 'db', image: volumeImage, action: action(appends), stopGraceMs: 0 }];
   const body = {
@@ -202,7 +202,7 @@ test('the VOLUME of a sidecar survives a restart, and an update asks for it, als
   await skep('update pair -e A=1 -y');
 }, 600_000);
 
-test('a VOLUME below a volume lies in that volume, and stays with its instance when others share it', async () => {
+test('a VOLUME nested in a mounted volume is stored there, and is not shared with other instances', async () => {
   await skep(`run below ${volumeImage} --stop-grace 0s --user app -v above:/var/lib/db`, appends);
   await skep('update below -e A=1 -y --healthy-for 0s --watch-for 0s');
   await skep('scale below 2');
@@ -212,7 +212,7 @@ test('a VOLUME below a volume lies in that volume, and stays with its instance w
   expect(await skep('exec below/1', `cat ${imageData}/log`)).toBe('start\n');
 }, 600_000);
 
-test('the agent ends when it is told to, also after it has filled a volume', async () => {
+test('the agent exits cleanly on SIGTERM after populating a volume', async () => {
   await skep(`task run fills ${testImage} -v fresh:/bin`, 'true');
   const agent = cluster.agentNamed('cell-1');
   const child = agent.process;

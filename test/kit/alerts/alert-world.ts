@@ -1,4 +1,4 @@
-/** Servers that run the real loops of alerts on a store in memory and a virtual clock. Tests say what is wrong. */
+/** Servers that run the real alert loops on an in-memory store and a virtual clock. Tests inject the problems. */
 import { onTestFinished } from 'vitest';
 import type { AlertMessage } from '../../../src/api/alerts/alert-message.ts';
 import { type RouteInput, routes } from '../../../src/api/endpoints.ts';
@@ -21,7 +21,7 @@ import { virtualClock } from '../virtual-clock.ts';
 import { FakeSender } from './fake-sender.ts';
 
 export const urlOf = (name: string): string => `https://${name}.test/s3cret`;
-/** An error. */
+/** A host problem with error severity. */
 export const fullDisk = (path = '/data'): HostProblem => ({ code: 'disk.full', path, figure: 0 });
 
 export class AlertWorld {
@@ -29,7 +29,7 @@ export class AlertWorld {
   readonly bbs = memoryBbs({ clock: this.clock });
   readonly sender = new FakeSender(this.clock);
   readonly call: Call = { actor: 'ann', signal: new AbortController().signal };
-  /** Of the host `a`. */
+  /** The problems of host `a`. */
   troubles: readonly HostProblem[] = [];
   /** Each server's copy of the channels. */
   readonly files = new Map<string, string | undefined>();
@@ -37,7 +37,7 @@ export class AlertWorld {
   readonly #running = new Map<string, { context: ApiContext; life: AbortController }>();
   #starts = 0;
 
-  /** Two servers, of which `s1` leads. */
+  /** Starts two servers, with `s1` as the leader. */
   static async start(more: Partial<ApiContext> = {}): Promise<AlertWorld> {
     const world = new AlertWorld();
     world.store(put(presenceKey('a' as CellId), knowingCell('a')));
@@ -95,7 +95,7 @@ export class AlertWorld {
     this.#running.delete(server);
   }
 
-  /** Lets time pass until the call has ended. */
+  /** Advances the clock until `work` settles. */
   async done<T>(work: Promise<T>): Promise<T> {
     let isDone = false;
     void Promise.allSettled([work]).then(() => {
@@ -124,7 +124,7 @@ export class AlertWorld {
     );
   }
 
-  /** Such as `firing disk.full`. */
+  /** Returns the messages delivered to a channel, such as `firing disk.full`. */
   got(channel: string): string[] {
     return this.messages(channel).map(({ state, code }) => `${state} ${code}`);
   }

@@ -12,7 +12,7 @@ import {
 export type Behaviour =
   | { readonly does: 'accept'; readonly afterMs?: number }
   | { readonly does: 'refuse'; readonly retryAfterMs?: number }
-  /** `takes`: it has the message, and only its answer never comes. */
+  /** With `takes`, the receiver gets the message but never responds. */
   | { readonly does: 'hang'; readonly takes?: boolean }
   | { readonly does: 'redirect' };
 
@@ -23,9 +23,9 @@ export interface Delivery {
 }
 
 export class FakeSender implements AlertSender {
-  /** Every call. */
+  /** Every call to `send`, including failed ones. */
   readonly attempts: Delivery[] = [];
-  /** What receivers have taken. */
+  /** The messages that reached a receiver. */
   readonly delivered: Delivery[] = [];
   readonly #behaviours = new Map<string, Behaviour>();
   readonly #clock: Pick<Clock, 'now' | 'sleep'>;
@@ -34,7 +34,7 @@ export class FakeSender implements AlertSender {
     this.#clock = clock;
   }
 
-  /** Until this is called, a URL accepts everything at once. */
+  /** Sets how a URL responds. By default it accepts everything immediately. */
   behave(url: string, behaviour: Behaviour): void {
     this.#behaviours.set(url, behaviour);
   }

@@ -19,7 +19,7 @@ export const anAlert = (changes: Partial<AlertMessage> = {}): AlertMessage => ({
   ...changes,
 });
 
-/** An alert with `text` in every place that a user or a container can fill. */
+/** An alert with `text` in every field that a user or container controls. */
 export const alertFullOf = (text: string): AlertMessage =>
   anAlert({
     id: text,

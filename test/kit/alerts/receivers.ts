@@ -1,4 +1,4 @@
-/** Real servers on loopback that take alerts: one for HTTP, one for SMTP. Each stops when its test ends. */
+/** Real HTTP and SMTP servers on loopback that receive alerts. Each stops when its test ends. */
 import { once } from 'node:events';
 import { createServer, type IncomingMessage, type RequestListener, type ServerResponse } from 'node:http';
 import { createServer as createTlsServer } from 'node:https';
@@ -24,9 +24,9 @@ export async function privateTls(
 }
 
 export interface Listener {
-  /** With the port. */
+  /** Includes the port. */
   readonly host: string;
-  /** The connections that are open. */
+  /** Open connections. */
   readonly sockets: ReadonlySet<Socket>;
 }
 
@@ -72,11 +72,11 @@ export interface Mail extends Email {
 
 export interface SmtpReceiver extends Listener {
   readonly mails: Mail[];
-  /** `USER:PASSWORD` of each try. */
+  /** `USER:PASSWORD` of each login attempt. */
   readonly logins: string[];
 }
 
-/** It takes a login also without TLS, so that a test sees a password that was sent in the clear. */
+/** Accepts logins without TLS, so that tests can detect a password sent in plain text. */
 export async function smtpReceiver(options: SMTPServerOptions = {}): Promise<SmtpReceiver> {
   const mails: Mail[] = [];
   const logins: string[] = [];

@@ -1,4 +1,4 @@
-/** Records of a cluster in trouble, and the incidents that a server makes of them. */
+/** Builds the records of an unhealthy cluster, and the incidents a server derives from them. */
 import type { ActualLrp } from '../../../src/model/actual-lrp.ts';
 import type { ClusterEvent } from '../../../src/model/event.ts';
 import type { CellId } from '../../../src/model/ids.ts';
@@ -35,7 +35,7 @@ export const refused = (cause: RefusalCause): Pick<ActualLrp, 'placementError'> 
   placementError: { message: cause.code, cause, cells: 1, counts: {} },
 });
 
-/** An LRP with an instance for each entry. A list is several records of one index. `shop_db` belongs to `shop`. */
+/** An LRP with one instance per entry. An array entry gives that index several records. `shop_db` belongs to `shop`. */
 export function lrp(
   guid: string,
   indexes: readonly (ActualChange | ActualChange[])[],

@@ -1,6 +1,6 @@
 /**
- * Applications in a cluster without processes: the real API handlers, brain and applier on a virtual clock. The world
- * plays the cells. The command of a service says what its containers do: `exit N`, `hang`, or anything else to serve.
+ * Runs the real API handlers, brain and applier in process, with a virtual clock and simulated cells. A service's
+ * command controls its containers: `exit N`, `hang`, or anything else to keep serving.
  */
 
 import { onTestFinished } from 'vitest';
@@ -52,7 +52,7 @@ import { FakeGit } from './fake-git.ts';
 
 type Service = ApplicationInput['services'][number];
 
-/** A service of `shop`. `needs` has the condition for each service that it depends on. */
+/** Builds a service of `shop`. `needs` maps each dependency to its condition. */
 export function buildService(
   name: string,
   lrp: Partial<Service['lrp']> & { readonly run?: string } = {},
@@ -94,39 +94,41 @@ export class ApplicationWorld {
   /** `db/0 2` for each container that a cell has started: the instance and its definition. */
   readonly started: string[] = [];
   readonly stopped: string[] = [];
-  /** The `VOLUME`s of images. Undefined: no cell has it. The cells have all other images, and those declare none. */
+  /**
+   * The `VOLUME`s of each image, or undefined if no cell has the image. Unlisted images are present and declare none.
+   */
   readonly imageVolumes = new Map<string, string[] | undefined>();
   /** What each instance reports of its `VOLUME`s. */
   imageFolders: ImageDirectories | undefined;
-  /** What the cells keep of containers that have ended. */
+  /** Data that the cells retain from exited containers. */
   readonly keptData: KeptData[] = [];
-  /** The TCP ports that images name. */
+  /** The TCP ports that each image exposes. */
   readonly imagePorts = new Map<string, number[]>();
-  /** What a registry says about an image. All other images are only on the hosts. */
+  /** The registry's response for each image. Unlisted images exist only on the hosts. */
   readonly registry = new Map<string, ImageNews>();
   /** The images that each host lists. */
   readonly storedImages: object[] = [];
-  /** The image of each question for a newer one. */
+  /** The image named in each check for a newer version. */
   readonly newsQuestions: string[] = [];
   /** Why no cell can pull the image of an update. */
   pullFailure: string | undefined;
-  /** Their containers exit with 1. */
+  /** Images whose containers exit with status 1. */
   readonly badImages = new Set<string>();
-  /** So many of the next questions about an image get no answer. */
+  /** The number of upcoming image queries that fail. */
   missedImageQuestions = 0;
-  /** Of the next calls. */
+  /** The request ID for subsequent calls. */
   requestId: string | undefined;
-  /** What cell `a` says about Docker's own volumes. */
+  /** The Docker volumes that cell `a` reports. */
   readonly dockerVolumes: DockerVolume[] = [];
-  /** The owner of each directory that has joined a volume, by its path from the mount. */
+  /** The owner of each directory merged into a volume, by its path relative to the mount. */
   readonly joined = new Map<string, string>();
-  /** Where every container listens. Undefined: the hosts cannot tell. */
+  /** The addresses that every container listens on, or undefined if the hosts cannot determine them. */
   listens: string[] | undefined;
   /** How long the hosts take to report `listens`. */
   listensDelayMs = 0;
-  /** What the hosts say they are doing with any instance. */
+  /** The activity that hosts report for every instance. */
   activity: Partial<InstanceActivity> = { phase: 'running' };
-  /** How the hosts respond to questions about mirrors. */
+  /** How the hosts respond to mirror requests. */
   answerAboutMirror: (cellId: CellId, ask: MirrorAsk) => unknown = () => ({ state: 'absent' });
   readonly git = new FakeGit();
   readonly #seen = new Set<string>();
@@ -139,7 +141,7 @@ export class ApplicationWorld {
       serve: async () => undefined,
       isConnected: () => true,
       lateCells: () => [],
-      // Nobody listens on any port.
+      // All host ports are reported as free.
       openStream: async (cellId, request, { signal }) => {
         if (request.kind === 'listening' && this.listensDelayMs > 0)
           await clock.sleep(this.listensDelayMs, signal);
@@ -270,7 +272,7 @@ export class ApplicationWorld {
     await this.server.clock.settle();
   }
 
-  /** A new leader begins with nothing but the records. */
+  /** Elects a new leader, which starts from the stored records alone. */
   async elect(): Promise<void> {
     const { bbs, replica, clock, life } = this.server;
     this.#term.abort();
@@ -325,7 +327,7 @@ export class ApplicationWorld {
     return this.call('planApplication', { params, body: 'name' in request ? { spec: request } : request });
   }
 
-  /** Plans and applies, and does not wait. */
+  /** Plans and applies without waiting for the result. */
   async apply(request: ApplicationInput | Wish): Promise<string | undefined> {
     const { basis } = await this.plan(request);
     const body = { ...('name' in request ? { spec: request } : request), basis };
@@ -398,6 +400,6 @@ export class ApplicationWorld {
   }
 }
 
-/** `web update done`, for each step. */
+/** Formats each step, such as `web update done`. */
 export const stepsOf = ({ apply }: ApplicationView): string[] =>
   apply.steps.map(({ name, action, state }) => `${name} ${action} ${state}`);

@@ -1,4 +1,4 @@
-/** Compose files in memory as applications, with a disk in memory. */
+/** Translates in-memory Compose files into applications, using a fake disk. */
 import type { Finding } from '../../../src/compose/read/finding.ts';
 import type { ReadRequest } from '../../../src/compose/read/reading.ts';
 import { routingOf } from '../../../src/compose/traefik/traefik.ts';

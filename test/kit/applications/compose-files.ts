@@ -1,4 +1,4 @@
-/** Compose files for tests: in memory, and the real ones of ../shared, which belong to other projects. */
+/** Compose files for tests: in-memory files, and real third-party files from ../shared. */
 import { existsSync, readFileSync } from 'node:fs';
 import { basename, dirname, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
@@ -13,7 +13,7 @@ export const noSharedCompose = existsSync(sharedCompose)
 
 export type Texts = string | Readonly<Record<string, string>>;
 
-/** One text is compose.yml. */
+/** A single string is treated as compose.yml. */
 export function readTexts(texts: Texts, more: Partial<ReadRequest> = {}): ReadResult {
   const files = new Map(Object.entries(typeof texts === 'string' ? { 'compose.yml': texts } : texts));
   return readProject({
@@ -33,7 +33,7 @@ export function readingOf({ reading, findings }: ReadResult): Reading {
 export const readFromDisk = (path: string): string | undefined =>
   existsSync(path) ? readText(path) : undefined;
 
-/** A file of a folder of ../shared/compose, with the variables of that folder's `env`. */
+/** Reads a file from a directory in ../shared/compose, using that directory's `env` file. */
 export function readShared(folder: string, file: string, more: Partial<ReadRequest> = {}): ReadResult {
   return readProject({
     files: [join(sharedCompose, folder, file)],

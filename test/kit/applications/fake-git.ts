@@ -1,4 +1,4 @@
-/** A branch whose commits are applications that have been read already. */
+/** A fake Git branch whose commits hold already parsed applications. */
 import { createHash } from 'node:crypto';
 import type { CheckoutAnswer, CheckoutRequest } from '../../../src/api/gitops/checkout.ts';
 import { SkepError } from '../../../src/base/core/errors.ts';
@@ -9,11 +9,11 @@ type Reader = (request: CheckoutRequest) => Promise<CheckoutAnswer>;
 type Content = ApplicationInput | Reader | CheckoutAnswer['findings'] | SkepError;
 
 export class FakeGit implements Git {
-  /** The oldest first. */
+  /** Oldest first. */
   readonly commits: { readonly commit: string; readonly subject: string; readonly content: Content }[] = [];
   readonly asked: Source[] = [];
   readonly requests: CheckoutRequest[] = [];
-  /** Before each answer. It may throw. */
+  /** Runs before each response. May throw. */
   delay: ((signal: AbortSignal, source: Source) => Promise<void>) | undefined;
   #count = 0;
 

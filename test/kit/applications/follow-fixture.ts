@@ -1,4 +1,4 @@
-/** The application shop, which follows a repository. */
+/** Fixture for the application `shop`, deployed from a Git repository. */
 import { expect } from 'vitest';
 import type { Caller } from '../../../src/api/access.ts';
 import { followProblems } from '../../../src/server/gitops/core/problems.ts';
@@ -9,7 +9,7 @@ export const url = 'https://git.test/shop';
 export const shop = (tag: number, ...more: string[]) =>
   buildShop([buildService('web', { image: `web:${tag}` }), ...more.map((name) => buildService(name))]);
 
-/** Nothing runs, and nothing is followed yet. */
+/** The initial state: nothing is running, and no repository is tracked. */
 export async function beforeFollowing() {
   const world = await ApplicationWorld.begin();
   await world.call('changeGrants', { params, body: { add: { images: ['*'] } } });

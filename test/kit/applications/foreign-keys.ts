@@ -1,4 +1,4 @@
-/** For each key of a Compose file that Skep honours: how it would reach beyond its application, or that it cannot. */
+/** For each supported Compose key, an attempt to reach outside the application, or an entry stating that it cannot. */
 import { keyTable } from '../../../src/compose/translate/keys.ts';
 import { pushedId } from './neighbours.ts';
 
@@ -8,7 +8,7 @@ const keysOf = (text: string): string[] =>
     .split(/\s+/)
     .map((key) => (key.startsWith('/') ? key.slice(1) : `services.*.${key}`));
 
-/** @param keys of a service. With `/`: from the top of the file */
+/** @param keys service keys, or top-level keys if prefixed with `/` */
 const row = (keys: string, service: string, says: string, top = '') => ({
   keys: keysOf(keys),
   file: `{services: {web: {${service.startsWith('image:') ? '' : 'image: "web:1", '}${service}}}, ${top}}`,
@@ -127,7 +127,7 @@ export const attempts = [
 const ownGroups =
   /^services\.\*\.(build|healthcheck|depends_on|deploy\.(update_config|rollback_config|restart_policy|resources\.limits))\./;
 
-/** The client reads these, or they say only how its own containers run. */
+/** Keys that are handled by the client, or that affect only the application's own containers. */
 export const ownKeys = [
   ...[...keyTable.keys()].filter((key) => ownGroups.test(key)),
   ...keysOf(`/version /include env_file label_file extends profiles platform entrypoint environment user working_dir

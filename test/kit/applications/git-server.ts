@@ -8,7 +8,7 @@ import { type AddressInfo, createServer, type Server, type Socket } from 'node:n
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 
-/** By path: the content, a link, or null for a file that goes. */
+/** Maps each path to its content, a symlink, or null to delete the file. */
 export type Files = Readonly<Record<string, string | Buffer | { readonly link: string } | null>>;
 
 export function writeTree(root: string, files: Files): void {
@@ -41,7 +41,7 @@ export class GitServer {
 
   at = (name: string): string => join(this.folder, name);
 
-  /** An empty repository. */
+  /** Resets to an empty repository. */
   renew(): void {
     for (const name of ['work', 'stacks.git']) rmSync(this.at(name), { recursive: true, force: true });
     mkdirSync(this.at('work'));
@@ -55,7 +55,7 @@ export class GitServer {
     return execFileSync('git', [...who, ...args], { cwd: this.at('work'), env, encoding: 'utf8' }).trim();
   }
 
-  /** Returns the commit. */
+  /** Returns the commit hash. */
   push(files: Files, subject = 'Change it'): string {
     writeTree(this.at('work'), files);
     this.git('add', '-A');

@@ -19,7 +19,7 @@ export const pushedId = (image: string): string => `sha256:${hash('sha256', imag
 
 const { signal } = new AbortController();
 const foreignName = /[\w.-]*(zebra|shop[-_]db)[\w.-]*/g;
-/** The names of others in an answer that the request did not have. */
+/** Returns the names from other applications that appear in the response but not in the request. */
 const leaks = (answer: string, sent: string): string[] =>
   (answer.match(foreignName) ?? []).filter((name) => !sent.includes(name.replace(/\.$/, '')));
 
@@ -83,7 +83,7 @@ export async function neighbours() {
     ])
       await put(key, value);
   };
-  // No leader runs, so this does the steps of each apply.
+  // No leader is running, so perform the steps of each apply here.
   for (const [at, name] of ['zebra', 'shop-db', 'shop_db', 'shop'].entries()) {
     const { services, routes } = await up('root', fileOf(name, 5432 + at), name);
     for (const { lrp } of services) {
@@ -116,7 +116,7 @@ export async function neighbours() {
     state: server.replica.state,
     leaks,
     ask: (user: User, name: RouteName, input: object) => outcome(must(user, name, input)),
-    /** The first message of a WebSocket, or its refusal. */
+    /** Returns the first message of a WebSocket, or the error that rejected it. */
     open: (user: User, path: string) =>
       outcome(
         wsDial(`wss://${server.listening.address}${path}`, { tls: holders[user], signal }).then(

@@ -1,4 +1,4 @@
-/** What Docker's API says about services and containers, for tests of the import and the take-over. */
+/** Docker API responses for services and containers, for import and takeover tests. */
 import type {
   Container,
   ServiceSpec,

@@ -1,6 +1,6 @@
 /**
- * What the tests of a cell's requests share: a store in memory and its replica on a virtual clock, made anew for each
- * test, one LRP `web` and the questions of cell `cell-1`.
+ * Shared fixture for cell request tests: a fresh in-memory store and replica per test, a virtual clock, the LRP `web`,
+ * and requests from `cell-1`.
  */
 import { afterEach, beforeEach } from 'vitest';
 import type { CellRequestName } from '../../../src/api/cells/cell-protocol.ts';
@@ -87,7 +87,7 @@ export class CellRequests {
     };
   }
 
-  /** The answer: '' when it is fine, else the error's code. */
+  /** Returns '' on success, otherwise the error code. */
   async ask(method: CellRequestName, params: unknown, context = this.contextOf()): Promise<string> {
     const answer = await answerCellRequest(context, method, params);
     await this.clock.settle();
@@ -122,7 +122,7 @@ export class CellRequests {
   }
 }
 
-/** Called once at the top of a test file; the answer gives the scene of the test that runs. */
+/** Call once at the top of a test file. Returns a getter for the current test's fixture. */
 export function cellRequests(): () => CellRequests {
   let fixture: CellRequests | undefined;
   beforeEach(async () => {

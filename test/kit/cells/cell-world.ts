@@ -1,4 +1,4 @@
-/** One cell with everything around it in memory, for tests of the cell's behaviour on a virtual clock. */
+/** One cell with in-memory dependencies, for testing its behaviour on a virtual clock. */
 
 import { type Cell, type CellConfig, type CellOptions, startCell } from '../../../src/agent/cell.ts';
 import type { Host, HostProblemSource, OpenHostShell, Witness } from '../../../src/agent/host.ts';
@@ -23,11 +23,11 @@ export interface CellWorld {
   readonly cell: Cell;
   /** Log events so far, `instance.crashed web/0 …`. */
   readonly log: readonly string[];
-  /** The agent ends and another one starts; the engine and the servers go on. */
+  /** Restarts the agent while the engine and servers keep running. */
   restartAgent(): Promise<void>;
   stopAgent(): Promise<void>;
   startAgent(): void;
-  /** Advances until it holds; fails after 10 minutes of virtual time. */
+  /** Advances the clock until the condition holds. Fails after 10 minutes of virtual time. */
   until(condition: () => boolean): Promise<void>;
 }
 

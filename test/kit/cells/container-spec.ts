@@ -1,4 +1,4 @@
-/** What a runtime is told to make, for tests: small, harmless, and all of it changeable. */
+/** Builds a small, harmless container spec for tests. Every field can be overridden. */
 import type { ContainerSpec } from '../../../src/agent/runtime.ts';
 
 export function buildContainerSpec(

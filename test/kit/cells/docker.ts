@@ -1,4 +1,6 @@
-/** Real containers for tests: the offline image, names nobody else uses, and removal of one's own only. */
+/**
+ * Helpers for real containers: the offline test image, unique names, and cleanup limited to a test's own containers.
+ */
 import { execFile } from 'node:child_process';
 import { randomBytes } from 'node:crypto';
 import { type AddressInfo, createServer } from 'node:net';
@@ -13,7 +15,7 @@ const run = promisify(execFile);
 /** Holds busybox with every applet in /bin, users root and app, and /www/index.html. */
 export const testImage = 'skep-test/busybox:1';
 
-/** Which engine `test/reliability/engines/with-engine.sh` has started. Without it: that of this machine. */
+/** The engine started by `test/reliability/engines/with-engine.sh`. Defaults to this machine's Docker. */
 export const testEngine = process.env['SKEP_TEST_ENGINE'] ?? 'docker';
 export const onPodman = testEngine.startsWith('podman');
 
@@ -23,12 +25,12 @@ export const notOn = (engine: string): string | undefined =>
 export const onlyOn = (engine: string): string | undefined =>
   testEngine.startsWith(engine) ? undefined : `they need ${engine}, which npm run reliability brings`;
 
-/** Makes the test image unless it is there. */
+/** Builds the test image if it is missing. */
 export async function ensureTestImage(): Promise<void> {
   await run('sh', [fileURLToPath(new URL('../../../scripts/test-image.sh', import.meta.url)), testImage]);
 }
 
-/** Runs the docker command; its output, trimmed. */
+/** Runs `docker` and returns its trimmed output. */
 export async function docker(...args: readonly string[]): Promise<string> {
   return (await run('docker', [...args])).stdout.trim();
 }
@@ -39,7 +41,7 @@ export async function imageWithVolume(folder: string): Promise<string> {
   const fill = `mkdir -p ${folder} && echo image >${folder}/seed && chown -R app ${folder}`;
   const id = await docker('create', '--network', 'none', testImage, 'sh', '-c', fill);
   await docker('start', '--attach', id);
-  // Podman 4 refuses the `commit` of a newer docker command.
+  // Podman 4 rejects `commit` from a newer Docker CLI.
   const script = `docker export "$0" | docker import -c "VOLUME $1" -c 'CMD ["/bin/sh"]' -c 'ENV PATH=/bin' - "$2"`;
   await run('sh', ['-c', script, id, folder, image]);
   await docker('rm', id);
@@ -50,7 +52,7 @@ export function uniqueClusterId(): string {
   return `test-${process.pid}-${randomBytes(4).toString('hex')}`;
 }
 
-/** Removes every container of a test's cluster, by the engine's own command: it cannot fail with our code. */
+/** Removes all containers of a test cluster. Uses the Docker CLI, so that a bug in Skep cannot break the cleanup. */
 export async function removeContainersOf(clusterId: string): Promise<void> {
   const ids = await docker('ps', '-aq', '--filter', `label=skep.cluster=${clusterId}`);
   if (ids !== '') await docker('rm', '-f', '-v', ...ids.split('\n'));
@@ -68,14 +70,14 @@ export async function freePort(address = '127.0.0.1'): Promise<number> {
   return port;
 }
 
-/** Containers of one test file: its own cluster id, short to make, removed together. */
+/** Creates the containers of one test file under a unique cluster ID, so they can be removed together. */
 export interface Containers {
   readonly clusterId: string;
-  /** The spec of a container that runs `args`; the rest is small and changeable. */
+  /** Returns the spec of a container that runs `args`, with small defaults that `changes` overrides. */
   spec(args: readonly string[], changes?: ContainerChanges): ContainerSpec;
-  /** Creates and starts one. */
+  /** Creates and starts a container. */
   run(args: readonly string[], changes?: ContainerChanges): Promise<string>;
-  /** Waits until it has ended. */
+  /** Waits until the container has exited. */
   exited(id: string): Promise<Container>;
   removeAll(): Promise<void>;
 }

@@ -1,7 +1,6 @@
 /**
- * The servers' end of a cell's links, in memory: records that follow the real state machines of the model,
- * shared by any number of servers, without a store, a brain or an API. Tests say what is claimed, and break
- * servers, quorum and connections.
+ * In-memory servers for a cell to connect to, without a store, brain or API. They share records that follow the model's
+ * real state machines. Tests claim instances and inject server, quorum and connection failures.
  */
 import {
   type AssignedLrp,
@@ -64,7 +63,7 @@ export class FakeServers {
   readonly received: Received[] = [];
   readonly actuals = new Map<string, ActualLrp>();
   readonly tasks = new Map<string, Task>();
-  /** Whether it names failed tasks, so that the cell keeps their logs. Older servers do not. */
+  /** Whether assignments include failed tasks, so that the cell keeps their logs. Older servers omit them. */
   keepsFailures = false;
   readonly #desired = new Map<string, DesiredLrp>();
   readonly #modes = new Map<string, Mode>();
@@ -74,21 +73,21 @@ export class FakeServers {
   readonly #streams = new Map<string, (socket: Socket) => void>();
   readonly #clock: Clock;
   clusterId = 'cluster-1';
-  /** Whether they say which LRPs of crashed containers exist. */
+  /** Whether the servers report which LRPs of crashed containers still exist. */
   knowsKept = true;
-  /** What a welcome lists. */
+  /** The servers listed in the welcome message. */
   listed: readonly string[];
-  /** Whether the servers take metrics. Those of older releases end the link instead. */
+  /** Whether the servers accept metrics. Older releases close the link instead. */
   takesFigures = false;
   readonly figures: NamedMetrics[] = [];
-  /** Whether the servers have a list of services. Those of older releases end the link instead. */
+  /** Whether the servers provide a service list. Older releases close the link instead. */
   hasServices = false;
   knowsRequests = true;
-  /** How far the rules of the cell are, by what it told each server. */
+  /** The routing progress that the cell has reported to each server. */
   readonly routing: { readonly server: string; readonly routing: RoutingMessage }[] = [];
-  /** How a server calls itself, by address. */
+  /** The name each server reports, by address. */
   readonly names = new Map<string, string>();
-  /** Answers with the value of a secret or file. */
+  /** Returns the value of a secret or file. */
   secret: (asked: CellRequestParams<'secret'>) => string = ({ name }) => `value of ${name}`;
   secretsStamp: string | undefined;
   /** Added to every assignment. */
@@ -134,8 +133,8 @@ export class FakeServers {
   };
 
   /**
-   * `down` ends its links; `silent` has lost its power; `busy` answers pings and heartbeats only; `slow` answers
-   * pings only; `no-quorum` answers Unavailable.
+   * `down` closes the links, `silent` simulates a power failure, `busy` answers only pings and heartbeats, `slow`
+   * answers only pings, and `no-quorum` responds with Unavailable.
    */
   mode(mode: Mode, address?: string): void {
     for (const server of address === undefined ? this.addresses : [address]) this.#modes.set(server, mode);
@@ -156,7 +155,7 @@ export class FakeServers {
     return lrp;
   }
 
-  /** Changes an LRP. Its instances stay. */
+  /** Updates an LRP without replacing its instances. */
   update(guid: string, change: Partial<DesiredLrp>): void {
     const before = this.#desired.get(guid);
     if (before === undefined) throw new Error(`${guid} is not desired`);
@@ -164,7 +163,7 @@ export class FakeServers {
     this.#changed();
   }
 
-  /** Claims an index for this cell, making its record if need be; returns the new instance guid. */
+  /** Claims an index for this cell, creating its record if needed. Returns the new instance guid. */
   claim(guid: string, index = 0): InstanceGuid {
     const desired = this.#desired.get(guid);
     if (desired === undefined) throw new Error(`${guid} is not desired`);
@@ -181,14 +180,14 @@ export class FakeServers {
     this.#put(retire(this.actual(guid, index), cause, this.#clock.now()));
   }
 
-  /** The LRP is removed, with its records. */
+  /** Removes the LRP and its instance records. */
   remove(guid: string): void {
     this.#desired.delete(guid);
     for (const name of this.actuals.keys()) if (name.startsWith(`${guid}/`)) this.actuals.delete(name);
     this.#changed();
   }
 
-  /** The record goes without a word: another cell has it, or the LRP is gone. */
+  /** Deletes the record without retiring it, as if another cell had claimed it or the LRP were gone. */
   forget(guid: string, index = 0): void {
     this.actuals.delete(instanceName(guid, index));
     this.#changed();
@@ -211,7 +210,7 @@ export class FakeServers {
     this.#moveTask(assignTask(this.taskOf(guid), this.cellId, this.#clock.now()));
   }
 
-  /** Assigns a PENDING task to this cell and grants an attempt, as a request that was on its way would. */
+  /** Assigns a PENDING task to this cell and grants an attempt, as an in-flight request would. */
   grant(guid: string, attempt: string): void {
     const now = this.#clock.now();
     const assigned = assignTask(this.taskOf(guid), this.cellId, now);
@@ -229,12 +228,12 @@ export class FakeServers {
     return task;
   }
 
-  /** What the cell has asked for, by method. */
+  /** Counts the cell's requests for a method. */
   count(method: CellRequestName): number {
     return this.received.filter((one) => one.method === method).length;
   }
 
-  /** Asks the cell for a stream and resolves with the end of the client. */
+  /** Requests a stream from the cell and resolves with the client's end. */
   open(request: StreamRequest): Promise<Socket> {
     const link = [...this.#links][0];
     if (link === undefined) throw new Error('the cell has no link');
@@ -244,13 +243,13 @@ export class FakeServers {
     return dialled;
   }
 
-  /** Says welcome again, with the servers that are listed now. */
+  /** Resends the welcome message with a new server list. */
   relist(listed: readonly string[]): void {
     this.listed = listed;
     for (const link of this.#links) void this.#send(link, this.#welcome(link.server));
   }
 
-  /** Sends something to the cell on every link. */
+  /** Sends a message to the cell on every link. */
   say(message: ServerMessage): void {
     for (const link of this.#links) void this.#send(link, message);
   }
@@ -391,7 +390,7 @@ export class FakeServers {
     await this.#send(link, { type: 'assignments', revision: this.#revision, full, ...assigned });
   }
 
-  /** A link that has ended meanwhile takes nothing any more, as in life. */
+  /** As in production, messages to a closed link are dropped. */
   async #send(link: FakeSession, message: ServerMessage): Promise<void> {
     await link.socket.send(JSON.stringify(message)).catch(() => this.#links.delete(link));
   }

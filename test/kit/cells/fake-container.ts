@@ -1,7 +1,4 @@
-/**
- * A container of the engine in memory (fake-runtime.ts): what its image scripts it to do, what is known of it, and
- * how a probe of a port ends.
- */
+/** A container of the in-memory engine (fake-runtime.ts): its scripted behaviour, state and probe results. */
 
 import type { Container, ContainerSpec, LogLine } from '../../../src/agent/runtime.ts';
 import {
@@ -14,21 +11,21 @@ import { SkepError } from '../../../src/base/core/errors.ts';
 import type { ExposedPort } from '../../../src/model/service.ts';
 import type { FakeProcessOptions } from './fake-process.ts';
 
-/** What an image does. Without any of it: runs for ever and ends with 0 on SIGTERM. */
+/** The scripted behaviour of an image. By default it runs forever and exits with 0 on SIGTERM. */
 export interface ImageScript {
-  /** Ends by itself after `afterMs`. */
+  /** Exits on its own after `afterMs`. */
   readonly exits?: { readonly afterMs: number; readonly code: number; readonly oom?: boolean };
   readonly ignoresSigterm?: boolean;
   readonly exitCodeOnSigterm?: number;
   readonly pullMs?: number;
   /** The pull fails with this. */
   readonly pullError?: SkepError;
-  /** What its registry answers, after `registryMs`. Without a digest the registry does not know it. */
+  /** The digest that the registry returns after `registryMs`. If unset, the image is not in the registry. */
   readonly digest?: string;
   /** The newest tag of its series. */
   readonly later?: { readonly tag: string; readonly digest: string };
   readonly registryMs?: number;
-  /** Somebody loaded it on the host. */
+  /** The image was loaded directly on the host. */
   readonly isLocal?: boolean;
   readonly volumes?: readonly string[];
   readonly exposes?: readonly ExposedPort[];
@@ -37,11 +34,11 @@ export interface ImageScript {
   readonly removeMs?: number;
   readonly createError?: SkepError;
   readonly startError?: SkepError;
-  /** Written when it starts. */
+  /** Lines logged at startup. */
   readonly writes?: readonly string[];
   /** Files that readFile finds. */
   readonly files?: Readonly<Record<string, string>>;
-  /** What it answers on a port, `sinceStartMs` after its start: an HTTP status, or nothing (refused). */
+  /** Returns the HTTP status on a port at `sinceStartMs` after startup, or undefined to refuse the connection. */
   readonly answers?: (port: number, sinceStartMs: number) => number | undefined;
   /** The exit status of a command check or exec, and what it writes. */
   readonly execs?: (args: readonly string[], sinceStartMs: number) => FakeProcessOptions['outcome'];
@@ -59,12 +56,12 @@ export interface FakeContainer {
   finishedAt: number | undefined;
   pid: number;
   ipAddress: string;
-  /** How often it was started. */
+  /** The number of times the container was started. */
   starts: number;
   readonly log: LogLine[];
 }
 
-/** One that was created and never started. */
+/** A container that has been created but not started. */
 export const newContainer = (id: string, spec: ContainerSpec): FakeContainer => ({
   id,
   spec,
@@ -79,7 +76,7 @@ export const newContainer = (id: string, spec: ContainerSpec): FakeContainer => 
   log: [],
 });
 
-/** It runs from `at` on, with an address and a process of its own, and writes these lines. */
+/** Marks the container as running since `at`, assigns an address and PID, and logs `lines`. */
 export function runFrom(container: FakeContainer, at: number, lines: readonly string[]): void {
   const number = Number(container.id.slice(1));
   Object.assign(container, {
@@ -97,7 +94,7 @@ export function runFrom(container: FakeContainer, at: number, lines: readonly st
   for (const text of lines) container.log.push({ at, stream: 'stdout', text });
 }
 
-/** What the agent sees of it. */
+/** Returns the container as the agent sees it. */
 export function viewOf(container: FakeContainer): Container {
   const { spec, log: _log, starts: _starts, ...rest } = container;
   const { place, exposed = [] } = spec;
@@ -106,7 +103,7 @@ export function viewOf(container: FakeContainer): Container {
   return { ...rest, identity: spec.identity, ports: spec.ports, ...placed, ...devices };
 }
 
-/** How a check ends where the port answers with this HTTP status; undefined: nobody listens there. */
+/** Returns the probe result for an HTTP status. An undefined status means that nothing is listening. */
 export function probed(
   check: Parameters<Prober['probe']>[0],
   address: string,
@@ -132,7 +129,7 @@ export function refuseLostNetwork({ spec }: FakeContainer, all: ReadonlyMap<stri
     throw new SkepError('NotRunning', `cannot join network of a non running container: ${spec.networkOf.id}`);
 }
 
-/** Podman does so. Docker would remove it. */
+/** Like Podman, rejects removing a container whose network is shared. Docker would allow it. */
 export function refuseSharedNetwork(id: string, all: ReadonlyMap<string, FakeContainer>): void {
   if (all.has(id) && [...all.values()].some(({ spec }) => spec.networkOf?.id === id))
     throw new SkepError('Internal', `container ${id} has dependent containers`);

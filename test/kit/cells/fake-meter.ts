@@ -6,7 +6,7 @@ import type { Meter } from '../../../src/agent/host.ts';
 import type { Clock } from '../../../src/base/clock.ts';
 
 export interface FakeMeter extends Meter {
-  /** How often containers were read for somebody who looks. */
+  /** The number of container reads for live metrics. */
   readonly reads: number;
 }
 

@@ -1,10 +1,10 @@
-/** A process in a fake container: ends with a scripted outcome, or echoes its input until that ends. */
+/** A process in a fake container. It exits with a scripted outcome, or echoes its input until EOF. */
 import type { ProcessStream, TerminalSize } from '../../../src/agent/runtime.ts';
 
 export interface FakeProcess extends ProcessStream {
-  /** Signals that it was sent. */
+  /** The signals it received. */
   readonly signals: readonly string[];
-  /** What was written to it. */
+  /** The input it received. */
   readonly input: readonly string[];
   /** Writes output. */
   say(text: string): void;
@@ -12,12 +12,12 @@ export interface FakeProcess extends ProcessStream {
 }
 
 export interface FakeProcessOptions {
-  /** Undefined: runs until its input ends or a signal kills it. */
+  /** If undefined, the process runs until its input ends or a signal kills it. */
   readonly outcome:
     | {
         readonly code: number;
         readonly output?: string;
-        /** The engine could not start it, and says this. */
+        /** The engine's error message if it could not start the process. */
         readonly refusal?: string;
       }
     | undefined;

@@ -1,4 +1,4 @@
-/** What a test can see of the engine in memory (fake-runtime.ts), and do to it. */
+/** Lets tests inspect and control the in-memory engine (fake-runtime.ts). */
 import type { Prober } from '../../../src/agent/workloads/prober.ts';
 import { type Clock } from '../../../src/base/clock.ts';
 import type { SkepError } from '../../../src/base/core/errors.ts';
@@ -6,40 +6,40 @@ import { type FakeContainer, type ImageScript } from './fake-container.ts';
 import type { FakeProcess } from './fake-process.ts';
 
 export interface FakeRuntimeControls {
-  /** So many of the next calls of `endExecs` cannot read a process. */
+  /** The number of upcoming `endExecs` calls that fail to read a process. */
   unsureLooks: number;
   readonly containers: ReadonlyMap<string, FakeContainer>;
   readonly prober: Prober;
-  /** Every call that changes something, `start web-1`. */
+  /** Every mutating call, such as `start web-1`. */
   readonly calls: readonly string[];
   /** Images that were pulled, in order. */
   readonly pulls: readonly string[];
-  /** Every process that exec and attach gave out. */
+  /** Every process returned by exec and attach. */
   readonly processes: readonly FakeProcess[];
-  /** `down`: every call fails at once. `hung`: every call fails after a long wait, as the adapter's deadline does. */
+  /** With `down`, every call fails immediately. With `hung`, every call times out, as in the real adapter. */
   fault(mode: 'none' | 'down' | 'hung'): void;
-  /** The next calls of a method fail with this, once each. */
+  /** Queues an error for a method. Each queued error fails one call. */
   failNext(
     method: 'create' | 'start' | 'stop' | 'list' | 'remove' | 'unpause' | 'readFile',
     error: SkepError,
   ): void;
-  /** Something else on the host holds these ports. */
+  /** Simulates another process on the host using these ports. */
   occupyPorts(ports: Iterable<number>): void;
-  /** The container ends by itself. */
+  /** Simulates the container exiting on its own. */
   exit(id: string, code: number, options?: { readonly oom?: boolean }): void;
-  /** Somebody removes it behind the agent's back. */
+  /** Removes the container behind the agent's back. */
   vanish(id: string): void;
-  /** As an operator does with the engine's own command. */
+  /** Simulates an operator running `docker pause` or `docker unpause`. */
   setPaused(id: string, isPaused: boolean): void;
   /** Ends every event stream, as a restart of the engine does. */
   dropEvents(): void;
-  /** Containers that run now. */
+  /** Returns the running containers. */
   running(): FakeContainer[];
 }
 
 export interface FakeRuntimeOptions {
   readonly clock: Clock;
   readonly images?: Readonly<Record<string, ImageScript>>;
-  /** Images that are not in `images` exist too, unless this is true. */
+  /** If true, only the images listed in `images` exist. */
   readonly onlyKnownImages?: boolean;
 }

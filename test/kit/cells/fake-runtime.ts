@@ -1,7 +1,7 @@
 /**
- * A container engine in memory, on a clock: complete enough to run a cell, and with the faults that a cell
- * must survive. What a container does is scripted by its image's name. It outlives any agent that uses it,
- * as a real engine does. Also a Prober, because it knows which container answers on which port.
+ * An in-memory container engine, complete enough to run a cell and to inject the faults a cell must survive. Container
+ * behaviour is scripted by image name. Like a real engine, it outlives the agent. It also provides a Prober, because it
+ * knows which container listens on which port.
  */
 
 import { containerKey } from '../../../src/agent/core/container.ts';
@@ -35,7 +35,7 @@ import { type FakeRuntimeControls, type FakeRuntimeOptions } from './fake-runtim
 
 export type FakeRuntime = Runtime & FakeRuntimeControls;
 
-/** Where this engine says that its containers lie. */
+/** The container storage path that this engine reports. */
 export const fakeContainersPath = '/fake/containers';
 
 const hungMs = 10_000;
@@ -343,7 +343,7 @@ class MemoryRuntime implements FakeRuntime {
     return [...this.containers.values()].filter(({ state }) => state === 'running');
   }
 
-  /** Every call passes here: where the engine is away, or fails once as a test asked. */
+  /** Applies injected faults to every call: an engine outage or a one-off error. */
   async #reach(method: string, signal: AbortSignal): Promise<void> {
     signal.throwIfAborted();
     if (this.#mode === 'hung') {

@@ -1,4 +1,4 @@
-/** What a cell knows of one instance, web/0 on cell a, for the tests of what it does and tells about it. */
+/** Builds a cell's view of instance web/0 on cell a, for testing the cell's actions and reports. */
 import type { Container } from '../../../src/agent/core/container.ts';
 import type { InstanceView } from '../../../src/agent/core/instance-step.ts';
 
@@ -18,7 +18,7 @@ export function instanceContainer(state: Container['state'], change: Partial<Con
   };
 }
 
-/** Nothing is assigned, and it was looked for. */
+/** By default, nothing is assigned and the container lookup has already run. */
 export function instanceView(change: Partial<InstanceView>): InstanceView {
   return {
     instanceGuid: 'i1',

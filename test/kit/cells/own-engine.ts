@@ -1,6 +1,6 @@
 /**
- * A Docker daemon of its own for a test that breaks what it stands on. It has a network namespace of its own, so that its
- * bridge is no other daemon's; its containers reach nobody.
+ * A dedicated Docker daemon for destructive tests. It runs in its own network namespace, so its bridge is not shared
+ * and its containers are isolated.
  */
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
@@ -13,15 +13,15 @@ import { eventually } from '../wait.ts';
 export interface OwnEngine {
   /** For the setting `dockerHost`. */
   readonly host: string;
-  /** The beginning of a command that runs in its network, where only loopback reaches it. */
+  /** A command prefix for running in the daemon's network namespace, where it can only reach loopback. */
   readonly inside: readonly string[];
-  /** The ids of the containers that run. */
+  /** Returns the IDs of the running containers. */
   running(): Promise<string[]>;
-  /** Removes its containers and ends it. */
+  /** Removes the containers and stops the daemon. */
   close(): Promise<void>;
 }
 
-/** @param folder where it keeps images and containers */
+/** @param folder the daemon's data root, for images and containers */
 export async function ownEngine(folder: string): Promise<OwnEngine> {
   await ensureTestImage();
   const state = mkdtempSync(join(tmpdir(), 'skep-engine-'));

@@ -1,6 +1,6 @@
 /**
- * The CLI as a process that runs while the test goes on: what it has printed so far, its input, its signals and
- * how it ends. For commands that follow something; `cluster.skep` is for those that end by themselves.
+ * Runs the CLI as a background process, with access to its output, input, signals and exit status. Use it for streaming
+ * commands, and `cluster.skep` for commands that exit on their own.
  */
 import { type ChildProcessByStdio, spawn } from 'node:child_process';
 import type { Readable, Writable } from 'node:stream';
@@ -15,11 +15,11 @@ export interface CliChild {
   until(pattern: RegExp): Promise<void>;
   /** The exit status, or the name of the signal that ended it. */
   readonly ended: Promise<number | NodeJS.Signals>;
-  /** Ends it if it still runs. */
+  /** Kills the process if it is still running. */
   kill(): Promise<void>;
 }
 
-/** @param server `address:port` of the agent that it speaks to */
+/** @param server `address:port` of the agent to connect to */
 export function startCli(server: string, args: readonly string[]): CliChild {
   const [command, ...program] = skepProgram;
   const child = spawn(command, [...program, ...args], {
@@ -32,7 +32,7 @@ export function startCli(server: string, args: readonly string[]): CliChild {
       text[stream] += data;
     });
   }
-  // A command that ends early closes its input; how it ended says so.
+  // A command that exits early closes its input. The exit status already reports that.
   child.stdin.on('error', () => undefined);
   const ended = new Promise<number | NodeJS.Signals>((resolve) =>
     child.once('close', (code, signal) => resolve(code ?? signal ?? -1)),

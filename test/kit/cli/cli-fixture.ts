@@ -1,6 +1,6 @@
 /**
- * What the tests of the CLI share: an API with a store in memory for a whole file, emptied before each test, and
- * `skep` run against it in this process.
+ * Shared fixture for CLI tests: one API server per file, with an in-memory store that is cleared before each test.
+ * `skep` runs against it in process.
  */
 import { afterAll, beforeAll, beforeEach } from 'vitest';
 import type { ProcessGuid } from '../../../src/model/ids.ts';
@@ -17,17 +17,17 @@ export interface CliResult {
 }
 
 export interface CliFixture {
-  /** Of the file; only while its tests run. */
+  /** The test file's server. Available only while its tests run. */
   readonly api: ApiServer;
   start(args: readonly string[], options?: CliOptions): CliRun;
-  /** Runs it to its end. */
+  /** Runs a command to completion. */
   skep(args: readonly string[], options?: CliOptions): Promise<CliResult>;
   seed(records: ClusterRecords): Promise<void>;
   /** An LRP whose instances all run on cell `c-1`. */
   seedLrp(guid: string, instances: number): Promise<void>;
 }
 
-/** Called once at the top of a test file: sets up and takes down by itself. */
+/** Call once at the top of a test file. Registers its own setup and teardown. */
 export function cliFixture(more?: Parameters<typeof startApiServer>[0]): CliFixture {
   let server: ApiServer | undefined;
   const api = (): ApiServer => {
@@ -79,7 +79,7 @@ function buildRunning(guid: string, index: number, change: object = {}) {
   return buildActual({ guid, index, state: 'RUNNING', cellId: 'c-1', routable: true, netInfo, ...change });
 }
 
-/** The write that makes an instance run, or changes one that does. */
+/** Returns a write that creates or updates a running instance. */
 export function runningPut(guid: string, index: number, change: object = {}) {
   const key = actualKey(guid as ProcessGuid, index);
   return { key, value: encode('actual', buildRunning(guid, index, change)) };

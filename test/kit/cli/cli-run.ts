@@ -1,6 +1,6 @@
 /**
- * Runs `skep` in this process against an API of the test: what it printed and its exit status. The streams are
- * those of a pipe unless told to be a terminal.
+ * Runs `skep` in process against a test API, and captures its output and exit status. The streams act as pipes unless
+ * `terminal` is set.
  */
 import { EventEmitter } from 'node:events';
 import type { Clock } from '../../../src/base/clock.ts';
@@ -12,7 +12,7 @@ import type { ContextFiles, Io } from '../../../src/cli/io.ts';
 import { main } from '../../../src/cli/main.ts';
 
 export interface CliRun {
-  /** What it has printed so far. */
+  /** The output so far. */
   readonly out: { text: string };
   readonly err: { text: string };
   readonly stdin: TestInput;
@@ -28,7 +28,7 @@ export interface CliOptions {
   readonly isPiped?: boolean | undefined;
   readonly files?: Readonly<Record<string, string>> | undefined;
   readonly contexts?: ContextFiles | undefined;
-  /** What the command writes, by path. */
+  /** The files that the command writes, by path. */
   readonly written?: Map<string, string> | undefined;
   readonly clock?: Clock | undefined;
 }

@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { onTestFinished } from 'vitest';
 
-/** Makes the directory `shop` with these files, and works in it. */
+/** Creates the directory `shop` with these files, and changes into it for the rest of the test. */
 export function inDirectory(files: Readonly<Record<string, string>>, below = '.'): string {
   const [before, top] = [process.cwd(), mkdtempSync(join(tmpdir(), 'skep-compose-'))];
   const folder = join(top, 'shop');

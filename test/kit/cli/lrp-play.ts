@@ -1,6 +1,6 @@
 /**
- * One LRP in a small cluster without processes: the brain's own decisions are applied to a state, and the test plays
- * the cells. Each cell has room for a number of containers.
+ * Simulates one LRP in a small cluster. The brain's real decisions are applied to the state, and the test acts as the
+ * cells. Each cell has a fixed container capacity.
  */
 
 import {
@@ -44,9 +44,9 @@ const usualChange = { steadyMs: 10_000, watchMs: 60_000, stopFirst: false };
 const netInfo = { address: '127.0.0.1', instanceAddress: '127.0.0.1', ports: [] };
 
 export interface LrpPlayOptions {
-  /** Containers that each cell has room for, by its name. */
+  /** Container capacity, by cell name. */
   readonly room: Readonly<Record<string, number>>;
-  /** The cell of each instance. All of them run. */
+  /** The cell of each instance. All instances start out running. */
   readonly on: readonly string[];
   readonly desired?: Partial<Omit<DesiredLrp, 'guid'>>;
   readonly records?: ClusterRecords;
@@ -90,7 +90,7 @@ export class LrpPlay {
     );
   }
 
-  /** Indexes with an instance that serves. */
+  /** The number of indexes with a running, routable instance. */
   get ready(): number {
     const serve = this.records.filter(({ value }) => value.state === 'RUNNING' && value.routable);
     return new Set(serve.map(({ value }) => value.index)).size;
@@ -112,7 +112,7 @@ export class LrpPlay {
     this.put(rolloutKey(web), rollout);
   }
 
-  /** The LRP gets its next definition, and the brain is to replace the instances. */
+  /** Gives the LRP a new definition and starts a rollout. */
   update(
     change: Partial<RolloutChange> = {},
     policy: Partial<Rollout> = {},
@@ -129,7 +129,7 @@ export class LrpPlay {
     this.restart({ kind: 'update', change: { from, to, ...usualChange, ...change }, ...policy });
   }
 
-  /** The LRP goes back to one of its definitions. */
+  /** Rolls the LRP back to an earlier definition. */
   rollback(to: number, change: Partial<RolloutChange> = {}): void {
     const desired = this.desired;
     const defined = this.state.definitions.get(web)?.get(to)?.value;
@@ -152,7 +152,7 @@ export class LrpPlay {
     );
   }
 
-  /** The brain decides until nothing is left to decide, and places what waits. */
+  /** Runs convergence and placement until nothing changes. */
   decide(): this {
     for (let round = 0; round < 40; round++) {
       const { decisions, work } = converge({ state: this.state, scope: fullScope(), now: this.now });
@@ -170,7 +170,7 @@ export class LrpPlay {
     throw new Error(`it does not settle: ${this.told.slice(-12).join(', ')}`);
   }
 
-  /** The cell has started what it was given. */
+  /** Simulates the cell starting its claimed instance. */
   started(index: number, change: { readonly routable?: boolean } = {}): this {
     const record = this.slots(index).ordinary;
     if (record?.value.state !== 'CLAIMED') throw new Error(`web/${index} is ${record?.value.state}`);
@@ -183,7 +183,7 @@ export class LrpPlay {
     return this.#moved(record, crash(record.value, keyOf(record.value), 'exited with 3', this.now));
   }
 
-  /** The cells have stopped what they were told to stop. */
+  /** Simulates the cells stopping all retiring instances. */
   stopped(): this {
     for (const { key, value } of this.records) {
       if (value.retire === undefined) continue;
@@ -194,8 +194,8 @@ export class LrpPlay {
   }
 
   /**
-   * The cells start and stop everything that they were told.
-   * @param bad a definition that crashes at once
+   * Simulates the cells completing all pending starts and stops.
+   * @param bad a definition that crashes immediately
    */
   work(bad?: number): this {
     for (const { value } of this.records) {
@@ -206,7 +206,7 @@ export class LrpPlay {
     return this.stopped();
   }
 
-  /** The cell is lost, or it is there again. */
+  /** Removes the cell's presence. `back` restores it. */
   lose(cellId: string): void {
     this.put(presenceKey(cellId as CellId), undefined);
   }

@@ -1,4 +1,4 @@
-/** Reads a command line as `skep` does, and runs nothing. */
+/** Parses a command line as `skep` does, without running it. */
 
 import { type Command } from '../../../src/cli/command.ts';
 import type { Host } from '../../../src/cli/io.ts';
@@ -17,7 +17,7 @@ export const wholeProgram = (): Promise<Command> =>
     verbs.map(({ name }) => name),
   );
 
-/** The words behind each `skep` in a line of the shell. */
+/** Returns the arguments of each `skep` call in a shell line. */
 export function skepCalls(line: string): string[][] {
   const words = shellWords(line.replace(/\\\n/g, ' ').replace(/\n.*| +# .*/s, '')) ?? [];
   const calls: string[][] = [[]];
@@ -28,7 +28,7 @@ export function skepCalls(line: string): string[][] {
   return calls.flatMap((call) => (call.includes('skep') ? [call.slice(call.indexOf('skep') + 1)] : []));
 }
 
-/** What the action of the command would get. Throws for a wrong use. */
+/** Returns the arguments that the command's action would receive. Throws on a usage error. */
 export async function parsedLine(argv: readonly string[]) {
   const { words } = sortWords(verbs, argv);
   checkVerb(verbs, words[0]);

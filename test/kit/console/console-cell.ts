@@ -1,4 +1,4 @@
-/** A console stream as its cell has it, played by a test: what came is kept, what is said is told. */
+/** A fake cell end of a console stream. It records what it receives, and the test controls what it sends. */
 
 import { type Control, packFrame, unpackFrame } from '../../../src/api/cells/stream-frames.ts';
 import type { Socket } from '../../../src/base/socket.ts';
@@ -7,7 +7,7 @@ import type { Size } from '../../../src/tui/core/screen/key.ts';
 
 const encode = (text: string): Uint8Array => new TextEncoder().encode(text);
 
-/** One stream as the cell has it. */
+/** The cell's end of one stream. */
 export class CellEnd {
   readonly query: StreamOptions;
   readonly cut: () => void;
@@ -15,7 +15,7 @@ export class CellEnd {
   input = '';
   readonly #socket: Socket;
   #closed = false;
-  /** While it is false nothing is read: the program does not take its input. */
+  /** Set to false to simulate a program that stops reading its input. */
   reads = true;
   #resume: () => void = () => undefined;
 

@@ -1,6 +1,6 @@
 /**
- * A client of a console session as the UI and the CLI are one: frames in and out, and a terminal that shows what a
- * person would see. For tests of sessions, without a server between.
+ * A console client like the UI and CLI: it exchanges frames and renders them in a terminal emulator. For testing
+ * sessions without a server in between.
  */
 
 import xterm from '@xterm/headless';
@@ -14,18 +14,18 @@ type OpenRequest = Extract<ConsoleRequest, { kind: 'console' }>;
 export interface TestConsole {
   /** Control frames so far. */
   readonly controls: readonly Control[];
-  /** Of the `opened` frame; '' before it. */
+  /** The session ID from the `opened` frame, or '' until that arrives. */
   readonly session: string;
-  /** Bytes of the program so far, as text. */
+  /** The program's output so far, as text. */
   output(): string;
-  /** What the terminal shows: text of each row, then where the cursor is and which screen it is on. */
+  /** Returns the text of each terminal row, then the cursor position and the active screen. */
   grid(): Promise<string>;
   type(text: string): Promise<void>;
   control(message: Control): Promise<void>;
   resize(columns: number, rows: number): Promise<void>;
-  /** Closes the socket: detaches. */
+  /** Detaches by closing the socket. */
   leave(): void;
-  /** What `serve` ended with: an error refused it. */
+  /** Resolves when `serve` ends, with the error if it failed. */
   readonly ended: Promise<unknown>;
 }
 

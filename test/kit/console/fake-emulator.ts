@@ -1,7 +1,7 @@
-/** A terminal in memory that keeps what was written as it came: what a console shows is then what its program wrote. */
+/** A fake terminal that stores writes verbatim, so a console shows exactly what its program wrote. */
 import type { CreateEmulator, EmulatorOptions } from '../../../src/agent/emulator.ts';
 
-/** Answers every `ESC [ c` (who are you?) with `ESC [ ? 1 ; 2 c`, as a terminal does. */
+/** Answers each device attributes query (`ESC [ c`) with `ESC [ ? 1 ; 2 c`, like a real terminal. */
 export const fakeEmulator: CreateEmulator = async ({ size, onAnswer }: EmulatorOptions) => {
   let text = '';
   let { columns, rows } = size;

@@ -1,6 +1,6 @@
 /**
- * The API, the leader's jobs and the copying parts of three cells, with their disks in memory. `db/0` runs on cell `a`
- * with the volumes `data` and `wal`. It stops for a hold and starts at the home, as the brain would have it.
+ * The API, the leader's jobs and the volume copy code of three cells, with in-memory disks. `db/0` runs on cell `a`
+ * with the volumes `data` and `wal`. As with the real brain, it stops during a hold and starts on the volume's host.
  */
 import { onTestFinished } from 'vitest';
 import { sendData, sendError } from '../../../src/agent/links/send.ts';
@@ -155,7 +155,7 @@ export async function copyWorld(lrp: Partial<Omit<DesiredLrp, 'guid'>> = {}) {
     runsOn,
     join,
     start,
-    /** Another term of the leader, which knows nothing of the work of the last one. */
+    /** Starts a new leader term, without the previous term's in-memory state. */
     elect,
     async skep(words: string) {
       const run = start(words);

@@ -18,17 +18,17 @@ export const users = (name: string) =>
 export interface DockerRegistry {
   /** `127.0.0.1:port` */
   readonly host: string;
-  /** With `hasTls`: the file with the certificate of its private CA. */
+  /** The certificate file of the private CA, if `hasTls` is set. */
   readonly ca: string;
-  /** A folder for `docker --config`, logged in as `ann`. */
+  /** A directory for `docker --config`, logged in as `ann`. */
   readonly loggedIn: string;
-  /** From now on only this user has the password `secret`. */
+  /** Makes this the only user, with the password `secret`. */
   allowOnly(user: string): void;
-  /** @param inside the beginning of a command that runs in another network */
+  /** @param inside a command prefix for running in another network namespace */
   start(inside?: readonly string[]): Promise<void>;
-  /** It answers no more, and keeps its images. */
+  /** Stops the registry but keeps its images. */
   stop(): Promise<void>;
-  /** Stops it and removes its images, also from the engine. */
+  /** Stops the registry and removes its images, including the engine's copies. */
   close(): Promise<void>;
 }
 
@@ -99,13 +99,13 @@ export function registryCertificate(folder: string): { certificate: string; key:
 }
 
 interface MadeImage {
-  /** Of a registry that wants a login. */
+  /** The Docker config directory, if the registry requires a login. */
   readonly loggedIn?: string;
-  /** What makes it differ from others: the label `made`. */
+  /** The value of the `made` label, which makes the image unique. */
   readonly label: string;
   /** As in a Dockerfile, such as `VOLUME /data`. */
   readonly change?: string;
-  /** A file to put into it. */
+  /** A file to copy into the image. */
   readonly file?: string;
 }
 

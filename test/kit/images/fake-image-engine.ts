@@ -1,4 +1,4 @@
-/** `save` and `load` of an engine in memory. */
+/** An in-memory implementation of an engine's `save` and `load`. */
 import { tmpdir } from 'node:os';
 import { Readable } from 'node:stream';
 import { buffer } from 'node:stream/consumers';
@@ -14,7 +14,7 @@ export class FakeImageEngine implements ImageEngine {
   readonly unpack = () => Promise.reject(new Error('this engine reads no tar'));
   /** By full name. */
   readonly held = new Map<string, MadeImage>();
-  /** As the containerd store does on a pulled base. */
+  /** Require all layers on load, as the containerd store does when the base image was pulled. */
   wantsAllLayers = false;
   store: string;
 

@@ -1,4 +1,4 @@
-/** The images of the engine in memory (fake-runtime.ts), and the registry that it asks. */
+/** The image store and registry of the in-memory engine (fake-runtime.ts). */
 import type { StoredImage } from '../../../src/agent/core/stored-image.ts';
 import type { Runtime } from '../../../src/agent/runtime.ts';
 import type { HeldImage, RegistryImage } from '../../../src/api/images/image-shapes.ts';

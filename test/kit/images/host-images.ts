@@ -5,8 +5,8 @@ import { eventually } from '../wait.ts';
 import { users } from './docker-registry.ts';
 
 /**
- * Makes an image with one more layer.
- * @param command prints the file `/NAME` of that layer
+ * Builds an image with one extra layer.
+ * @param command prints the contents of the layer's file `/NAME`
  */
 export async function addLayer(
   rig: Rig,
@@ -20,10 +20,9 @@ export async function addLayer(
 }
 
 /**
- * Starts Debian's docker-registry on a host, with TLS and the user `ann` with the password `secret`. Its certificate is
- * /root/ca.crt there.
- *
- * @param loggedIn the hosts whose Docker trusts it and has the login
+ * Starts Debian's docker-registry on a host, with TLS and the login `ann`:`secret`. Its certificate is /root/ca.crt on
+ * that host.
+ * @param loggedIn the hosts on which Docker trusts the registry and is logged in
  */
 export async function registryOn(rig: Rig, host: string, loggedIn: readonly string[]) {
   const address = `${rig.addressOf(host)}:5000`;

@@ -1,4 +1,4 @@
-/** Images made by hand, and the archives that engines write of them. */
+/** Synthetic images, and their archives in the formats that engines write. */
 import { hash } from 'node:crypto';
 import { buffer } from 'node:stream/consumers';
 import { gzipSync } from 'node:zlib';
@@ -27,7 +27,7 @@ export function imageOf(layers: readonly Buffer[], architecture = 'amd64', more 
   return { id: digestOf(config), config, layers };
 }
 
-/** As Docker before version 25 writes it. */
+/** The archive layout of Docker before version 25. */
 export function oldLayout({ id, config, layers }: MadeImage, name?: string): ArchiveFiles {
   const files = Object.fromEntries(layers.map((layer, place) => [`${place}/layer.tar`, layer]));
   const manifest = {

@@ -1,4 +1,4 @@
-/** A real API and CLI, with the part of each cell that moves images. Engines are in memory, and the registry is down. */
+/** The real API, CLI and image transfer code of each cell. The engines are in memory, and the registry is down. */
 
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -28,18 +28,18 @@ import { runCli } from '../cli/cli-run.ts';
 import { socketPair } from '../socket-pair.ts';
 import { FakeImageEngine } from './fake-image-engine.ts';
 
-/** Nobody pauses between two tries. */
+/** Skips the delays between retries. */
 const clock = { ...systemClock, sleep: async () => undefined };
 
 class ImageCell {
   readonly engine: FakeImageEngine;
   readonly exchange: ImageExchange;
   readonly folder = mkdtempSync(join(tmpdir(), 'skep-layers-'));
-  /** What the registry was asked for. */
+  /** The images requested from the registry. */
   readonly pulls: string[] = [];
   pullFails: CrashCode = 'image-unreachable';
   beforeRemoval = async (): Promise<unknown> => undefined;
-  /** Sees each piece that is pushed to this cell, and may change it or cut the connection. */
+  /** Intercepts each chunk pushed to this cell. May modify it or drop the connection. */
   onPiece = (piece: Uint8Array, _cut: () => void): Uint8Array => piece;
 
   constructor(cellId: string, server: ApiServer, dispatcher: Dispatcher) {
@@ -138,7 +138,7 @@ export async function imageWorld() {
       const run = runCli(['image', 'load', file, ...flags], { server: server.socketPath, clock });
       return { code: await run.code, said: run.err.text + run.out.text };
     },
-    /** The cell gets work that names the image. */
+    /** Assigns the cell a workload that uses the image, and fetches the image. */
     async need(cellId: Name, image: string) {
       await assign(cellId, image);
       return await cells[cellId].exchange.ensureImage(image, { signal: server.signal });

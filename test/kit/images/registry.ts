@@ -1,6 +1,6 @@
 /**
- * A registry on loopback, which Docker trusts without TLS: serves one tiny image and knows no other. Counts
- * what it is asked, can refuse, and can fall silent. For `page/STATUS` it answers with an error page.
+ * A registry on loopback, which Docker trusts without TLS. It serves one tiny image, records requests, and can fail or
+ * stall. For `page/STATUS` it returns an error page.
  */
 import { createHash, randomUUID } from 'node:crypto';
 import { createServer, type IncomingMessage, type ServerResponse } from 'node:http';
@@ -9,17 +9,17 @@ import { gzipSync } from 'node:zlib';
 import { pack } from 'tar-stream';
 
 export interface Registry {
-  /** `127.0.0.1:port/name:tag` of the image that is there. */
+  /** The served image, as `127.0.0.1:port/name:tag`. */
   readonly image: string;
   /** `127.0.0.1:port` */
   readonly host: string;
-  /** How often layers were fetched. */
+  /** Returns the number of layer downloads. */
   readonly layerFetches: () => number;
   /** Such as `HEAD /v2/team/tiny/manifests/1`. */
   readonly requests: readonly string[];
   /** From now on it answers every request with this status. */
   failWith(status: number): void;
-  /** The tag gets another image. Resolves with its digest. */
+  /** Points the tag at a new image, and resolves with its digest. */
   renew(): Promise<string>;
   close(): Promise<void>;
 }
@@ -34,17 +34,17 @@ const manifestType = 'application/vnd.docker.distribution.manifest.v2+json';
 const architectures: Readonly<Record<string, string>> = { x64: 'amd64', arm64: 'arm64' };
 
 interface Oddities {
-  /** As images name it. The one file of the image is no program for any processor. */
+  /** The OCI architecture name. The image's only file is not a valid executable on any architecture. */
   readonly architecture?: string;
-  /** It sends no layer before this resolves. */
+  /** Layers are held back until this resolves. */
   readonly layersAfter?: Promise<void>;
-  /** Archives of more layers, below its own. */
+  /** Archives of extra layers beneath the image's own. */
   readonly below?: readonly Buffer[];
-  /** It sends only three quarters of each layer in `below`, and keeps the connection open. */
+  /** Send only three quarters of each layer in `below`, and keep the connection open. */
   readonly stalls?: boolean;
-  /** More settings of the image, such as `Volumes`. */
+  /** Extra image config, such as `Volumes`. */
   readonly settings?: object;
-  /** Its tag names an OCI index with the image in it. */
+  /** Whether the tag points to an OCI index that contains the image. */
   readonly isIndex?: boolean;
   /** `user:password` */
   readonly login?: string;
@@ -126,7 +126,7 @@ async function tinyImage({
   below = [],
   settings,
 }: Oddities) {
-  // Unlike any image that an earlier run left, so that each pull is a real one.
+  // Unique content, so that no pull is satisfied by an image from an earlier run.
   const content = `made by ${process.pid} as ${randomUUID()}\n`;
   const archive = pack();
   archive.entry({ name: 'marker', mode: 0o755 }, content);

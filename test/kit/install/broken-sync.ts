@@ -3,7 +3,9 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { onTestFinished, vi } from 'vitest';
 
-/** Until the test ends, the command `sync` fails with `ARGUMENTS: Input/output error`. So a test sees who waits for it. */
+/**
+ * Makes `sync` fail with `ARGUMENTS: Input/output error` until the test ends, which reveals the code that waits for it.
+ */
 export function breakSync(): void {
   const folder = mkdtempSync(join(tmpdir(), 'skep-sync-'));
   writeFileSync(join(folder, 'sync'), '#!/bin/sh\necho "$*: Input/output error" >&2; exit 1', {

@@ -1,6 +1,6 @@
 /**
- * Runs install.sh for real, below a folder of its own and on ports of its own, so that the machine that tests
- * it keeps what it has. Used by test/e2e/install/install.test.ts.
+ * Runs the real install.sh in a temporary root and on free ports, leaving the test machine untouched. Used by
+ * test/e2e/install/install.test.ts.
  */
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
@@ -15,13 +15,13 @@ import { portsInARow } from '../ports.ts';
 export const checkout = fileURLToPath(new URL('../../../', import.meta.url));
 
 export interface Installation {
-  /** Everything that install.sh makes is below it. */
+  /** install.sh creates everything under this directory. */
   readonly root: string;
   readonly portBase: number;
-  /** What install.sh runs with; a test may change it. */
+  /** The environment for install.sh. Tests may modify it. */
   readonly env: NodeJS.ProcessEnv;
   install(flags: readonly string[], script?: string): Promise<CliResult>;
-  /** Starts install.sh and sends it, and what it runs, a signal once it has printed the text; how it ended. */
+  /** Starts install.sh, and signals its process group once it prints `text`. Returns how it exited. */
   signalAt(
     text: string,
     name: NodeJS.Signals,
@@ -34,9 +34,9 @@ export interface Installation {
   release(): string;
   /** Ids of this cluster's containers. */
   containers(): Promise<string[]>;
-  /** Command lines of processes that work below the root. */
+  /** Returns the command lines of the processes that use the root. */
   processes(): string[];
-  /** Whatever is left, goes. */
+  /** Removes everything that is left. */
   remove(): Promise<void>;
 }
 
@@ -46,10 +46,10 @@ export interface SignalledRun {
   readonly stderr: string;
 }
 
-/** An upgrade of three hosts takes so long on a machine with forty times the work that it can do. */
+/** Long enough to upgrade three hosts on a machine that is overloaded 40 times over. */
 const deadlineMs = 300_000;
 
-/** @param from the script that is run unless another is named: install.sh of the checkout, or a release file */
+/** @param from the default script to run: the checkout's install.sh or a release file */
 export async function installation(from = join(checkout, 'install.sh')): Promise<Installation> {
   const root = mkdtempSync(join(tmpdir(), 'skep-install-root-'));
   const portBase = await portsInARow();
@@ -106,7 +106,7 @@ interface SignalPlan {
 }
 
 async function signalAt({ text, name, flags, env, script }: SignalPlan): Promise<SignalledRun> {
-  // A group of its own: what install.sh runs for a step is hit too, as by Ctrl-C or when a session is killed.
+  // Use a separate process group, so that the signal also reaches child processes, as with Ctrl-C or a killed session.
   const child = spawn('sh', [script, ...flags], { env, detached: true });
   let stdout = '';
   let stderr = '';
@@ -125,7 +125,7 @@ async function signalAt({ text, name, flags, env, script }: SignalPlan): Promise
   return { code: code ?? undefined, killedBy: killedBy ?? undefined, stderr };
 }
 
-/** Whose command line names the root. */
+/** Finds the processes whose command line contains `root`. */
 function processesOf(root: string): string[] {
   return readdirSync('/proc')
     .filter((entry) => /^\d+$/.test(entry))
@@ -134,7 +134,7 @@ function processesOf(root: string): string[] {
         const words = readFileSync(`/proc/${pid}/cmdline`, 'utf8').split('\0').join(' ');
         return words.includes(root) ? [words] : [];
       } catch {
-        // It ended while we looked.
+        // The process has exited in the meantime.
         return [];
       }
     });
@@ -154,7 +154,7 @@ const parts = [
   'install.sh',
 ];
 
-/** A copy of the checkout to be changed. Its packages are a link to those of the checkout. */
+/** Creates a modifiable copy of the checkout, with `node_modules` symlinked to the original. */
 export function otherCheckout(): string {
   const folder = mkdtempSync(join(tmpdir(), 'skep-install-checkout-'));
   for (const name of parts) cpSync(join(checkout, name), join(folder, name), { recursive: true });
@@ -162,7 +162,7 @@ export function otherCheckout(): string {
   return folder;
 }
 
-/** Makes the program of a checkout end at once where the condition holds. */
+/** Patches a checkout's program to exit immediately when `condition` holds. */
 export function breakProgram(folder: string, condition: string): void {
   const statement = `if (${condition}) {\n  console.error('broken on purpose');\n  process.exit(1);\n}\n`;
   const main = join(folder, 'src/cli/main.ts');

@@ -1,6 +1,6 @@
 /**
- * Release files for tests: whole ones, of a program built once and given other versions, and tiny ones that are
- * refused before anybody unpacks them. Used by test/e2e/install/release.test.ts and upgrade.test.ts.
+ * Release files for tests: full releases of one build under different versions, and tiny files that are rejected before
+ * unpacking. Used by test/e2e/install/release.test.ts and upgrade.test.ts.
  */
 import { execFileSync } from 'node:child_process';
 import { createPrivateKey, generateKeyPairSync, type KeyObject } from 'node:crypto';
@@ -15,26 +15,26 @@ import { checkout } from './install.ts';
 
 export interface ReleaseFactory {
   readonly folder: string;
-  /** The folder with the built program. */
+  /** The directory of the built program. */
   readonly program: string;
-  /** A whole, signed release of this program under another version; its path. */
+  /** Returns the path of a full, signed release with this version. */
   whole(version: string): string;
-  /** A signed file whose payload is nothing that could run; its path. */
+  /** Returns the path of a signed file with a dummy payload. */
   tiny(name: string, options?: TinyOptions): string;
-  /** Signed, and its Node only says the version: for the role cli. */
+  /** A signed release whose Node only prints the version. For the `cli` role. */
   small(version: string): string;
   remove(): void;
 }
 
 export interface TinyOptions {
   readonly arch?: string;
-  /** Somebody else's key signs it; null: nobody does. */
+  /** A different signing key, or null to leave the file unsigned. */
   readonly key?: KeyObject | null;
-  /** After signing. */
+  /** Corrupts the file after signing. */
   readonly damage?: (bytes: Buffer) => Buffer;
 }
 
-/** Builds what no other file of this run has built; everything of its own is removed by `remove`. */
+/** Reuses whatever other test files in this run have built. `remove` deletes this factory's own files. */
 export function releaseFactory(): ReleaseFactory {
   const folder = mkdtempSync(join(tmpdir(), 'skep-releases-'));
   const made = sharedDirectory() ?? join(folder, 'made');

@@ -1,7 +1,6 @@
 /**
- * Release files whose program is a shell script that plays the agent: install.sh goes through all of its steps with one
- * in well under a second, so that a test can kill it at every point. Its Node is a shell, too small to wait for. Beside
- * them, commands that count what install.sh does and end it, with all that it started, at one of those deeds.
+ * Release files whose agent is a shell script and whose Node is a shell. They install in well under a second, so a test
+ * can kill install.sh at every point. Command wrappers count its operations and kill its process group at a chosen one.
  * Used by test/e2e/install/installer-faults.test.ts.
  */
 
@@ -22,7 +21,7 @@ import { archive, releaseBytes, writeSums } from '../../../scripts/release-file.
 import { generatedMark } from '../../../src/cli/completion/scripts.ts';
 import { checkout } from './install.ts';
 
-/** Answers as the real program does, as far as install.sh asks. $0 is below the root that it is installed to. */
+/** Imitates the commands that install.sh calls. The installation root is derived from $0. */
 const program = (version: string, agent: string): string => `
 root=\${0%%/opt/skep/*}
 case "$*" in
@@ -53,9 +52,12 @@ esac
 `;
 
 export interface ShellReleases {
-  /** Whose public half the files pin. */
+  /** The signing key. The release files pin its public key. */
   readonly key: KeyObject;
-  /** A whole, signed release; its path. @param agent what its agent does first */
+  /**
+   * Returns the path of a full, signed release.
+   * @param agent shell code that the agent runs at startup
+   */
   make(version: string, agent?: string): string;
 }
 
@@ -83,7 +85,9 @@ export function shellReleases(folder: string): ShellReleases {
   };
 }
 
-/** What changes a machine, and what install.sh asks its agent with. A `sync` changes nothing that a kill shows. */
+/**
+ * The commands that modify the machine or query the agent. `sync` is omitted, because a kill cannot reveal its effect.
+ */
 const counted = [
   'chmod',
   'cp',
@@ -100,15 +104,18 @@ const counted = [
   'touch',
 ];
 
-/** install.sh, run with these, is watched. */
+/** Records the commands that install.sh runs. */
 export interface InstallerSpy {
-  /** To be put before PATH: also a Docker that answers and has nothing. */
+  /** The directory to prepend to PATH. It also contains a `docker` stub. */
   readonly path: string;
-  /** For `--log`: says in which step a run is. */
+  /** The file to pass to `--log`. It shows which step a run is in. */
   readonly log: string;
-  /** What install.sh did, in order, each with the number of the step that it was in. */
+  /** Returns the commands that install.sh ran, in order, with their step numbers. */
   done(): { readonly step: number; readonly command: string }[];
-  /** Counts anew. @param killAt the deed before which the run is killed, from 1; undefined: none */
+  /**
+   * Resets the count.
+   * @param killAt the 1-based command before which to kill the run, or undefined to let it finish
+   */
   reset(killAt: number | undefined): NodeJS.ProcessEnv;
 }
 
@@ -124,7 +131,7 @@ export function spyOnInstaller(folder: string): InstallerSpy {
       '[ -n "$DEEDS_GROUP" ] || exec ' + `${real} "$@"`,
       'step=0; while read -r _ _ word _; do [ "$word" != step ] || step=$((step + 1)); done <"$DEEDS_LOG"',
       'count=1; last=; while read -r line; do count=$((count + 1)); last=$line; done <"$DEEDS_CALLS"',
-      // install.sh asks until its agent answers. That counts once, so that all runs have the same deeds.
+      // install.sh polls until the agent responds. Count that once, so that every run records the same commands.
       ...(command === 'timeout' ? [`[ "$last" != "$step timeout" ] || exec ${real} "$@"`] : []),
       `echo "$step ${command}" >>"$DEEDS_CALLS"`,
       '[ "$count" -lt "$DEEDS_KILL_AT" ] || kill -s KILL -- "-$DEEDS_GROUP"',

@@ -1,6 +1,6 @@
 /**
- * Hosts behind a real sshd, without a port: for each connection, ssh starts sshd as its proxy, in a network and mounts
- * of its own. install.sh works below a directory for each host there.
+ * Hosts behind a real sshd that listens on no port. For each connection, ssh starts sshd as its proxy command, in
+ * separate network and mount namespaces. Each host has its own root directory for install.sh.
  */
 import { type ChildProcess, execFileSync, spawn } from 'node:child_process';
 import {
@@ -17,15 +17,15 @@ import { join } from 'node:path';
 
 export interface SshHostOptions {
   readonly address?: string;
-  /** It reaches this machine's loopback, and has no network of its own. */
+  /** Share this machine's network, including loopback. */
   readonly hasOurNetwork?: boolean;
-  /** It reaches the other hosts that have this too. */
+  /** Connect to a switch shared by all hosts that set this. */
   readonly isOnSwitch?: boolean;
-  /** Lines for sshd's config. They win over the usual ones. */
+  /** Extra sshd config lines, which override the defaults. */
   readonly sshd?: readonly string[];
-  /** Lines for this host in the user's config. They win too. */
+  /** Extra ssh config lines for this host, which override the defaults. */
   readonly ssh?: readonly string[];
-  /** What known_hosts has for it. */
+  /** The host's entry in known_hosts. */
   readonly knownKey?: 'right' | 'other' | 'none';
   /** Shell commands before sshd starts. `$root` is the host's directory. Their mounts last for one connection. */
   readonly before?: string;
@@ -33,11 +33,11 @@ export interface SshHostOptions {
 
 export interface SshHosts {
   readonly folder: string;
-  /** With this, `ssh` reads the config of these hosts and no other. */
+  /** An environment in which `ssh` reads only the config of these hosts. */
   readonly env: Readonly<Record<string, string>>;
-  /** Returns the directory that install.sh takes for `/`. */
+  /** Returns the directory that install.sh treats as `/`. */
   add(name: string, options?: SshHostOptions): string;
-  /** How many connections a host has got. */
+  /** Returns the number of connections a host has received. */
   connections(name: string): number;
   remove(): void;
 }
@@ -53,7 +53,9 @@ export function sshHosts(): SshHosts {
   writeFileSync(at('bin/ssh'), `#!/bin/sh\nexec /usr/bin/ssh -F ${at('config')} "$@"\n`, { mode: 0o755 });
   let count = 0;
   let hub: ChildProcess | undefined;
-  /** Its network lasts as long as its input. The cable of a host goes with its connection. */
+  /**
+   * Returns a script that attaches a host to the switch for one connection. The switch lasts until its stdin closes.
+   */
   function plug(): string {
     const bridge = `ip link add br0 up type bridge && touch ${at('switch')} && exec cat`;
     hub ??= spawn('unshare', ['--net', 'sh', '-c', bridge], { stdio: ['pipe', 'ignore', 'ignore'] });

@@ -25,5 +25,5 @@ export async function syslogReceiver(tls?: {
   return { ...(await listening(tls ? createTlsServer(tls, read) : createServer(read))), messages };
 }
 
-/** What follows the head of a message. */
+/** Returns a message without its syslog header. */
 export const textIn = (message: string): string => message.replace(/^(\S+ ){7}/, '');

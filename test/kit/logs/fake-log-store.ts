@@ -1,4 +1,4 @@
-/** A store of logs that a test fills. With a directory it also writes the files, as a cell does. */
+/** A log store that tests populate. Given a directory, it also writes the files as a cell does. */
 import { appendFileSync, mkdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { entryText, gapOf, type LogEntry } from '../../../src/agent/logs/core/log-entry.ts';
@@ -41,12 +41,12 @@ interface FakeLog {
 export class FakeLogStore implements LogStore {
   readonly directory: string;
   keptMs = 14 * 86_400_000;
-  /** What `flush` answers. */
+  /** The result of `flush`. */
   late: LateLog[] = [];
   lost: LogStore['lost'] = [];
-  /** What `unsaved` answers, by key. */
+  /** The results of `unsaved`, by key. */
   readonly waiting = new Map<string, UnsavedRun>();
-  /** How many entries a batch has at most. */
+  /** The maximum number of entries per batch. */
   batchSize = 1_000;
   readonly #logs = new Map<string, FakeLog>();
   readonly #now: () => number;
@@ -82,7 +82,7 @@ export class FakeLogStore implements LogStore {
     Object.assign(this.#logs.get(key) ?? {}, { isEnded: true });
   }
 
-  /** As the limits of the cell do. The files keep the lines. Without a position the whole log goes. */
+  /** Simulates retention, without changing the files. Deletes the whole log if no position is given. */
   delete(key: string, beforePosition?: number): void {
     if (beforePosition === undefined) this.#logs.delete(key);
     else Object.assign(this.#logs.get(key) ?? {}, { deleted: beforePosition });

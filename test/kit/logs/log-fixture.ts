@@ -1,4 +1,4 @@
-/** An API whose cells search real files, and whose engines have the lines that a test gives them. */
+/** An API whose cells search real files, and whose engines serve log lines supplied by the test. */
 import { onTestFinished } from 'vitest';
 import { sendControl, sendError } from '../../../src/agent/links/send.ts';
 import type { StreamRequest } from '../../../src/api/cells/cell-protocol.ts';
@@ -10,7 +10,7 @@ import { cliFixture } from '../cli/cli-fixture.ts';
 import { socketPair } from '../socket-pair.ts';
 import { searchingCell } from './searching-cells.ts';
 
-/** Called once at the top of a test file. */
+/** Call once at the top of a test file. */
 export function logFixture() {
   const cells = new Map<string, ReturnType<typeof searchingCell>>();
   /** By instance guid. */
@@ -46,7 +46,7 @@ export function logFixture() {
     },
   });
 
-  /** Cells `a` and `b` search. Call it inside a test. */
+  /** Adds the cells `a` and `b`, which support log search. Call it inside a test. */
   async function seed(records: ClusterRecords = {}) {
     const [a, b] = [searchingCell('a'), searchingCell('b')];
     a.store.keptMs = b.store.keptMs = Infinity;

@@ -26,7 +26,7 @@ interface Rotation {
   readonly maxBytes?: number;
   readonly maxFiles?: number;
   readonly compress?: boolean;
-  /** Only the API has the log. */
+  /** The log is available only through the engine's API. */
   readonly isHidden?: boolean;
 }
 
@@ -35,7 +35,7 @@ export class LoggingContainer {
   readonly identity: ContainerIdentity;
   readonly path: string;
   readonly rotation: Rotation;
-  /** What the API gives. */
+  /** The lines that the engine's API returns. */
   readonly lines: LogLine[] = [];
   isRunning = true;
   readonly #now: () => number;
@@ -110,11 +110,11 @@ export class LogWorld {
   readonly directory: string;
   readonly containers = new Map<string, LoggingContainer>();
   settings: LogSettings = { logDays: 14, logDiskPercent: 5 };
-  /** Undefined: no server gives them. */
+  /** Undefined simulates that no server responds. */
   secrets: Hidden[] | undefined = [];
-  /** How far somebody has set the clock ahead. */
+  /** How far the wall clock has jumped ahead. */
   jumpMs = 0;
-  /** Undefined: no server has said it yet. */
+  /** Undefined until a server has reported it. */
   application: string | undefined = 'default';
   logs: CellLogs;
   #stop = new AbortController();
@@ -130,7 +130,7 @@ export class LogWorld {
 
   readonly now = (): number => this.clock.now() + this.jumpMs;
 
-  /** The cell learns of it with the next `observe`. */
+  /** Starts a container, which the cell discovers on the next `observe`. */
   run(
     instanceGuid: string,
     rotation: Rotation = {},
@@ -150,13 +150,13 @@ export class LogWorld {
     return container;
   }
 
-  /** Lists the containers, and waits until their logs are in files. Returns the logs that are not. */
+  /** Lists the containers and flushes their logs to disk. Returns the logs that could not be flushed. */
   async observe() {
     this.logs.observe([...this.containers.values()].map(({ view }) => view));
     return await this.logs.flush((await this.logs.list()).map(({ key }) => key));
   }
 
-  /** @param isByCell false: somebody types `docker rm` */
+  /** @param isByCell false simulates a manual `docker rm` */
   async remove(container: LoggingContainer, isByCell = true): Promise<void> {
     container.isRunning = false;
     if (isByCell) await this.logs.beforeRemove(container.id);
@@ -169,7 +169,7 @@ export class LogWorld {
     await this.logs.done;
   }
 
-  /** @param meanwhile runs while no agent does */
+  /** @param meanwhile runs while the agent is stopped */
   async restart(meanwhile?: () => unknown): Promise<void> {
     await this.stop();
     await meanwhile?.();
@@ -177,13 +177,13 @@ export class LogWorld {
     await this.observe();
   }
 
-  /** As a sink reads it. */
+  /** Reads a log the way a sink does. */
   async read(key: string, position = 0): Promise<{ entries: LogEntry[]; next: number }> {
     const batches = await allOf(this.logs.read(key, { position, signal: this.#stop.signal }));
     return { entries: batches.flatMap(({ entries }) => entries), next: batches.at(-1)?.next ?? position };
   }
 
-  /** As the search reads it: the text of each line, and a word for each mark. */
+  /** Reads a log the way search does. Returns the text of each line and a label for each marker. */
   async texts(key: string): Promise<string[]> {
     await this.logs.flush([key]);
     const blocks = await allOf(readBlocks(this.directory, key));
@@ -202,7 +202,7 @@ export class LogWorld {
         const file = rotation.isHidden !== true && { file: { path, maxFiles: rotation.maxFiles ?? 3 } };
         return Promise.resolve({ hasLog: true, isRunning, createdAt: 1, ...file });
       },
-      // It ends at once, as when the engine restarts.
+      // The stream ends immediately, as when the engine restarts.
       async *logs(id, { since = 0 }) {
         yield* await Promise.resolve(containers.get(id)?.lines.filter(({ at }) => at >= since) ?? []);
       },

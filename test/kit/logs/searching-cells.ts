@@ -1,4 +1,4 @@
-/** Cells that answer searches of logs from real files, behind the dispatcher of a server. */
+/** Cells that serve log searches from real files, behind a server's dispatcher. */
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -15,7 +15,7 @@ import { cellWords, wordsOf } from '../../../src/model/capabilities.ts';
 import { buildCell } from '../builders.ts';
 import { FakeLogStore } from './fake-log-store.ts';
 
-/** Saves the start of a process. */
+/** Searches in process, to avoid the cost of spawning. */
 export const searchHere: RunSearch = async (job, { onOutput }) => {
   for await (const line of answerLines(job)) await onOutput(Buffer.from(line));
 };

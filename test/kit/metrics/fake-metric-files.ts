@@ -1,10 +1,10 @@
-/** The files of the history of metrics, in memory. */
+/** In-memory metric history files. */
 import type { MetricFiles } from '../../../src/agent/metrics/files.ts';
 
 export interface FakeMetricFiles extends MetricFiles {
   /** By `DAY/PATH`. */
   readonly all: Map<string, Uint8Array>;
-  /** `full`: a write stores half of its bytes, and fails. `hangs`: it never ends. */
+  /** With `full`, a write stores half of its bytes and fails. With `hangs`, it never completes. */
   disk: 'well' | 'full' | 'hangs';
 }
 

@@ -33,7 +33,7 @@ export type MirrorRules = typeof mirrorRules;
 export interface World {
   primary: FakePrimary;
   followers: FakeFollower[];
-  /** False: the server confirms commits without waiting, whatever Skep configures. */
+  /** If false, the server confirms commits without waiting, whatever Skep configures. */
   isSafe: boolean;
   isGateOpen: boolean;
   proof: number | undefined;

@@ -32,7 +32,7 @@ export interface ReplicatedPair {
   stallCheckpointer(isStalled: boolean): Promise<void>;
   prove(): Promise<number>;
   stream(): Promise<ReplicationStream | undefined>;
-  /** Inserts a row. False: its commit is left waiting for the follower. */
+  /** Inserts a row. Returns false if the commit is left waiting for the follower. */
   commit(): Promise<boolean>;
   visibleRows(): Promise<number>;
   crashPrimary(): Promise<void>;

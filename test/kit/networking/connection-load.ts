@@ -1,18 +1,16 @@
 /**
- * A client that opens a new connection for each request, at a steady pace and without waiting for earlier answers, and
- * never tries again: what it counts is what a user would have seen. A program of its own, because it runs in the
- * network of a host or a container: see network-hosts.ts.
- *
- *     node connection-load.ts URL EVERY_MS PATIENCE_MS [HOST_HEADER]
- *
- * It ends when its standard input does, and prints its counts as JSON.
+ * A load generator that opens a new connection per request at a fixed rate. It neither waits for earlier responses nor
+ * retries, so its counts match what users would see. It is a separate program because it runs in a host's or
+ * container's network; see network-hosts.ts.
+ * node connection-load.ts URL EVERY_MS PATIENCE_MS [HOST_HEADER]
+ * When stdin closes, it prints its counts as JSON and exits.
  */
 import { get } from 'node:http';
 
 export interface Failure {
   readonly at: number;
   readonly ms: number;
-  /** The connection had come about: the request was with an instance. */
+  /** Whether the connection was established before the request failed. */
   readonly isConnected: boolean;
   readonly reason: string;
 }
@@ -21,13 +19,13 @@ export interface LoadReport {
   readonly asked: number;
   /** `at`: when the request began, in ms since 1970. */
   readonly failed: readonly Failure[];
-  /** Of the requests that were answered. */
+  /** The slowest successful request. */
   readonly slowest: { readonly at: number; readonly ms: number };
-  /** When the first answer came. */
+  /** When the first response arrived. */
   readonly firstAnswerAt?: number;
-  /** The longest time from one answer to the next, or to the end. */
+  /** The longest gap between responses, or from the last response to the end. */
   readonly longestSilenceMs: number;
-  /** How often each answer came: a server answers with its own name. */
+  /** Counts by response body. Each server responds with its own name. */
   readonly answers: Readonly<Record<string, number>>;
 }
 
@@ -56,7 +54,7 @@ function ask(url: string, host: string, patienceMs: number, counts: Counts): Pro
     let isDone = false;
     let isConnected = false;
     const done = (reason: string | undefined, answer = ''): void => {
-      // A response that breaks off may tell it twice.
+      // An aborted response may report its failure twice.
       if (isDone) return;
       isDone = true;
       const ms = Math.round(performance.now() - startedAt);

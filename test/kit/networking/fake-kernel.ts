@@ -1,10 +1,10 @@
-/** A kernel that notes what it is asked for. */
+/** A fake kernel that records its calls. */
 import { SkepError } from '../../../src/base/core/errors.ts';
 import type { PortHolder } from '../../../src/router/held-ports.ts';
 import type { Flows, Kernel, Listener } from '../../../src/router/kernel-port.ts';
 
 export class FakeKernel implements Kernel {
-  /** The transactions that it took. */
+  /** The accepted transactions. */
   readonly loaded: string[] = [];
   readonly forgotten: Flows[] = [];
   saved = '';
@@ -16,14 +16,14 @@ export class FakeKernel implements Kernel {
   heard: readonly Listener[] = [];
   /** Open connections, by the address that answers. */
   open: ReadonlyMap<string, number> = new Map();
-  /** What `connectionsTo` says of every container. */
+  /** The result of `connectionsTo` for every container. */
   openToEach = 0;
-  /** How many of the next transactions it refuses. */
+  /** The number of upcoming transactions to reject. */
   refusals = 0;
   #isFlushed = false;
   #removed = (): void => undefined;
 
-  /** Somebody restarts the firewall of the host. */
+  /** Simulates a restart of the host's firewall. */
   flush(): void {
     this.#isFlushed = true;
     this.#removed();

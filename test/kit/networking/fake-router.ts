@@ -1,4 +1,4 @@
-/** A router without a kernel: gives places in turn, and notes what the cell says. */
+/** A fake router that assigns addresses sequentially and records the cell's calls. */
 import type { HostProblem } from '../../../src/model/host-problem.ts';
 import type { Finishing, LocalContainer, Newcomer, Place, Router } from '../../../src/router/ports.ts';
 
@@ -11,7 +11,7 @@ export interface FakeRouter extends Router {
   readonly newcomers: Newcomer[];
   /** `finish` waits for this. */
   finishing: (instanceGuid: string, how: Finishing) => Promise<void>;
-  /** Calls back as after a change of `isOn` or `troubles`. */
+  /** Notifies the listeners, as after a change to `isOn` or `troubles`. */
   changed(): void;
 }
 

@@ -6,7 +6,7 @@ export interface Station {
 }
 
 export const everybody = 'ff:ff:ff:ff:ff:ff';
-/** Of the datagrams below. */
+/** The UDP port of the datagrams below. */
 const framePort = 7000;
 
 const hex = (value: number, bytes: number): string => value.toString(16).padStart(2 * bytes, '0');
@@ -27,7 +27,7 @@ export function datagram(name: string, from: Station, to: Station, tags: readonl
   return `${macHex(to.mac)}${macHex(from.mac)}${vlans}0800${header(0xffff - (total % 0xffff))}${udp(name)}`;
 }
 
-/** Sent with this MAC address, it asks for `wanted` and so tells everybody who `claimed` is. */
+/** An ARP request for `wanted`, broadcast from `mac`, that announces `claimed` as the sender. */
 export const arp = (name: string, mac: string, claimed: Station, wanted: string): string =>
   `${macHex(everybody)}${macHex(mac)}08060001080006040001${macHex(claimed.mac)}${ipHex(claimed.ip)}${hex(0, 6)}${ipHex(wanted)}${nameHex(name)}`;
 
@@ -45,7 +45,7 @@ export const sendFrames = (frames: readonly string[]): string =>
 
 const printNames = `$| = 1; print "ready\\n"; while (defined recv(S, $_, 2000, 0)) { print "$1\\n" if /<<(.*)>>/ }`;
 
-/** Perl programs that print the name of each frame: all that reach eth0, or those that the kernel gives to a program. */
+/** Perl programs that print frame names: either every frame on eth0, or only those delivered to a UDP socket. */
 export const frameListeners = {
   frames: `${rawSocket} ${printNames}`,
   datagrams: `socket(S, 2, 2, 0); bind(S, pack("S n x12", 2, ${framePort})) or die $!; ${printNames}`,

@@ -1,6 +1,6 @@
 /**
- * The adapter of the kernel in a process of its own, because it must run in the network namespace that a test has made.
- * It gets calls as lines of JSON, and answers them in the same way.
+ * Runs the kernel adapter in a separate process, because it must be in the test's network namespace. Calls and
+ * responses are JSON lines.
  */
 import { createInterface } from 'node:readline';
 import { fileURLToPath } from 'node:url';

@@ -20,7 +20,7 @@ interface Answer {
 
 const program = fileURLToPath(new URL('./kernel-program.ts', import.meta.url));
 
-/** @param folder where it leaves the rules for the next start */
+/** @param folder where the rules are saved for the next start */
 export function kernelThere(space: Namespace, folder: string): Kernel {
   // /sys shows the interfaces of the namespace in which it was mounted.
   const withOwnSys = ['--mount', 'sh', '-c', 'mount -t sysfs -o ro sysfs /sys && exec "$@"', 'sh'];

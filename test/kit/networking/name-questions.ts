@@ -1,10 +1,10 @@
-/** Questions to a name server from a container, without any search list. */
+/** DNS queries from a container, bypassing the search list. */
 import type { NetworkEndpoint, Spots } from './spots.ts';
 
-/** A question for the address of `db`, with its length in front. */
+/** A length-prefixed DNS query for the address of `db`. */
 const question = String.raw`\0\24\0\1\1\0\0\1\0\0\0\0\0\0\2db\0\0\1\0\1`;
 
-/** The address of `db` as a server tells it over UDP and over TCP, or `NXDOMAIN`. */
+/** Resolves `db` over UDP and TCP. Each result is an address or `NXDOMAIN`. */
 export async function dbAt(spots: Spots, spot: NetworkEndpoint, server: string): Promise<string[]> {
   const udp = (await spots.at(spot, `nslookup -type=a db. ${server}`)).stdout;
   const tcp = await spots.at(

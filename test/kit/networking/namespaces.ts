@@ -7,7 +7,7 @@ import { readlinkSync } from 'node:fs';
 import { promisify } from 'node:util';
 import { eventually } from '../wait.ts';
 
-/** Why there can be none here. Undefined: there can. */
+/** Returns the reason network namespaces are unavailable, or undefined if they work. */
 export function noNamespaces(): string | undefined {
   try {
     execFileSync('unshare', ['--net', 'nft', 'list', 'tables'], { stdio: 'ignore' });
@@ -17,7 +17,7 @@ export function noNamespaces(): string | undefined {
   }
 }
 
-/** Says its name and the address of who asks, over TCP and UDP. */
+/** A TCP and UDP server that responds with its name and the client's address. */
 const serverProgram = `
   const [name, ...ports] = process.argv.slice(1);
   const { createServer } = require('node:net');
@@ -44,7 +44,7 @@ export class Namespace {
     const holder = spawn('unshare', ['--net', 'sleep', 'infinity'], { stdio: 'ignore', detached: true });
     const space = new Namespace(holder);
     const ours = readlinkSync('/proc/self/ns/net');
-    // Nothing runs in it before it is known to be another one than that of this machine.
+    // Run nothing until the holder has left this machine's namespace.
     await eventually('the namespace is made', async () => {
       const theirs = await promisify(execFile)('readlink', [`/proc/${space.#pid}/ns/net`]);
       if (theirs.stdout.trim() === ours) throw new Error('it is still that of this machine');
@@ -53,12 +53,12 @@ export class Namespace {
     return space;
   }
 
-  /** A cable to another one. */
+  /** Connects to another namespace with a veth pair. */
   async connect(device: string, other: Namespace, otherDevice: string): Promise<void> {
     await this.sh(`ip link add ${device} type veth peer name ${otherDevice} netns ${other.#pid}`);
   }
 
-  /** Starts a program there. It ends with the namespace. */
+  /** Starts a program in the namespace. It is killed when the namespace closes. */
   spawn(command: string, args: readonly string[]): ChildProcess {
     const child = spawn('nsenter', ['--net', '--target', String(this.#pid), command, ...args], {
       stdio: ['pipe', 'pipe', 'inherit'],
@@ -70,19 +70,19 @@ export class Namespace {
     return child;
   }
 
-  /** Runs lines of bash there. Throws when one fails. */
+  /** Runs a bash script in the namespace. Throws if a command fails. */
   async sh(script: string): Promise<string> {
     const args = ['--net', '--target', String(this.#pid), 'bash', '--norc', '-ec', script];
     const { stdout } = await promisify(execFile)('nsenter', args);
     return stdout.trim();
   }
 
-  /** What a TCP server says first, or `refused`, or `silent`. */
+  /** Returns the first line from a TCP server, or `refused` or `silent`. */
   async tcp(address: string, port: number): Promise<string> {
     return meaningOf(await this.sh(`timeout 2 bash -c 'head -n1 </dev/tcp/${address}/${port}' 2>&1 || true`));
   }
 
-  /** What a UDP server answers, or `refused`, or `silent`. */
+  /** Returns a UDP server's response, or `refused` or `silent`. */
   async udp(address: string, port: number): Promise<string> {
     const ask = `exec 3<>/dev/udp/${address}/${port}; echo >&3; head -n1 <&3`;
     return meaningOf(await this.sh(`timeout 2 bash -c '${ask}' 2>&1 || true`));
@@ -98,7 +98,7 @@ export class Namespace {
 
   close(): void {
     for (const { pid, exitCode, signalCode } of this.#children) {
-      // With what it has started itself, such as an nft that watches.
+      // Kill the whole process group, including children such as an nft monitor.
       if (pid !== undefined && exitCode === null && signalCode === null) process.kill(-pid, 'SIGKILL');
     }
   }

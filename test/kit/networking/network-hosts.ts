@@ -1,7 +1,6 @@
 /**
- * Three hosts of test/rig with this checkout's agent, joined to one cluster, and a machine on their network that is not
- * in the cluster: for tests of names, addresses and ports. With SKEP_TEST_HOSTS=NAME the hosts stay, and the next run
- * takes them again.
+ * A cluster of three rig hosts running this checkout's agent, plus an outside machine on the same network, for testing
+ * names, addresses and ports. With SKEP_TEST_HOSTS=NAME, the hosts are kept and reused by the next run.
  */
 import { cpSync, existsSync, writeFileSync } from 'node:fs';
 import { basename, dirname, join } from 'node:path';
@@ -13,9 +12,9 @@ import { eventually } from '../wait.ts';
 import { type Spots, spotsOf } from './spots.ts';
 
 const checkout = fileURLToPath(new URL('../../../', import.meta.url)).replace(/\/$/, '');
-/** Where the hosts have the program. */
+/** The program's location on the hosts. */
 const installed = '/opt/skep';
-/** Other tests keep the same disk busy. If etcd waits for it for two seconds, the server refuses a change. */
+/** Disables fsync. Other tests keep the disk busy, and the server rejects changes if etcd stalls for two seconds. */
 export const hastyEtcd = '#!/bin/sh\nPATH=${PATH#/usr/local/sbin:} exec etcd "$@" --unsafe-no-fsync\n';
 
 export interface NetworkHosts extends HostCluster, Spots {
@@ -42,7 +41,7 @@ export async function networkHosts({
 }): Promise<NetworkHosts> {
   const hosts = Array.from({ length: count }, (_, index) => `h${index + 1}`);
   const kept = process.env['SKEP_TEST_HOSTS'];
-  // By its TMPDIR the end of the run finds what is to go.
+  // The cleanup after a run finds processes by their TMPDIR, so unset it to keep the hosts.
   const env = { RIG_SHARE: checkout, ...platforms, ...(kept !== undefined && { TMPDIR: undefined }) };
   const rig = rigOf({ name: kept ?? `n${process.pid % 100_000}`, env });
   const options = { rig, hosts, servers, program: [process.execPath, `${installed}/${basename(bundle)}`] };
@@ -68,7 +67,7 @@ export async function networkHosts({
   }
 }
 
-/** The cluster of an earlier run, with the agents of this checkout and without LRPs. */
+/** Reuses an earlier run's cluster: restarts the agents from this checkout and removes all LRPs. */
 async function renewed(options: HostClusterOptions): Promise<HostCluster> {
   const cluster = hostCluster(options);
   await Promise.all(

@@ -1,11 +1,11 @@
-/** Prints what the doctor finds about services, because it must look from the network namespace that a test has made. */
+/** Prints the doctor's network checks. It is a separate program because it must run in the test's network namespace. */
 import { systemClock } from '../../../src/base/node/system-clock.ts';
 import { networkChecks } from '../../../src/router/core/network-doctor.ts';
 import { probeNetwork } from '../../../src/router/kernel/network-probe.ts';
 
 const { signal } = new AbortController();
 const asked: string[] = [];
-/** As on a busy host, each name server misses its first question. */
+/** Each name server misses its first query, as on a busy host. */
 const answers = async (address: string): Promise<boolean> => {
   asked.push(address);
   return asked.filter((one) => one === address).length > 1;

@@ -1,7 +1,6 @@
 /**
- * A web server that answers everything with 200, and prints each request. It ends when its standard input does.
- *
- *     node receiver.ts ADDRESS PORT
+ * A web server that prints each request and responds with 200. It exits when stdin closes.
+ * node receiver.ts ADDRESS PORT
  */
 import { createServer } from 'node:http';
 import { text } from 'node:stream/consumers';

@@ -1,4 +1,4 @@
-/** The parts around a router that a test plays: the list, the neighbours, the places and the names. */
+/** Fakes for a router's dependencies: the service list, neighbours, address allocation and name servers. */
 import type { ListedCell, ListedService } from '../../../src/api/networking/service-list.ts';
 import type { CellId, ProcessGuid } from '../../../src/model/ids.ts';
 import type { KnownServices, ListChange } from '../../../src/router/core/list.ts';
@@ -6,7 +6,7 @@ import type { NetworkEndpoint } from '../../../src/router/parts.ts';
 import type { EngineNetwork, LocalContainer, Newcomer } from '../../../src/router/ports.ts';
 import type { RouterOptions } from '../../../src/router/router.ts';
 
-/** The port 5432 of the container, at a port of its host. */
+/** An instance whose port 5432 is mapped to a host port. */
 export const listedInstance = (
   index: number,
   cell: string,
@@ -81,9 +81,9 @@ export class RouterWorld {
     },
   };
   #nextAddress = 50;
-  /** How many services the name servers know. Undefined: they have not been asked for. */
+  /** The number of services that the name servers know, or undefined before `serve` is called. */
   served: number | undefined;
-  /** The ports of the servers of views, by application. */
+  /** The name server port of each application's DNS view. */
   readonly namePorts = new Map<string, number>();
   namesSettle = (): Promise<void> => done;
 
@@ -112,7 +112,7 @@ export class RouterWorld {
     },
   };
 
-  /** A server tells the list as of this revision. */
+  /** Simulates a server sending the service list at this revision. */
   tells(revision: number, cells: ReadonlyMap<CellId, ListedCell>, services: readonly ListedService[]): void {
     const before = this.#list.current;
     const all = new Map(services.map((one) => [one.guid, one]));

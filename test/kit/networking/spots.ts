@@ -8,17 +8,17 @@ import type { LoadReport } from './connection-load.ts';
 /** Where a command runs: on a host, on the machine outside (`client`), or in a container of an LRP on a host. */
 export type NetworkEndpoint = string | { readonly host: string; readonly in: string };
 
-/** What runs until it is stopped. */
+/** A program that runs until it is stopped. */
 export interface Running<T> {
-  /** Ends its standard input, and waits for what it says then. */
+  /** Closes its stdin and waits for its output. */
   stop(): Promise<T>;
 }
 
 export interface LoadOptions {
-  /** Between the begin of one request and the next. */
+  /** The interval between request starts. */
   readonly everyMs?: number;
   readonly patienceMs?: number;
-  /** The host name that the requests ask for, if it is not that of the URL. */
+  /** The Host header, if it differs from the URL. */
   readonly name?: string;
 }
 
@@ -35,9 +35,9 @@ type Program = keyof typeof programs;
 export interface Spots {
   /** A shell command. Never throws for an exit status. */
   at(spot: NetworkEndpoint, command: string): Promise<CliResult>;
-  /** Requests from there, with that spot's resolver, until stopped. */
+  /** Sends requests from `spot`, using its resolver, until stopped. */
   load(spot: NetworkEndpoint, url: string, options?: LoadOptions): Promise<Running<LoadReport>>;
-  /** A program of the kit, with the network and the resolver of that spot. */
+  /** Starts a test kit program with the network and resolver of `spot`. */
   start(spot: NetworkEndpoint, program: Program, ...args: string[]): Promise<Running<string>>;
 }
 
@@ -71,8 +71,8 @@ export function spotsOf(rig: Rig): Spots {
 }
 
 /**
- * This machine's programs with the network and the resolver of a container, whose image needs no client then.
- * @param process the folder of /proc of one of its processes
+ * Wraps a local command to use a container's network and resolver, so that the image needs no client tools.
+ * @param process the /proc directory of one of the container's processes
  */
 function asIn(process: string, command: readonly string[]): string[] {
   // A file of another mount namespace cannot be mounted here, but its copy can.
@@ -95,12 +95,12 @@ exec "$@"`;
 }
 
 function running([program = '', ...args]: readonly string[]): Running<string> {
-  // Node looks up only two names at a time by default. Then one slow answer would hold up many requests.
+  // By default Node resolves only two names at a time, so one slow lookup would delay many requests.
   const env = { ...process.env, UV_THREADPOOL_SIZE: '128' };
   const child = spawn(program, args, { env, stdio: ['pipe', 'pipe', 'pipe'] });
   child.stdin.on('error', () => undefined);
   const ended = outputOf(child);
-  // Who stops it hears of a failure.
+  // A failure is rethrown by `stop`.
   ended.catch(() => undefined);
   return {
     stop() {

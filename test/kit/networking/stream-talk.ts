@@ -1,10 +1,9 @@
 /**
- * Measures a way through the network: how much passes through one connection, and how long a new connection takes until
- * its answer. It runs in the network of a container: see spots.ts.
- *
- *     node stream-talk.ts serve PORT              until its standard input ends
- *     node stream-talk.ts measure PORT HOST...    prints { gbitPerSecond, connectMs } of each as JSON
- *     node stream-talk.ts flow PORT HOST...       prints the Gbit/s of each as JSON; for slow ways
+ * Measures a network path: the throughput of one connection, and a new connection's time to first byte. Runs in a
+ * container's network; see spots.ts.
+ * `node stream-talk.ts serve PORT` runs until stdin closes.
+ * `node stream-talk.ts measure PORT HOST...` prints { gbitPerSecond, connectMs } per host as JSON.
+ * `node stream-talk.ts flow PORT HOST...` prints Gbit/s per host as JSON, for slow paths.
  */
 
 import { lookup } from 'node:dns/promises';
@@ -14,7 +13,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 
 export interface Way {
   readonly gbitPerSecond: number;
-  /** The median of many connections, one after the other. */
+  /** The median of many sequential connections. */
   readonly connectMs: number;
 }
 
@@ -39,7 +38,7 @@ async function serve(port: number): Promise<void> {
   process.exit();
 }
 
-/** A stream that flows only while it is measured. Returns what measures it for a moment, in Gbit/s. */
+/** Opens a stream that is paused between samples. Returns a function that samples its rate in Gbit/s. */
 async function streamFrom(host: string, port: number): Promise<() => Promise<number>> {
   let bytes = 0;
   const callback = (read: number): boolean => {
@@ -51,7 +50,7 @@ async function streamFrom(host: string, port: number): Promise<() => Promise<num
   socket.pause().unref().write('s');
   return async () => {
     socket.resume();
-    // What has waited in the buffers does not count.
+    // Exclude data that was already buffered.
     await sleep(20);
     const [before, startedAt] = [bytes, performance.now()];
     await sleep(80);
@@ -70,7 +69,7 @@ async function connectMs(host: string, port: number): Promise<number> {
   return ms;
 }
 
-/** The median of each. Short turns give all of them the same share of whatever else the machine does. */
+/** Returns the median for each path. Interleaving short samples spreads background load evenly across them. */
 async function inTurns(turns: number, ways: readonly (() => Promise<number>)[]): Promise<number[]> {
   const found = ways.map((): number[] => []);
   for (let turn = 0; turn < turns; turn++) {
@@ -89,7 +88,9 @@ async function measure(port: number, hosts: readonly string[]): Promise<Way[]> {
   return rates.map((gbitPerSecond, at) => ({ gbitPerSecond, connectMs: times[at] ?? 0 }));
 }
 
-/** A paused stream would still fill its buffers through the next turn of a slow way. So each turn has its own. */
+/**
+ * Uses a new stream per sample. On a slow path, a paused stream would keep filling its buffers during the next sample.
+ */
 async function flow(port: number, hosts: readonly string[]): Promise<number[]> {
   const rates: number[] = [];
   for (const host of hosts) {
@@ -97,7 +98,7 @@ async function flow(port: number, hosts: readonly string[]): Promise<number[]> {
     socket.write('s');
     await once(socket, 'data', { signal: AbortSignal.timeout(10_000) });
     socket.resume();
-    // TCP starts slowly.
+    // Wait out TCP slow start.
     await sleep(250);
     const [before, startedAt] = [socket.bytesRead, performance.now()];
     await sleep(1_000);

@@ -1,8 +1,7 @@
 /**
- * A server and a client of UDP, which busybox lacks. They run in the network of a container: see network-hosts.ts.
- *
- *     node udp-talk.ts serve PORT NAME          answers each packet with its name, until its standard input ends
- *     node udp-talk.ts ask HOST PORT            prints the answer
+ * A UDP server and client, which busybox lacks. They run in a container's network; see network-hosts.ts.
+ * `node udp-talk.ts serve PORT NAME` responds to each packet with NAME until stdin closes.
+ * `node udp-talk.ts ask HOST PORT` prints the response.
  */
 import { createSocket } from 'node:dgram';
 import { once } from 'node:events';
@@ -20,7 +19,7 @@ async function serve(port: number, name: string): Promise<void> {
 
 async function ask(host: string, port: number): Promise<void> {
   const socket = createSocket('udp4');
-  // As most clients do: only a connected socket hears that nobody answers there.
+  // Connect as most clients do. Only a connected socket receives "port unreachable" errors.
   socket.connect(port, host);
   const signal = AbortSignal.timeout(patienceMs);
   try {

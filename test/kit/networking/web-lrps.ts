@@ -1,4 +1,4 @@
-/** What the LRPs in tests of services run, from the test image. */
+/** Workloads for networking tests, based on the test image. */
 import type { DesiredLrpInput } from '../../../src/model/desired-lrp.ts';
 import { testImage } from '../e2e-cluster.ts';
 
@@ -16,7 +16,7 @@ export const webServer = (port: number): Program => ({
   },
 });
 
-/** A container that only others use, as a client. */
+/** An idle container to run clients from. */
 export const idler: Program = {
   image: testImage,
   memoryMb: 16,

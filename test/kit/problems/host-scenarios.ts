@@ -1,4 +1,4 @@
-/** A state for each problem of hosts, servers, the mesh and the store. */
+/** A scenario for each host, server, mesh and store problem. */
 import { vi } from 'vitest';
 import type { FoundProblem } from '../../../src/api/status/problem.ts';
 import { wordsOf } from '../../../src/model/capabilities.ts';
@@ -40,7 +40,10 @@ export const servers = names.map((server) =>
   }),
 );
 
-/** Five servers. @param change what the etcd of each one says. Undefined: it is silent */
+/**
+ * Five servers.
+ * @param change overrides each server's etcd status, or returns undefined to make it unresponsive
+ */
 function ofServers(change: (server: string) => object | undefined = () => ({}), more: object = {}): Scenario {
   const context = () => {
     const members = fakeMembers(...names);
@@ -103,7 +106,10 @@ const user = {
   expiresAt: now + 1,
 };
 
-/** The certificate of the lost host has expired. @param authority the one that the cluster trusts now */
+/**
+ * A lost host whose certificate has expired.
+ * @param authority the CA that the cluster currently trusts
+ */
 const awayFrom = (authority: string): Scenario => ({
   ...monitored(
     absenceProblems(

@@ -1,4 +1,4 @@
-/** A cluster that has a problem, with the commands that its hint advises there. */
+/** A cluster with a problem, and the commands that the problem's hint should suggest. */
 import { expect, onTestFinished } from 'vitest';
 import { packFrame } from '../../../src/api/cells/stream-frames.ts';
 import type { ProblemCode } from '../../../src/api/status/problem-codes.ts';
@@ -16,13 +16,13 @@ import { volumeCell } from '../volumes/volume-play.ts';
 import { until } from '../wait.ts';
 
 export interface Scenario {
-  /** Besides the leader and the cell `a`. */
+  /** Records in addition to the leader and cell `a`. */
   readonly records?: readonly ClusterRecords[];
-  /** Parts of the server. */
+  /** Overrides for the server's components. */
   readonly context?: () => Parameters<typeof startApiServer>[0];
-  /** What no record holds, such as reports of cells. */
+  /** Sets up state that is not stored in records, such as cell reports. */
   readonly prepare?: (api: ApiServer) => unknown;
-  /** The words behind `skep`, in the order of the hint. Absent: it names no command. */
+  /** The suggested commands without `skep`, in the hint's order. Omit if the hint suggests none. */
   readonly advises?: readonly string[];
 }
 
@@ -38,7 +38,7 @@ export const cell = (name: string, disk: object = {}) =>
     volumeDisk: { folder: '/v', canSnapshot: false, ...disk },
   });
 
-/** It ends with the test. */
+/** The server stops when the test ends. */
 export async function startScenario({ records = [], context, prepare }: Scenario): Promise<ApiServer> {
   const api = await startApiServer({ alertSender: new FakeSender(systemClock), ...context?.() });
   onTestFinished(() => api.close());
@@ -55,7 +55,7 @@ export async function startScenario({ records = [], context, prepare }: Scenario
   return api;
 }
 
-/** Plays the cell for the next question of the server. */
+/** Responds to the server's next request on behalf of the cell. */
 export async function answerCell({ opened }: ApiServer, answer: object): Promise<void> {
   const { cell: socket } = await until(() => opened.pop());
   await socket.send(packFrame('stdout', Buffer.from(JSON.stringify(answer))));

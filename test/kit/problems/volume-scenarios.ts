@@ -1,4 +1,4 @@
-/** A state for each problem of volumes, backups and restores. */
+/** A scenario for each volume, backup and restore problem. */
 
 import type { CellId, ProcessGuid } from '../../../src/model/ids.ts';
 import type { Volume } from '../../../src/model/volume.ts';

@@ -1,4 +1,4 @@
-/** A state for each problem of LRPs, tasks, schedules, routes, images, repositories, alerts and sinks. */
+/** A scenario for each problem with LRPs, tasks, schedules, routes, images, repositories, alerts and sinks. */
 import { systemClock } from '../../../src/base/node/system-clock.ts';
 import type { CellId, ProcessGuid } from '../../../src/model/ids.ts';
 import { closedText } from '../../../src/server/alerts/core/health.ts';

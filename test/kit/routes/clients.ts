@@ -1,18 +1,17 @@
 /**
- * Visitors of a route who keep their connections, and send nothing twice. As a program, it ends when its standard input
- * does, and prints its counts as JSON.
- *
- *     node clients.ts ADDRESS HOST...
+ * Keep-alive HTTP clients for a route, which never retry. As a program, it runs until stdin closes and then prints its
+ * counts as JSON.
+ * node clients.ts ADDRESS HOST...
  */
 import { once } from 'node:events';
 import { Agent, type IncomingMessage, request } from 'node:http';
 import { text } from 'node:stream/consumers';
 import { setTimeout } from 'node:timers/promises';
 
-/** How often each result came: the header X-Name of an instance, a status from the proxy, or an error. */
+/** Counts by result: an instance's X-Name header, a proxy status or an error. */
 export type Visits = Record<string, number>;
 
-/** Returns the function that stops them. */
+/** Returns a function that stops the clients. */
 export function startClients(
   address: string,
   hosts: readonly string[],

@@ -1,13 +1,13 @@
 /**
- * Clients that ask every ready instance of a service over HTTP, again and again. They read the list of instances twice a
- * second, as a proxy would, and never try a request again.
+ * Sends continuous HTTP requests to every ready instance of a service. It refreshes the instance list twice a second,
+ * as a proxy would, and never retries.
  */
 
 import type { InstanceView } from '../../../src/api/workloads/row-shapes.ts';
 import { systemClock } from '../../../src/base/node/system-clock.ts';
 
 export interface Served {
-  /** For messages: which instance it is. */
+  /** Identifies the instance in failure messages. */
   readonly name: string;
   readonly url: string;
 }
@@ -48,11 +48,11 @@ export function startHttpLoad(list: () => Promise<readonly Served[]>): HttpLoad 
     } while (!end.signal.aborted);
   }
   const askAll = () => Promise.all(served.map((one) => askOne(one, load)));
-  // Slow answers must not hold up the list, because an old instance stops 2 s after it has left it.
+  // Slow responses must not delay the refresh, because an old instance stops 2 s after leaving the list.
   const working = readList().then(() =>
     Promise.all([repeat(listEveryMs, readList), repeat(askEveryMs, askAll)]),
   );
-  // A list that cannot be read fails the test when it stops the load.
+  // A failure to read the list is rethrown by `stop`.
   working.catch(() => undefined);
   return load;
 }

@@ -1,4 +1,6 @@
-/** An API whose leader keeps certificates, with one edge host. The keeper's time of day can jump. */
+/**
+ * An API with one edge host, whose leader manages certificates. Tests can move the certificate keeper's clock forward.
+ */
 
 import { afterEach, beforeEach } from 'vitest';
 import { silentLog } from '../../../src/base/log.ts';
@@ -20,7 +22,7 @@ import { cliFixture } from '../cli/cli-fixture.ts';
 import { testVault } from '../secrets/vault.ts';
 import { until } from '../wait.ts';
 
-/** Called once at the top of a test file. */
+/** Call once at the top of a test file. */
 export function httpsFixture(acme: () => Acme) {
   /** The certificates that the edge host has failed to load. */
   const gaps: { certificate: string; reason: string }[] = [];
@@ -36,7 +38,7 @@ export function httpsFixture(acme: () => Acme) {
   const state = () => scene.api.replica.state;
   const record = (name: string) => state().edge.certificates.get(name)?.value;
 
-  /** A new keeper, which knows nothing but the records. */
+  /** Starts a new certificate keeper, with no state but the stored records. */
   function lead({ aheadMs = 0, dnsCommand }: { aheadMs?: number; dnsCommand?: string } = {}): void {
     term.abort();
     term = new AbortController();

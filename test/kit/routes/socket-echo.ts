@@ -1,7 +1,6 @@
 /**
- * A WebSocket server that sends each message back. It ends when its standard input does.
- *
- *     node socket-echo.ts PORT
+ * A WebSocket echo server. It exits when stdin closes.
+ * node socket-echo.ts PORT
  */
 import { text } from 'node:stream/consumers';
 import { WebSocketServer } from 'ws';

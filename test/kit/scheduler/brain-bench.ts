@@ -1,6 +1,6 @@
 /**
- * A brain over the store in memory and its replica, on a virtual clock, and the few things that tests of it
- * do and ask: begin a term, put records, play the cells' part, read the event log.
+ * A brain with an in-memory store, a replica and a virtual clock. Includes helpers to start a term, write records,
+ * simulate cells and read the event log.
  */
 import { seededRng } from '../../../src/base/core/rng.ts';
 import { silentLog } from '../../../src/base/log.ts';
@@ -27,24 +27,24 @@ export interface BrainBench {
   readonly bbs: MemoryBbs;
   readonly state: ClusterState;
   readonly brain: Brain;
-  /** Begins a term; resolves when it has ended. */
+  /** Starts a leader term. `ended` resolves when the term is over. */
   lead(): Promise<{ readonly ended: Promise<void>; stop(): void }>;
-  /** Begins to follow the store, for a bench that does not. */
+  /** Starts following the store, if `isFollowing` was false. */
   follow(): Promise<void>;
   put(records: ClusterRecords): Promise<void>;
   change(key: string, value: string | undefined): Promise<void>;
 }
 
 export interface BrainBenchOptions {
-  /** False: the replica follows the store only once `follow` is called. */
+  /** If false, the replica does not follow the store until `follow` is called. */
   readonly isFollowing?: boolean;
-  /** As if cells could reach the server only since the bench was built. */
+  /** Simulates a server that has only just started accepting cells. */
   readonly isNew?: boolean;
   readonly observers?: readonly BrainObserver[];
   readonly ear?: CellContactSource;
 }
 
-/** @param onEnd registers what must be undone when the test has ended: vitest's `onTestFinished` */
+/** @param onEnd registers cleanup, such as vitest's `onTestFinished` */
 export async function brainBench(
   onEnd: (cleanUp: () => void) => void,
   records: ClusterRecords = {},
@@ -119,7 +119,7 @@ export const events = (state: ClusterState, type: ClusterEvent['type']): string[
     .filter((event) => event.type === type)
     .map(({ subject, message }) => `${subject}: ${message}`);
 
-/** Plays the cells' part: every claimed instance runs. */
+/** Simulates the cells starting every claimed instance. */
 export async function runAll({ bbs, state, clock }: BrainBench): Promise<void> {
   for (const indexes of state.actual.values()) {
     for (const { ordinary: record } of indexes.values()) {

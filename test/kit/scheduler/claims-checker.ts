@@ -1,6 +1,6 @@
 /**
- * Watches a store from outside the product and holds it to its promises, by an independent reading of keys
- * and values: every acknowledged write stays, and no index has two claims that count at any revision.
+ * Checks two store invariants by parsing keys and values independently of the product: no acknowledged write is lost,
+ * and no index has two active claims at any revision.
  */
 import { type Bbs, type BbsObserver, type Change, type StoredRecord } from '../../../src/store/bbs.ts';
 
@@ -12,11 +12,11 @@ interface ClaimRecord {
 }
 
 export interface ClaimsChecker {
-  /** What was found wrong so far, one line each. */
+  /** The violations so far, one line each. */
   readonly violations: readonly string[];
   /** Batches of changes seen: zero would mean that nothing was checked. */
   readonly checkedRevisions: number;
-  /** Notes that the API has acknowledged this many instances of an LRP; undefined: that it is removed. */
+  /** Records the instance count that the API acknowledged for an LRP, or undefined for a removal. */
   acknowledged(guid: string, instances: number | undefined): void;
   /** Acknowledged writes that the store does not hold. */
   lost(): string[];

@@ -1,6 +1,6 @@
 /**
- * What `GET /v1/debug/state` answered, as the content of a store in memory: for the simulation, and for a test
- * that begins with what a real cluster had. A file may hold several pages, one JSON object a line.
+ * Loads the output of `GET /v1/debug/state` into an in-memory store, so that a simulation or test can start from a real
+ * cluster's state. A file may hold several pages, one JSON object per line.
  */
 import { parseKey } from '../../../src/store/core/keys.ts';
 import type { MemoryStore } from '../store/memory/memory-store.ts';
@@ -14,13 +14,13 @@ export interface DumpPage {
 
 export interface LoadDumpOptions {
   /**
-   * Whether records that lived under leases are loaded too, for ever: presences and the leader. Otherwise they
-   * are left out, as they are when a cluster wakes after a long night.
+   * Also load leased records (presences and the leader), without expiry. By default they are omitted, as after a long
+   * shutdown.
    */
   readonly withLeased?: boolean;
 }
 
-/** Puts every record of the dump into the store; returns how many. Throws on what is not a dump of version 1. */
+/** Writes the dump's records to the store and returns their count. Throws unless it is a version 1 dump. */
 export function loadDump(
   store: MemoryStore,
   text: string,
@@ -39,7 +39,7 @@ export function loadDump(
   return count;
 }
 
-/** The pages as they were answered, one a line. Throws on what is not a dump of version 1. */
+/** Parses one page per line. Throws unless the text is a version 1 dump. */
 export function dumpPages(text: string): DumpPage[] {
   const lines = text.split('\n').filter((line) => line.trim() !== '');
   return lines.map((line, place) => {

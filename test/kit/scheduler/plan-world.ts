@@ -1,7 +1,4 @@
-/**
- * Generated clusters, and what the brain's own pure functions do to them when something happens: what plans are
- * held against.
- */
+/** Generates clusters and runs the brain's pure functions on them, as the reference that plans are compared with. */
 import { intBetween, type Rng, seededRng } from '../../../src/base/core/rng.ts';
 import type { ActualLrp } from '../../../src/model/actual-lrp.ts';
 import type { CellPresence } from '../../../src/model/cell.ts';
@@ -19,7 +16,7 @@ import { cellSpecKey, desiredKey, presenceKey } from '../../../src/store/core/ke
 import type { Change } from '../../../src/store/core/records.ts';
 import { buildActual, buildCell, buildDesired, builtAt, clusterRecords } from '../builders.ts';
 
-/** Six cells in three zones, five LRPs, most of them placed; tight for some seeds. */
+/** Six cells in three zones, with five mostly placed LRPs. Capacity is tight for some seeds. */
 export function crowd(seed: number): MutableState {
   return shuffledCrowd(seed, 0);
 }
@@ -67,7 +64,7 @@ export interface WentWhere {
   readonly unplaced: readonly string[];
 }
 
-/** Makes it happen to the state itself, converges until nothing is left to decide, and holds one auction. */
+/** Applies the change to the state in place, converges, and runs one auction. */
 export function brainWould(state: MutableState, happening: WorldChange): WentWhere {
   apply(state, changesOf(state, happening));
   let unique = 0;

@@ -1,4 +1,4 @@
-/** Puts a marker into every field that can hold a password, and lets starts, updates, an apply and a backup fail. */
+/** Puts a marker into every field that can hold a password, then makes starts, updates, an apply and a backup fail. */
 
 import type { RouteInput, RouteName } from '../../../src/api/endpoints.ts';
 import { x509Maker } from '../../../src/base/node/x509-maker.ts';
@@ -9,13 +9,13 @@ import { eventually } from '../wait.ts';
 import { textsOf } from './text-fields.ts';
 
 export const marker = 'MARKx7';
-/** Viewers may read it, so a search that works finds it. */
+/** A positive control: viewers may read this value, so a working search must find it. */
 export const control = 'PLAINx7';
 
 export interface Places {
   /** `host:port` of a registry without images. */
   readonly registry: string;
-  /** `host:port` of a server that ends each connection at once. */
+  /** `host:port` of a server that closes every connection immediately. */
   readonly rude: string;
   readonly backupFolder: string;
 }
@@ -54,7 +54,7 @@ const base = {
   stopGraceMs: 0,
 } satisfies Work & { stopGraceMs: number };
 
-/** By name: what goes wrong, and words of `skep why` which show that it has. */
+/** For each failure, the settings that cause it and the text of `skep why` that confirms it. */
 const failures = ({ registry, rude }: Places): Record<string, readonly [Partial<Work>, string]> => ({
   exits: [{ action: sh(`${prints}; exit 3`) }, 'exit 3'],
   command: [{ entrypoint: ['/no/${PW}'] }, 'command not found in the image'],
@@ -106,7 +106,7 @@ export class Planter {
     await Promise.all([this.#schedules(), this.#updates(), this.#application(), this.#backup()]);
   }
 
-  /** So that nothing goes on failing. */
+  /** Removes what was created, so that the failures stop. */
   async remove(): Promise<void> {
     for (const name of ['hook', 'mail']) await this.#call('removeAlertChannel', { params: { name } });
     await this.#call('removeFollow', { params: { name: 'site' } });
@@ -210,7 +210,7 @@ export class Planter {
       body: { url, token: { user: mark('git'), value: mark('pat') } },
     });
     await this.#until('listFollows', {}, 'cannot sync the repository');
-    // These are refused, and a refusal can reach the events.
+    // These requests are rejected, and the errors can end up in events.
     const { request } = await x509Maker.request('z');
     const join = { tokenId: 'abcdefgh', secret: mark('join'), role: 'cell' as const, name: 'z', request };
     await Promise.allSettled([

@@ -1,4 +1,4 @@
-/** Helps to search files and answers for a value. */
+/** Helpers for finding a value in files and responses. */
 
 /** Inside a longer text, base64 has three forms. Their first and last characters depend on the neighbours. */
 export function formsOf(value: Buffer): string[] {
@@ -14,7 +14,7 @@ export function formsOf(value: Buffer): string[] {
   ];
 }
 
-/** etcd fills its logs with zeros up to 64 MB. */
+/** Trims the zeros with which etcd pads its logs to 64 MB. */
 export function withoutRoom(bytes: Buffer): Buffer {
   const zeros = Buffer.alloc(65_536);
   let end = bytes.length;

@@ -1,6 +1,6 @@
 /**
- * Every field in which somebody can give a cluster text, from the schemas of the routes, and whether viewers may read
- * it. A new field must be added to one of the two lists.
+ * Lists every text field in the route schemas, by whether viewers may read it. A new field must be added to one of the
+ * two lists.
  */
 import type { z } from 'zod';
 import { grantKinds } from '../../../src/api/auth/grant-flags.ts';
@@ -13,7 +13,7 @@ import { allTargets, type Target } from '../../attack/targets.ts';
 const words = (groups: Readonly<Record<string, string>>): string[] =>
   Object.entries(groups).flatMap(([group, text]) => text.split(/\s+/).map((field) => `${group}:${field}`));
 
-/** They can hold a password. `plant-passwords.ts` must put a marker into each. */
+/** Fields that can hold a password. `plant-passwords.ts` must put a marker into each. */
 export const hiddenFields = words({
   work: `env.value logging.options.* setup main action.args entrypoint checks.path checks.args healthcheck.test
     readinessChecks.path readinessChecks.args completionCallbackUrl`,
@@ -106,7 +106,7 @@ export const shownFields = words({
   'socket:image': 'image',
 });
 
-/** Lists and messages are made of these names. */
+/** These names appear throughout lists and messages. */
 const names: readonly z.ZodType[] = [
   applicationNameSchema,
   cellIdSchema,
@@ -146,7 +146,7 @@ type Place = readonly [path: readonly string[], value: unknown];
 
 const withoutText = ['number', 'boolean', 'enum', 'literal', 'null', 'undefined', 'never', 'transform'];
 
-/** The places for text in a schema, each with what `value` has there. A type that it does not know counts as text. */
+/** Returns the text fields of a schema, each with its content in `value`. Unknown types are treated as text. */
 function placesIn(schema: z.ZodType, value: unknown, path: readonly string[] = []): Place[] {
   const def = schema.def as unknown as Record<string, unknown> & { readonly type: string };
   if (names.includes(schema) || withoutText.includes(def.type)) return [];
@@ -163,7 +163,7 @@ function placesIn(schema: z.ZodType, value: unknown, path: readonly string[] = [
       .flatMap(at)
       .flatMap((one) => parts.map((part) => [one, part, path] as const)),
     ...['innerType', 'options', 'left', 'right'].flatMap(at).map((one) => [one, value, path] as const),
-    // What comes out of a pipe is what the cluster keeps.
+    // The cluster stores a pipe's output.
     ...at('out').map(
       (one) => [one.def.type === 'transform' ? (def['in'] as z.ZodType) : one, value, path] as const,
     ),
@@ -177,7 +177,7 @@ interface Input {
   readonly query?: unknown;
 }
 
-/** A query that only reads is stored nowhere. */
+/** Skips the queries of read-only routes, which are never stored. */
 export function textsOf(
   { name, right, body, query }: Target,
   input: Input = {},

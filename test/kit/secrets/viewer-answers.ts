@@ -1,4 +1,7 @@
-/** Asks for everything that a viewer may get, by the table of routes. So a new route or stream is asked by itself. */
+/**
+ * Requests everything that a viewer can read. It uses the route table, so new routes and streams are covered
+ * automatically.
+ */
 
 import type { z } from 'zod';
 import { streamRights } from '../../../src/api/access.ts';
@@ -25,13 +28,13 @@ interface Input {
   readonly body?: unknown;
 }
 
-/** What is in the cluster. */
+/** The names of the cluster's resources. */
 export interface Named {
   readonly lrps: readonly string[];
   readonly tasks: readonly string[];
   readonly cell: string;
   readonly domains: readonly string[];
-  /** Of applications, volumes, secrets and routes. */
+  /** The names of applications, volumes, secrets and routes. */
   readonly names: readonly string[];
 }
 
@@ -55,7 +58,7 @@ const valuesOf = ({ lrps, tasks, cell, domains, names }: Named): Record<string, 
   q: viewQueries.map((query) => JSON.stringify(query)),
 });
 
-/** Each combination of the fields that are needed, alone and with each other field. */
+/** Returns every combination of required fields, alone and with each optional field. */
 function combinations(schema: z.ZodType | undefined, values: ReturnType<typeof valuesOf>): Values[] {
   const fields = Object.entries((schema as z.ZodObject | undefined)?.shape ?? {}) as [string, z.ZodType][];
   const withField = (all: Values[], [name, field]: [string, z.ZodType]): Values[] => {
@@ -67,7 +70,7 @@ function combinations(schema: z.ZodType | undefined, values: ReturnType<typeof v
   return [...least, ...fields.filter((one) => !needed.includes(one)).flatMap((one) => withField(least, one))];
 }
 
-/** What no schema tells: which fields belong together. */
+/** Explicit inputs for field combinations that the schemas do not describe. */
 function chosenInputs({ lrps, tasks, cell }: Named): Record<string, Input[]> {
   const kinds = Object.entries(streamRights).flatMap(([kind, right]) => (isFor(right) ? kind : []));
   const ends = [
@@ -86,7 +89,7 @@ function chosenInputs({ lrps, tasks, cell }: Named): Record<string, Input[]> {
       ),
       ...['drain', 'loseCells'].map((kind) => ({ body: { kind, cells: [cell] } })),
     ],
-    // The doctor of a cell takes seconds, and is the same for each of its instances.
+    // A cell's doctor takes seconds, and gives the same result for all of its instances.
     'socket:streams': kinds.flatMap((kind) =>
       (kind === 'doctor' ? [{ cell }] : ends).map((end) => ({ query: { kind, ...end } })),
     ),
@@ -94,9 +97,9 @@ function chosenInputs({ lrps, tasks, cell }: Named): Record<string, Input[]> {
 }
 
 export class ViewerAnswers {
-  /** The text of all answers and refusals, by route. */
+  /** The text of all responses and errors, by route. */
   readonly seen = new Map<string, string>();
-  /** The routes that answered at least once without a refusal. */
+  /** The routes that succeeded at least once. */
   readonly answered = new Set<string>();
   readonly #server: string;
   readonly #tls: TlsSource;

@@ -23,7 +23,7 @@ const fields = (...values: (readonly [bytes: number, value: number])[]): Buffer 
     }),
   );
 
-/** As zip writes it on Unix. `size` is what an entry claims. */
+/** Builds a zip file in Unix format. `size` overrides an entry's declared size. */
 export async function zipOf(entries: readonly Entry[]): Promise<Buffer> {
   let [files, list] = [Buffer.alloc(0), Buffer.alloc(0)];
   for (const { name: path, type, linkname, content = linkname ?? '', mode = 0o644, size } of entries) {

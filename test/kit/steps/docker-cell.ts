@@ -82,14 +82,14 @@ export async function dockerCell() {
     outputOf,
     ended,
     tools: () => agent.host.tools(),
-    /** Runs a task to its end. */
+    /** Runs a task to completion. */
     task: (guid: string, input: Partial<TaskInput>) =>
       ended(servers.task({ guid, image: testImage, ...input }).guid),
     stopAgent: () => agent.stop(),
     startAgent: () => void (agent = start()),
     async close(): Promise<void> {
       await agent.stop();
-      // The newest first: Podman keeps a container whose network another one has joined.
+      // Newest first, because Podman cannot remove a container whose network another has joined.
       for (const id of await containers()) await docker('rm', '-f', '-v', id);
       rmSync(directory, { recursive: true, force: true });
     },

@@ -1,4 +1,4 @@
-/** A web server on loopback for downloads and uploads. It notes each request. */
+/** A web server on loopback for downloads and uploads. It records each request. */
 import { hash } from 'node:crypto';
 import { once } from 'node:events';
 import { createServer, type IncomingHttpHeaders, type ServerResponse } from 'node:http';
@@ -40,7 +40,7 @@ export async function fileServer(tls?: ServerOptions) {
   const host = `127.0.0.1:${(server.address() as AddressInfo).port}`;
   return {
     host,
-    /** Returns its URL. */
+    /** Serves `answer` at `path`, and returns the URL. */
     serve(path: string, answer: Answer): string {
       answers.set(path, answer);
       return `${tls ? 'https' : 'http'}://${host}${path}`;

@@ -1,4 +1,4 @@
-/** Short ways to write trees of steps. */
+/** Shorthands for building step trees. */
 import type { RunStep, Step } from '../../../src/model/step-tree.ts';
 
 export const sh = (line: string, more: Partial<RunStep> = {}): RunStep => ({

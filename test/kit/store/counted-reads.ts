@@ -1,29 +1,29 @@
 /**
- * Finds reads that are older than they say, and writes that are lost. Each name is counted upwards by one writer, so a
- * read tells which of the acknowledged numbers it misses. One clock takes all times, and whatever delays an answer
- * counts in its favour: no machine is too slow for the rule to hold.
+ * Detects lost writes and stale reads that carry no warning. One writer increments each named counter, so a read shows
+ * which acknowledged values it misses. All times come from one clock and delays only favour the server, so a slow
+ * machine cannot cause a false failure.
  */
 import { type Clock, pause } from '../../../src/base/clock.ts';
 
-/** How old a read may be without saying so. */
+/** How stale a read may be without a warning. */
 const freshMs = 1_000;
 const gapMs = 20;
 
 export interface Shown {
   readonly count: number;
-  /** Why it may be old; '' when the server says that it is not. */
+  /** Why the value may be stale, or '' if the server reports it as current. */
   readonly warning: string;
 }
 
 export class CountedReads {
-  /** What was shown as current and was not. */
+  /** Stale reads that were reported as current. */
   readonly lies: string[] = [];
-  /** The oldest of them, in ms. */
+  /** The age of the stalest such read. */
   oldestMs = 0;
   reads = 0;
   readonly #clock: Clock;
   readonly #signal: AbortSignal;
-  /** When each number of a name was acknowledged. */
+  /** When each value was acknowledged, by counter name. */
   readonly #acknowledged = new Map<string, number[]>();
 
   constructor(clock: Clock, signal: AbortSignal) {
@@ -31,7 +31,7 @@ export class CountedReads {
     this.#signal = signal;
   }
 
-  /** Counts until the signal aborts. `write` says whether the number was acknowledged. */
+  /** Increments a counter until the signal aborts. `write` returns whether the value was acknowledged. */
   async count(name: string, write: (count: number) => Promise<boolean>): Promise<void> {
     const acknowledged: number[] = [];
     this.#acknowledged.set(name, acknowledged);
@@ -41,7 +41,7 @@ export class CountedReads {
     }
   }
 
-  /** Reads all names on one server until the signal aborts. `show` gives undefined when there is no answer. */
+  /** Reads all counters from one server until the signal aborts. `show` returns undefined if there is no response. */
   async read(server: string, show: (name: string) => Promise<Shown | undefined>): Promise<void> {
     while (!this.#signal.aborted) {
       for (const [name, acknowledged] of this.#acknowledged) {
@@ -53,12 +53,12 @@ export class CountedReads {
     }
   }
 
-  /** The last number that was acknowledged: at the end every server must show it, or a later one. */
+  /** Returns the last acknowledged value. At the end, every server must show at least this value. */
   last(name: string): number {
     return (this.#acknowledged.get(name)?.length ?? 1) - 1;
   }
 
-  /** Resolves when some more numbers of the name were acknowledged; rejects with the signal. */
+  /** Waits until the counter has advanced by a few values. Rejects on abort. */
   async goesOn(name: string): Promise<void> {
     const more = (this.#acknowledged.get(name)?.length ?? 0) + 5;
     while ((this.#acknowledged.get(name)?.length ?? 0) < more) await this.#clock.sleep(gapMs, this.#signal);

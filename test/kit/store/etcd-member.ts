@@ -1,6 +1,6 @@
 /**
- * Supervised etcd members for tests: free ports, a data folder of their own, and an end to both. Whatever a
- * test leaves running is killed by `cleanUp`.
+ * Supervised etcd members for tests, on free ports and with temporary data directories. `cleanUp` kills whatever a test
+ * leaves running.
  */
 import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
@@ -15,17 +15,17 @@ import { freePorts } from '../ports.ts';
 const binary = 'etcd';
 
 export interface EtcdBed {
-  /** The options of a member on an address; the first one made is a cluster of its own. */
+  /** Returns the options for a member at an address. By default it forms a single-member cluster. */
   member(name: string, address?: string): EtcdOptions;
   start(options: EtcdOptions): Promise<EtcdSupervisor>;
-  /** SIGKILL to whatever etcd runs on the folder. */
+  /** Sends SIGKILL to the etcd that uses this data directory. */
   kill(options: EtcdOptions): Promise<void>;
   /** Stops supervising, as an agent's death does, without touching etcd. */
   abandon(supervisor: EtcdSupervisor): Promise<void>;
   cleanUp(): Promise<void>;
 }
 
-/** A folder, two ports free on 127.0.0.1, .2 and .3, and the members made on them. */
+/** Creates a temporary directory and finds two ports that are free on 127.0.0.1, .2 and .3. */
 export async function etcdBed(): Promise<EtcdBed> {
   const folder = await mkdtemp(join(tmpdir(), 'skep-etcd-'));
   const [clientPort, peerPort] = (await freePorts(2, ['127.0.0.1', '127.0.0.2', '127.0.0.3'])) as [

@@ -1,10 +1,10 @@
-/** Messages of etcd as protobufjs itself reads and writes them: what the adapter's own code is compared with. */
+/** Encodes and decodes etcd messages with protobufjs, as the reference for the adapter's own codec. */
 import protobuf from 'protobufjs';
 import schema from './etcd-schema.json' with { type: 'json' };
 
 const root = protobuf.Root.fromJSON(schema);
 
-/** What a message says; numbers of 64 bits as text. */
+/** Decodes a message, with 64-bit integers as strings. */
 export function readAs(type: string, bytes: Buffer): unknown {
   const found = root.lookupType(type);
   return found.toObject(found.decode(bytes), { longs: String, enums: String, arrays: true, defaults: true });

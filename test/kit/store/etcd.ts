@@ -1,6 +1,6 @@
 /**
- * A real etcd of one member on loopback, for tests and benchmarks: free ports, a temporary data folder, both
- * gone after `stop`. Starts in a fraction of a second.
+ * A real single-member etcd on loopback, for tests and benchmarks. It uses free ports and a temporary data directory,
+ * which `stop` removes. Starts in under a second.
  */
 import { type ChildProcess, spawn } from 'node:child_process';
 import { mkdtemp, rm } from 'node:fs/promises';
@@ -15,13 +15,13 @@ export interface TestEtcd {
   readonly endpoints: readonly string[];
   readonly port: number;
   readonly pid: number;
-  /** Throws away the log up to the present revision. */
+  /** Compacts the history up to the current revision. */
   compact(): Promise<void>;
-  /** Ends the process at once and removes its data. */
+  /** Kills the process and removes its data. */
   stop(): Promise<void>;
 }
 
-/** @param flags further flags of etcd */
+/** @param flags extra etcd flags */
 export async function startEtcd(flags: readonly string[] = []): Promise<TestEtcd> {
   const folder = await mkdtemp(join(tmpdir(), 'skep-etcd-'));
   const [port, peerPort] = await freePorts(2);
@@ -31,7 +31,7 @@ export async function startEtcd(flags: readonly string[] = []): Promise<TestEtcd
   const args = ['--name', 'test', '--data-dir', join(folder, 'data'), '--log-level', 'error'];
   args.push('--listen-client-urls', url, '--advertise-client-urls', url, '--listen-peer-urls', peerUrl);
   args.push('--initial-advertise-peer-urls', peerUrl, '--initial-cluster', `test=${peerUrl}`);
-  // Durability is not what these tests are about, and two cores are shared by all of them.
+  // Skip fsync: these tests do not cover durability, and they all share two cores.
   args.push('--max-txn-ops', '20000', '--unsafe-no-fsync', ...flags);
   const child = spawn('etcd', args, { stdio: ['ignore', 'ignore', 'pipe'] });
   let said = '';
@@ -88,7 +88,7 @@ async function healthy(url: string): Promise<boolean> {
   }
 }
 
-/** By etcd's JSON gateway, so that the kit needs no client of its own. */
+/** Uses etcd's JSON gateway, so that the kit needs no client of its own. */
 async function compact(url: string): Promise<void> {
   const ask = async (path: string, body: object): Promise<{ header: { revision: string } }> => {
     const answer = await fetch(`${url}/v3/kv/${path}`, { method: 'POST', body: JSON.stringify(body) });

@@ -1,14 +1,14 @@
-/** A quorum in a test's hands: members that are added, removed and led as it is told, and which of them answer. */
+/** Fake etcd membership. Tests control the members, the leader and which members respond. */
 import { SkepError } from '../../../src/base/core/errors.ts';
 import type { Member, MemberStatus, Members } from '../../../src/store/members.ts';
 
 export interface FakeMembers extends Members {
-  /** By server name. */
+  /** The names of unresponsive servers. */
   readonly silent: Set<string>;
-  /** Answer, and follow nothing. */
+  /** Servers that respond but do not keep up with the leader. */
   readonly behind: Set<string>;
   leader: string;
-  /** What was done to it: `remove h2`, `handOver h1 h2`. */
+  /** Recorded calls, such as `remove h2` or `handOver h1 h2`. */
   readonly calls: string[];
   join(server: string, learner?: boolean): void;
   promoteNow(server: string): void;

@@ -1,12 +1,12 @@
-/** Members and hosts as the quorum's planner sees them, for its tests: all is well unless a test says otherwise. */
+/** Builds members and hosts for the quorum planner's tests. They are healthy by default. */
 import type { HostView, MemberView } from '../../../src/scheduler/core/quorum.ts';
 
-/** One that votes and answers; h1 leads. */
+/** Builds a reachable voting member. h1 is the leader. */
 export function buildMember(server: string, more: Partial<MemberView> = {}): MemberView {
   return { server, isLearner: false, isReachable: true, leads: server === 'h1', ...more };
 }
 
-/** One that could be a server, and has been there for long. */
+/** Builds a long-standing host that is eligible to be a server. */
 export function buildHost(name: string, more: Partial<HostView> = {}): HostView {
   return {
     name,

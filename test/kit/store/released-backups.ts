@@ -1,4 +1,4 @@
-/** Files of `skep backup save` that released commits have written. released/make.sh says what is in them. */
+/** Backups written by `skep backup save` in past releases. See released/make.sh for their contents. */
 import { join } from 'node:path';
 
 export const releasedPassphrase = 'five words that nobody guesses';

@@ -1,4 +1,4 @@
-/** A replica in a test's hands: records are put and taken by key, and its listeners are told as the real one tells. */
+/** A replica that tests write to directly. It notifies its listeners like the real one. */
 import type { RecordValue } from '../../../src/store/core/codec.ts';
 import { encodeAt } from '../../../src/store/core/codec.ts';
 import { MutableState } from '../../../src/store/core/fold.ts';
@@ -9,11 +9,11 @@ import { type ClusterRecords, clusterRecords } from '../builders.ts';
 export interface StateReplica extends Replica {
   staleReason: string | undefined;
   readonly listeners: number;
-  /** Writes records, undefined for one that goes, as one batch of changes. */
+  /** Writes records as one batch. Undefined deletes a record. */
   write(records: Readonly<Record<string, RecordValue | undefined>>): Touched;
-  /** Puts these records in, as one batch of changes. */
+  /** Adds these records as one batch. */
   put(records: ClusterRecords): Touched;
-  /** Begins anew with these records, as after a compacted log. */
+  /** Replaces all records, as after a compaction. */
   replace(records: ClusterRecords): void;
 }
 

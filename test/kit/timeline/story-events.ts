@@ -1,4 +1,4 @@
-/** Events of one night, and the page that `skep why --at` makes of them. */
+/** One night's events, and the page that `skep why --at` builds from them. */
 import type { Series } from '../../../src/api/metrics/history-shapes.ts';
 import { storyPage } from '../../../src/api/timeline/story-page.ts';
 import { storySchema } from '../../../src/api/timeline/story-shapes.ts';

@@ -1,6 +1,6 @@
 /**
- * A terminal of the port in src/tui/terminal.ts without a terminal: a test presses keys, reads what is on the screen as
- * text, and says when the line is slow.
+ * A fake of the interface in src/tui/terminal.ts. Tests press keys, read the screen as text and simulate a slow
+ * connection.
  */
 import { type Frame, frameText } from '../../../src/tui/core/screen/frame.ts';
 import { createInputParser } from '../../../src/tui/core/screen/input-parser.ts';
@@ -8,22 +8,22 @@ import type { Size } from '../../../src/tui/core/screen/key.ts';
 import type { Terminal, TerminalEvent, TerminalFeatures, TerminalWire } from '../../../src/tui/terminal.ts';
 
 export interface FakeTerminal extends Terminal {
-  /** Types what a keyboard would send: `'dd\r\x1b[A'`; a lone Escape last is the key. */
+  /** Sends raw keyboard input, such as `'dd\r\x1b[A'`. A trailing ESC is the Escape key. */
   type(bytes: string): void;
   paste(text: string): void;
   resize(size: Size): void;
-  /** The line is closed, or a signal came. */
+  /** Simulates a hangup or a signal. */
   end(exit: number): void;
-  /** While it is, `draw` says false; when it ends, `drained` is told. */
+  /** While stalled, `draw` returns false. Ending the stall emits `drained`. */
   stall(stalled: boolean): void;
-  /** What is on the screen, without blanks at the ends of lines. */
+  /** Returns the screen's text without trailing spaces. */
   screenText(): string;
   readonly frame: Frame | undefined;
-  /** Frames that were drawn. */
+  /** The number of frames drawn. */
   readonly frames: number;
-  /** What was copied, rung, titled, lent, handed over or suspended, in order: `copy web/0`. */
+  /** The copy, bell, title, lend, handover and suspend calls in order, such as `copy web/0`. */
   readonly said: readonly string[];
-  /** Bytes that the one who has it handed over wrote. */
+  /** The bytes written while the terminal was handed over. */
   readonly wired: string;
   readonly closed: boolean;
 }
@@ -41,7 +41,7 @@ export function fakeTerminal(
   let stalled = false;
   let closed = false;
   let wired = '';
-  /** Where input goes while it is handed over. */
+  /** Receives input while the terminal is handed over. */
   let wireInput: ((bytes: Uint8Array) => void) | undefined;
   let wireResize: ((size: Size) => void) | undefined;
 

@@ -1,4 +1,4 @@
-/** The feed of a logs page, with a fake client whose cells and instances the test plays. */
+/** The feed of a logs page, with a fake client whose cells and instances the test controls. */
 
 import { type Control, packFrame } from '../../../src/api/cells/stream-frames.ts';
 import type { WatchMessage } from '../../../src/api/endpoints.ts';
@@ -46,7 +46,7 @@ export class World {
   readonly stop = new AbortController();
   readonly logs: CellLog[] = [];
   readonly batches: (readonly LogLine[])[] = [];
-  /** Rows that the watch says now; undefined cuts it. */
+  /** Sends a message on the watch, or fails it with an error. */
   #tell: (message: WatchMessage | Error) => void = () => undefined;
   taskState = 'RUNNING';
   exists = true;

@@ -13,12 +13,12 @@ export interface PageDriver {
   readonly page: Page;
   /** Every effect so far, oldest first. */
   readonly effects: readonly Effect[];
-  /** Handles one event; returns the effects of it. */
+  /** Handles one event and returns its effects. */
   send(event: PageEvent): readonly Effect[];
-  /** Presses keys by name; text of one character types itself. */
+  /** Presses keys by name. A single character is typed as is. */
   press(...names: string[]): readonly Effect[];
   type(text: string): void;
-  /** Lets time pass, and tells the page so; the context may change meanwhile. */
+  /** Advances time and notifies the page, optionally with a changed context. */
   pass(ms: number, context?: Partial<PageContext>): readonly Effect[];
   screen(): string;
 }

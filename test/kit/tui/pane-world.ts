@@ -1,4 +1,4 @@
-/** The consoles of the terminal UI, each against a cell that a test plays, on a virtual clock. */
+/** The terminal UI's consoles, connected to fake cells on a virtual clock. */
 
 import { pause } from '../../../src/base/clock.ts';
 import type { SkepError } from '../../../src/base/core/errors.ts';
@@ -32,9 +32,9 @@ export class PaneWorld {
   readonly cells: CellEnd[] = [];
   readonly messages: AppMessage[] = [];
   readonly saved: string[] = [];
-  /** What the next opening is refused with. */
+  /** If set, opening a stream fails with this error. */
   refusal: SkepError | undefined;
-  /** Where the instance runs that somebody asks about. */
+  /** The cell that instance lookups return. */
   runsOn: string | undefined;
   dirty = 0;
   bells = 0;
@@ -96,7 +96,7 @@ export class PaneWorld {
     if (cell === undefined) throw new Error('no stream was opened');
     return cell;
   }
-  /** The emulator parses in timers of no length: those that are set later fire later. */
+  /** The emulator parses in zero-delay timers, so wait for timers that are queued after those. */
   async settle(): Promise<void> {
     for (let i = 0; i < 10; i += 1) {
       await this.clock.settle();

@@ -1,6 +1,6 @@
 /**
- * A frame as a picture: an SVG that looks as the frame does in a terminal of 256 colours. For the pictures of docs/ and
- * README.md, which test/golden/tui-pictures.test.ts draws.
+ * Renders a frame as an SVG that looks like a 256-colour terminal. test/golden/tui-pictures.test.ts uses it for the
+ * screenshots in docs/ and README.md.
  */
 import type { Frame } from '../../../src/tui/core/screen/frame.ts';
 
@@ -18,7 +18,7 @@ interface Run {
   readonly attr: number;
 }
 
-/** One picture of the whole frame; text in it is text. */
+/** Renders the whole frame, keeping text as SVG text. */
 export function pictureOf(frame: Frame): string {
   const width = Math.ceil(frame.columns * cell.width + 2 * margin);
   const height = frame.rows * cell.height + 2 * margin;
@@ -36,7 +36,7 @@ export function pictureOf(frame: Frame): string {
   ].join('\n');
 }
 
-/** Neighbours that look alike, together. A wide character stands by itself: fonts differ in how wide theirs are. */
+/** Groups adjacent cells with the same style. A wide character gets its own run, because its width varies by font. */
 function runsOf({ columns, characters, attrs }: Frame, y: number): readonly Run[] {
   const runs: Run[] = [];
   for (let x = 0; x < columns; x += 1) {
@@ -82,7 +82,7 @@ const basic = ['0d0d0d', 'cd3131', '0dbc79', 'e5e510', '2472c8', 'bc3fbc', '11a8
 const bright = ['666666', 'f14c4c', '23d18b', 'f5f543', '3b8eea', 'd670d6', '29b8db', 'ffffff'];
 const levels = [0, 95, 135, 175, 215, 255];
 
-/** As xterm has it: 16 names, a cube of 6 by 6 by 6, then greys. */
+/** The xterm palette: 16 named colours, a 6×6×6 cube, then greys. */
 function colourOf(index: number): string {
   const named = [...basic, ...bright][index];
   if (named !== undefined) return `#${named}`;

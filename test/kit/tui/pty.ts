@@ -1,6 +1,6 @@
 /**
- * A real pseudo-terminal with a program in it, and an emulator that shows what a person would see. For the end-to-end
- * tests of what runs in a terminal.
+ * Runs a program in a real pseudo-terminal, with an emulator to read the screen. For end-to-end tests of interactive
+ * commands.
  */
 import { type IPty, spawn } from '@lydell/node-pty';
 import xterm from '@xterm/headless';
@@ -12,15 +12,15 @@ export interface TestTerminal {
   resize(columns: number, rows: number): void;
   /** Everything that was written, control sequences and all. */
   output(): string;
-  /** The lines that are seen now, without what is blank at their ends. */
+  /** Returns the visible lines without trailing spaces. */
   screen(): Promise<string>;
   /** Resolves with the screen once it matches. */
   untilScreen(pattern: RegExp): Promise<string>;
-  /** Closes the line, as when a connection is lost: the program gets SIGHUP and can write no more. */
+  /** Hangs up, as when a connection drops. The program gets SIGHUP and can no longer write. */
   hangUp(): void;
   /** The exit status of the program. */
   readonly ended: Promise<number>;
-  /** Ends the program if it still runs. */
+  /** Kills the program if it is still running. */
   close(): Promise<void>;
 }
 
@@ -49,7 +49,7 @@ export function openTerminal(
     output += data;
     emulator.write(data);
   });
-  // What a program asks its terminal, such as where the cursor is, is answered as a terminal does.
+  // Answer terminal queries, such as the cursor position, as a real terminal would.
   emulator.onData((data) => running && pty.write(data));
   const ended = new Promise<number>((resolve) =>
     pty.onExit(({ exitCode }) => {
@@ -78,7 +78,7 @@ export function openTerminal(
       }),
     hangUp() {
       running = false;
-      // Its types do not know it.
+      // `destroy` is missing from node-pty's types.
       (pty as unknown as { destroy(): void }).destroy();
     },
     ended,

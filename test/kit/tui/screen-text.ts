@@ -1,6 +1,6 @@
 /**
- * A frame as text that a person can review: each row as it is read, and below it what each cell looks like. With
- * `roleTheme` that is a letter a role; without colours `b` bold, `u` underlined, `i` inverse, capitals with bold too.
+ * Renders a frame as reviewable text, with a line of style codes under each row. `roleTheme` uses one letter per role.
+ * Without colours, `b` is bold, `u` underlined and `i` inverse, and capitals add bold.
  */
 import { attrOf, type Frame, inverted, plainAttr, type Style } from '../../../src/tui/core/screen/frame.ts';
 import {
@@ -23,7 +23,7 @@ const blocks: readonly Role[] = [
   'match',
 ];
 
-/** Each role its own colour, so that a screen says which role each cell has, whatever the palettes are. */
+/** Gives each role a unique colour, so that a screen shows each cell's role regardless of the palette. */
 export function roleTheme(glyphs: Glyphs): Theme {
   const style = (role: Role, at: number): Style =>
     role === 'text' ? {} : { fg: at + 1, ...(blocks.includes(role) ? { bg: at + 1 } : {}) };
@@ -44,7 +44,7 @@ function lookOf(theme: Theme): ReadonlyMap<number, string> {
   for (const [style, letter] of plainLooks) look.set(attrOf(style), letter);
   for (const [at, role] of roles.entries())
     if (!look.has(theme.attr(role))) look.set(theme.attr(role), letters[at] ?? '?');
-  // A sign keeps its colour under the cursor.
+  // A status symbol keeps its colour under the cursor.
   for (const role of ['ok', 'warn', 'bad', 'idle'] as const)
     look.set(inverted(theme.attr(role)), look.get(inverted(theme.attr(role))) ?? '^');
   return look;
@@ -58,7 +58,7 @@ export function screenText(frame: Frame, theme: Theme): string {
     const from = y * frame.columns;
     let styles = '';
     for (let x = 0; x < frame.columns; x += 1) {
-      // Nobody sees the colour of a blank without a background.
+      // The colour of a space is invisible without a background.
       const attr = frame.attrs[from + x] ?? plainAttr;
       const isBlank = frame.characters[from + x] === ' ' && (attr & 0x1ff) === 0x1ff && attr >> 18 === 0;
       styles += isBlank ? ' ' : (look.get(attr) ?? '?');

@@ -1,4 +1,6 @@
-/** Page factories that make nothing but names: which page a key leads to is read from its crumb, `cell ["host-1"]`. */
+/**
+ * Page factories that return stubs. Tests identify the page a key opens by its breadcrumb, such as `cell ["host-1"]`.
+ */
 import type { Effect, Page } from '../../../src/tui/core/page.ts';
 import type { PageFactories } from '../../../src/tui/core/pages.ts';
 
@@ -64,7 +66,7 @@ export const stubPages: PageFactories = {
   definition: factory('definition'),
 };
 
-/** Where effects lead: crumbs of pages and dialogs, targets of consoles; the kind of the others. */
+/** Summarises effects: the breadcrumb of a page or dialog, the target of a console, or otherwise the effect's kind. */
 export function leadsTo(effects: readonly Effect[]): readonly string[] {
   return effects.map((effect) => {
     switch (effect.do) {

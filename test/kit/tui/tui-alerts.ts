@@ -1,4 +1,4 @@
-/** What a server says about alerts, for the pages of the terminal UI. */
+/** A server response about alerts, for terminal UI tests. */
 import type { RouteOutput } from '../../../src/api/endpoints.ts';
 import { clusterNow } from './tui-cluster.ts';
 

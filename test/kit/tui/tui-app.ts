@@ -25,7 +25,7 @@ import { type Theme, themeOf, unicodeGlyphs } from '../../../src/tui/core/screen
 import { keyOf } from './page-driver.ts';
 import { answerView } from './view-server.ts';
 
-// Times of the day are on this host's clock.
+// The UI shows local times, so pin the time zone.
 process.env['TZ'] = 'UTC';
 
 export interface TuiApp {
@@ -33,14 +33,14 @@ export interface TuiApp {
   readonly pages: PageFactories;
   /** What the shell was asked to do, oldest first. */
   readonly effects: readonly ShellEffect[];
-  /** Presses keys one after another, each followed by what the server answers and by a rest. */
+  /** Presses keys in turn. After each, delivers the server's responses and any delayed messages. */
   press(...names: string[]): void;
   /** Types characters one by one. */
   type(text: string): void;
-  /** What a terminal sends, in one piece; an Escape last is the key. */
+  /** Sends raw terminal input as one chunk. A trailing ESC is the Escape key. */
   bytes(text: string): void;
   send(message: AppMessage | InputEvent): void;
-  /** Answers what is wanted now, from rows that may have changed since. */
+  /** Answers the current data requests with the latest rows. */
   feed(): void;
   draw(theme?: Theme): Frame;
   /** Returns to an earlier state. */
@@ -52,9 +52,9 @@ export interface TuiAppOptions {
   readonly now: Millis;
   readonly rows: (kind: ViewKind) => readonly ViewRow[];
   readonly home: (pages: PageFactories) => Page;
-  /** Instead of answering at once: for tests of what is late. */
+  /** Overrides view responses, for example to simulate a slow server. */
   readonly answer?: (query: ViewQuery) => ViewMessage | undefined;
-  /** What feeds other than views bring, once each. */
+  /** The data for feeds other than views, delivered once each. */
   readonly data?: (want: Want) => readonly Data[];
   /** The test answers the effect `find` itself. */
   readonly leavesNames?: true;
@@ -70,7 +70,7 @@ export const testShell: ShellLanguage = { verbs, parseTime, flagsOf: () => ['--t
 
 export const darkTheme = themeOf('dark', paletteOf('dark', 256), unicodeGlyphs);
 
-/** A name is that of a cell, or else of an LRP. */
+/** Resolves a name to a cell if one matches, otherwise to the first requested kind or an LRP. */
 const guessed = ({ names, question }: FindEffect, cells: readonly ViewRow[]): Resource[] =>
   names.map((typed) => {
     const usual = cells.some(({ key }) => key === typed) ? 'host' : (question.kinds?.[0] ?? 'lrp');
@@ -115,7 +115,7 @@ export function driveTui(options: TuiAppOptions): TuiApp {
       else effects.push(each);
     }
   };
-  /** As a connection counts them: each query has the next number. */
+  /** Numbers queries sequentially, as a real connection does. */
   const asked = new Map<string, { readonly query: string; readonly seq: number }>();
   const seqOf = (want: string, query: string): number => {
     const last = asked.get(want);
@@ -123,7 +123,7 @@ export function driveTui(options: TuiAppOptions): TuiApp {
     return asked.get(want)?.seq ?? 1;
   };
   const feedOnce = (): void => {
-    // A feed that has rested answers again.
+    // A feed that is dropped and later requested again gets its data again.
     const wanted = new Set(wantsOf(model).map(({ page, want }) => `${page} ${JSON.stringify(want)}`));
     for (const key of fed) if (!wanted.has(key)) fed.delete(key);
     for (const { page, want } of wantsOf(model)) {
@@ -142,7 +142,7 @@ export function driveTui(options: TuiAppOptions): TuiApp {
     }
   };
   const feed = (): void => {
-    // Until what is wanted stays the same: a moved window is asked for again.
+    // Repeat until the requests stop changing, because a moved window triggers a new query.
     for (let round = 0; round < 4; round += 1) {
       const before = JSON.stringify(wantsOf(model).map(({ want }) => want));
       feedOnce();

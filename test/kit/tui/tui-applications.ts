@@ -1,4 +1,4 @@
-/** Applications and volumes as the API tells them to the terminal UI. */
+/** API responses about applications and volumes, for terminal UI tests. */
 import type {
   ApplicationPlan,
   ApplicationServiceView,
@@ -268,7 +268,7 @@ const lrp = {
   service: { name: 'web' },
 };
 
-/** By route: what a call gets. */
+/** The response for each route. */
 export const applicationAnswers: Readonly<Partial<Record<RouteName, unknown>>> = {
   getApplicationSpec: {
     revision: 3,

@@ -1,4 +1,4 @@
-/** What the panes beside the list show of the cluster in tui-cluster.ts: instances, output, reasons, metrics, events. */
+/** Side pane data for the cluster in tui-cluster.ts: instances, output, reasons, metrics and events. */
 
 import { usageEveryMs, usageValuesMax } from '../../../src/api/cells/usage-shapes.ts';
 import type { Why } from '../../../src/api/status/why-shapes.ts';
@@ -93,7 +93,7 @@ const events: Readonly<Record<Situation, readonly ViewRow[]>> = {
   ],
 };
 
-/** The rows that a query is about. */
+/** Returns the rows in a query's scope. */
 export function clusterView(situation: Situation, { kind, scope = {} }: ViewQuery): readonly ViewRow[] {
   if (kind === 'instances') return instances[scope.guid ?? ''] ?? [];
   if (kind !== 'events') return clusterRows(situation)[kind];
@@ -115,7 +115,7 @@ const wrote = [
   "  code: 'ENOENT', syscall: 'open'",
 ];
 
-/** Of one instance from its start to its end. */
+/** The log of one instance, from start to crash. */
 function crash(source: string, cell: string, at: number, next: string): readonly LogLine[] {
   const line = (text: string, stream: LogLine['stream'] = 'stdout'): LogLine => ({
     at,
@@ -163,7 +163,7 @@ const usage = {
   problems: [],
 };
 
-/** What feeds other than views bring. */
+/** Returns the data for feeds other than views. */
 export function paneData(want: Want): readonly Data[] {
   if (want.kind === 'logs') {
     const isMailer = 'lrp' in want.request.target && want.request.target.lrp === 'mailer';

@@ -1,6 +1,6 @@
 /**
- * One cluster in three situations, as its server tells it: five hosts in two zones and fifteen LRPs, healthy and in
- * trouble, and the same hosts before anything runs. For golden screens and the pictures of the README.
+ * Server data for a cluster of five hosts in two zones, in three states: healthy or unhealthy with fifteen LRPs, and
+ * empty. For golden screens and the README's screenshots.
  */
 import type { Headline, Status } from '../../../src/api/status/status-shapes.ts';
 import type { ViewKind, ViewRow } from '../../../src/api/views/view-shapes.ts';
@@ -33,7 +33,7 @@ function lrp(name: string, image: string, age: number, instances: number, values
 
 const gb = (amount: number): number => amount * 1_024;
 
-/** They run whatever else happens. */
+/** These run in both the healthy and the unhealthy cluster. */
 const steady: readonly ViewRow[] = [
   lrp('auth', 'auth:1.14.2', 62 * day, 3, metrics(31, 420, 57)),
   lrp('billing', 'billing:4.0.1', 9 * day, 2, metrics(12, 620, 63)),

@@ -1,4 +1,4 @@
-/** A cluster as the views show it, always the same: rows, status and event log for golden screens and page tests. */
+/** A fixed cluster for golden screens and page tests: view rows, status and event log. */
 import type { Status } from '../../../src/api/status/status-shapes.ts';
 import type { ViewKind, ViewRow } from '../../../src/api/views/view-shapes.ts';
 import type { Millis } from '../../../src/model/ids.ts';

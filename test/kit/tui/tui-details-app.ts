@@ -1,4 +1,4 @@
-/** The whole terminal UI on one page of details, fed from tui-details-data.ts, and its golden screens. */
+/** Drives the terminal UI on a detail page with data from tui-details-data.ts, and checks golden screens. */
 import { expect } from 'vitest';
 import type { Status } from '../../../src/api/status/status-shapes.ts';
 import type { ViewQuery, ViewRow } from '../../../src/api/views/view-shapes.ts';
@@ -27,27 +27,27 @@ const looks = {
 export type Look = keyof typeof looks;
 
 export interface DetailApp {
-  /** Presses keys one after another, each followed by what the cluster answers to what is wanted then. */
+  /** Presses keys in turn, answering the page's data requests after each. */
   press(...names: string[]): void;
   type(text: string): void;
-  /** What came of the call that a dialog made last, or of the one with that id. */
+  /** Responds to the call with this ID from the top dialog or page. */
   answer(id: string, value: unknown): void;
   fail(id: string, message: string): void;
   failAs(id: string, code: ErrorCode, message: string): void;
   /** Opens a dialog as an action of the page would. */
   dialog(make: (pages: PageFactories) => Page): void;
-  /** Brings something to the page or the dialog on top. */
+  /** Delivers data to the top dialog or page. */
   data(want: string, data: Data): void;
-  /** Every feed of the page says that it is broken. */
+  /** Fails every feed of the page. */
   breakFeeds(message: string): void;
   status(status: Status): void;
   text(look?: Look): string;
-  /** As it looks in the theme that the UI begins with. */
+  /** Draws the screen in the default theme. */
   draw(): Frame;
 }
 
 export interface DetailOptions {
-  /** The cluster answers nothing. */
+  /** The cluster never responds. */
   readonly silent?: boolean;
 }
 
@@ -57,7 +57,7 @@ export function driveDetails(
   { silent = false }: DetailOptions = {},
 ): DetailApp {
   let asked: ((pages: PageFactories) => Page) | undefined;
-  /** The same page, which opens the dialog that is asked for when it is ticked. */
+  /** Wraps a page so that it opens the requested dialog on the next tick. */
   const opening = (page: Page, pages: PageFactories): Page => ({
     ...page,
     on(event, context) {
@@ -78,7 +78,7 @@ export function driveDetails(
     answer: (query) => (silent ? undefined : answerView(rowsInScope(query), query)),
   });
   const fed = new Set<string>();
-  /** Each want is answered once; those that an answer brought about are too. */
+  /** Answers each data request once, including requests triggered by a response. */
   const feed = (): void => {
     for (let round = 0; round < 3 && !silent; round += 1)
       for (const { page, want } of wantsOf(app.model)) {
@@ -123,7 +123,7 @@ export function driveDetails(
   };
 }
 
-/** Instances of the fixed data are all of one LRP; those of a cell are few enough for one. */
+/** The fixture's instances all belong to one LRP. A cell's rows are capped at a realistic number. */
 function rowsInScope({ kind, scope }: ViewQuery): readonly ViewRow[] {
   const rows = viewData[kind];
   if (kind !== 'instances') return rows;

@@ -1,6 +1,6 @@
 /**
- * What the detail pages and the dialogs of the terminal UI are told of the cluster in tui-data.ts: records, samples,
- * event log, plans. Always the same. `detailData` answers any want of a page from it.
+ * Fixed data about the cluster in tui-data.ts for detail pages and dialogs: records, samples, events and plans.
+ * `detailData` serves it to the pages.
  */
 
 import type { DrainView } from '../../../src/api/cells/cell-shapes.ts';
@@ -33,7 +33,7 @@ const refusal: Refusal = {
   change: 'ask for 384 MB of memory or less',
 };
 
-/** What an instance of payments-worker looks like, by its index: 0 runs, 18 crashed, 36 has no place, 4 is not ready. */
+/** Returns an instance of payments-worker. Index 0 is running, 18 has crashed, 36 is unscheduled and 4 is not ready. */
 export function actualOf(index: number): ActualLrp {
   const key = { guid: 'payments-worker', index, domain: 'shop', epoch: 'e1', updatedAt: now - minute };
   if (index === 36) return buildActual({ ...key, since: now - 4 * minute, placementError: refusal });
@@ -296,7 +296,7 @@ const lastLines: readonly LogLine[] = lastWords.map((text, at) => ({
   text,
 }));
 
-/** A plan in which everything finds a place. */
+/** A plan in which every instance can be scheduled. */
 export const planThatFits: Plan = {
   summary: 'web gets 6 more instances; all of them find a place',
   moves: [240, 241, 242, 243, 244, 245].map((index, at) => ({
@@ -309,7 +309,7 @@ export const planThatFits: Plan = {
   tasks: 0,
 };
 
-/** A plan in which some does not. */
+/** A plan in which some instances cannot be scheduled. */
 export const planThatDoesNot: Plan = {
   summary: '31 instances leave host-08; 2 of them find no place elsewhere',
   moves: Array.from({ length: 29 }, (_, index) => ({
@@ -330,7 +330,7 @@ export const planThatDoesNot: Plan = {
   tasks: 2,
 };
 
-/** Dialogs ask how many instances an LRP is to have. */
+/** The desired instance counts that dialogs look up. */
 const wanted: Readonly<Record<string, number>> = { web: 240, api: 3 };
 
 function lrpNamed(guid: string): LrpView {
@@ -345,7 +345,7 @@ interface Query {
   readonly query?: { readonly guid?: string; readonly index?: number };
 }
 
-/** What a want is answered, one datum or several (samples); nothing for views, which tui-app.ts answers. */
+/** Builds the service list entry for an instance of `db`. */
 const listed = (index: number, cell: string, ready: boolean): ListedInstance => ({
   index,
   instanceGuid: `db-${index}`,

@@ -1,4 +1,4 @@
-/** What happened in the cluster of tui-data.ts, as the event log tells it, for tests of the terminal UI. Always the same. */
+/** A fixed event log for the cluster in tui-data.ts, for terminal UI tests. */
 import type { EventType } from '../../../src/model/event.ts';
 import type { ListedEvent } from '../../../src/tui/core/details/event-lines.ts';
 import { now } from './tui-data.ts';

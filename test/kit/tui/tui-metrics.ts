@@ -1,4 +1,7 @@
-/** Answers of `getMetricHistory`: memory grows after an update until a kill, and later a host is lost for a while. */
+/**
+ * Responses of `getMetricHistory`: after an update, memory grows until the instance is killed. Later a host is down for
+ * a while.
+ */
 import {
   type HistoryQuery,
   type MetricHistory,

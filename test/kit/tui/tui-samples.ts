@@ -1,4 +1,4 @@
-/** Measures of a cell and of its containers for tests of the terminal UI: waves, always the same. */
+/** Deterministic, wave-shaped metrics of a cell and its containers, for terminal UI tests. */
 import type { ContainerSample, StatsSample } from '../../../src/api/cells/stats-shapes.ts';
 import { now } from './tui-data.ts';
 
@@ -21,7 +21,7 @@ const containerSample = (name: string, guid: string, at: number): ContainerSampl
   pids: 23,
 });
 
-/** The n-th sample since somebody looked. */
+/** Returns the nth sample since the stream was opened. */
 export function sampleOf(at: number, cell: boolean): StatsSample {
   const host = {
     cores: 16,

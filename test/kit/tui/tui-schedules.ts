@@ -1,4 +1,4 @@
-/** What a server says about schedules, for the pages of the terminal UI. */
+/** Server responses about schedules, for terminal UI tests. */
 import type { RunView, ScheduleView } from '../../../src/api/schedules/schedule-routes.ts';
 import type { CellId, TaskGuid } from '../../../src/model/ids.ts';
 import { scheduleSpecSchema } from '../../../src/model/schedule.ts';

@@ -1,6 +1,6 @@
 /**
- * What a person would see of frames: drawn by the real painter, and its bytes read by a terminal emulator, characters
- * and styles alike. For golden screens in colour, mono and ASCII.
+ * Draws frames with the real painter, and reads the characters and styles back from a terminal emulator. For golden
+ * screens in colour, mono and ASCII.
  */
 import { Unicode11Addon } from '@xterm/addon-unicode11';
 import xterm from '@xterm/headless';
@@ -10,16 +10,13 @@ import type { Frame } from '../../../src/tui/core/screen/frame.ts';
 import type { Size } from '../../../src/tui/core/screen/key.ts';
 
 export interface SeenScreen {
-  /** The lines without what is blank at their ends. */
+  /** The lines without trailing spaces. */
   readonly text: string;
-  /**
-   * The style of each cell as a letter, line by line as `text` is; `legend` says what the letters are. A cell in the
-   * terminal's own style is a space.
-   */
+  /** One letter per cell's style, aligned with `text` and explained in `legend`. The default style is a space. */
   readonly styles: string;
-  /** `a: fg=215 bold`, one a line. */
+  /** One entry per line, such as `a: fg=215 bold`. */
   readonly legend: string;
-  /** Where the cursor is seen; undefined when it is hidden. */
+  /** The cursor position, or undefined if it is hidden. */
   readonly cursor: { readonly x: number; readonly y: number } | undefined;
 }
 
@@ -29,11 +26,11 @@ export const monoEnv: Environment = { ...colourEnv, NO_COLOR: '1' };
 export const asciiEnv: Environment = { TERM: 'vt100', LANG: 'C' };
 
 export interface ScreenReader {
-  /** Draws the next frame over what is there. */
+  /** Draws the next frame over the previous one. */
   draw(frame: Frame): Promise<SeenScreen>;
   resize(size: Size): void;
   readonly painter: Painter;
-  /** Bytes that the last frame took. */
+  /** The number of bytes written for the last frame. */
   readonly bytes: number;
   close(): void;
 }
@@ -85,7 +82,7 @@ export interface RenderOptions extends Partial<Size> {
   readonly env?: Environment;
 }
 
-/** One frame on an empty screen of its size, unless another is given. */
+/** Renders one frame on an empty screen, which defaults to the frame's size. */
 export async function renderThroughTerminal(frame: Frame, options: RenderOptions = {}): Promise<SeenScreen> {
   const { columns = frame.columns, rows = frame.rows, env } = options;
   const reader = openScreenReader({ columns, rows }, env);
@@ -108,7 +105,7 @@ function seen(emulator: xterm.Terminal, hidden: boolean): SeenScreen {
     for (let x = 0; x < emulator.cols; x += 1) {
       const cell = line?.getCell(x);
       if (cell === undefined) continue;
-      // The second cell of a wide character has none of its own.
+      // The second cell of a wide character is empty.
       characters += cell.getWidth() === 0 ? '' : cell.getChars() || ' ';
       const name = styleOf(cell);
       if (!letters.has(name)) letters.set(name, letterOf(letters.size - 1));
@@ -133,7 +130,7 @@ type Cell = NonNullable<
   ReturnType<NonNullable<ReturnType<xterm.Terminal['buffer']['active']['getLine']>>['getCell']>
 >;
 
-/** `fg=215 bg=24 bold`; '' for the terminal's own. */
+/** Formats a style as `fg=215 bg=24 bold`, or '' for the default. */
 function styleOf(cell: Cell): string {
   const parts: string[] = [];
   if (!cell.isFgDefault()) parts.push(`fg=${cell.getFgColor()}`);

@@ -1,6 +1,6 @@
 /**
- * The shell of the terminal UI (src/tui/run.ts) with everything around it in memory: a terminal, a server, virtual time;
- * real emulators in the panes.
+ * Runs the terminal UI's shell (src/tui/run.ts) with a fake terminal, a fake server and a virtual clock. The panes use
+ * real emulators.
  */
 
 import { seededRng } from '../../../src/base/core/rng.ts';
@@ -25,7 +25,7 @@ import { detailData, planThatFits } from './tui-details-data.ts';
 export interface TuiShell {
   readonly clock: VirtualClock;
   readonly terminal: FakeTerminal;
-  /** The server that it begins with; it answers with the cluster of tui-data.ts. */
+  /** The initial server, which serves the cluster in tui-data.ts. */
   readonly client: FakeClient;
   /** The exit status. */
   readonly ended: Promise<number>;
@@ -56,7 +56,7 @@ export function clusterServer(clock: VirtualClock, address: string): FakeClient 
 
 export interface TuiShellOptions
   extends Partial<Pick<TuiOptions, 'remember' | 'editText' | 'problems' | 'contexts'>> {
-  /** Another server of the cluster; the one that it began with when there is none. */
+  /** Connects to another server. Defaults to returning the initial one. */
   readonly connect?: (clock: VirtualClock, address: string) => Client;
 }
 

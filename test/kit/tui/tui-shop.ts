@@ -222,7 +222,7 @@ export function openShop(options: Partial<TuiAppOptions> = {}) {
   app.feed();
   let answered = 0;
   const screen = (): string => frameText(app.draw());
-  /** Each key is followed by the answers to what it asked. */
+  /** Presses keys in turn, answering the requests that each one triggers. */
   async function press(...keys: string[]): Promise<void> {
     for (const key of keys) {
       app.press(key);

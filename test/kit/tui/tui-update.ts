@@ -134,7 +134,7 @@ export const updatePlan: Plan = {
   survives: { cell: true, text: 'the loss of any one host meanwhile' },
 };
 
-/** The healthy cluster, in which this update goes on. */
+/** The status of the healthy cluster during this update. */
 export function updatingStatus(change: Partial<RolloutView> = {}): Status {
   const { kind, done, of, by, at, phase, problem } = { ...rollout, ...change };
   const why = problem === undefined ? {} : { problem: problem.text };
@@ -154,7 +154,7 @@ const output: readonly LogLine[] = [
   text,
 }));
 
-/** What feeds other than views bring. */
+/** Returns the data for feeds other than views. */
 export function updateData(want: Want, change: Partial<RolloutView> = {}): readonly Data[] {
   if (want.kind === 'logs' && want.request.definition === 4)
     return [{ kind: 'logs', lines: output, anew: true }];

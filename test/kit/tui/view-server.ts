@@ -1,13 +1,13 @@
 /**
- * A server of views in a few lines: it answers a query over rows that a test holds, at once and whole. For tests of
- * pages; what the real one does with 250,000 rows is src/server/views.
+ * A minimal view server for page tests, which answers queries synchronously from the test's rows. The real one, built
+ * for 250,000 rows, is in src/server/views.
  */
 import { stateSeverity, viewColumns } from '../../../src/api/views/view-columns.ts';
 import type { ViewMessage, ViewQuery, ViewRow } from '../../../src/api/views/view-shapes.ts';
 
 const names = new Intl.Collator('en', { numeric: true });
 
-/** The answer to a query. The filter is plain text; scopes are left to the test, which gives the rows in scope. */
+/** Answers a query. The filter is plain text. Scopes are ignored, so pass only the rows in scope. */
 export function answerView(all: readonly ViewRow[], query: ViewQuery, seq = 1): ViewMessage {
   if (query.filter?.startsWith('(')) return { type: 'refused', seq, message: 'missing closing )' };
   const matching = matchingOf(all, query);
@@ -30,7 +30,7 @@ export function answerView(all: readonly ViewRow[], query: ViewQuery, seq = 1): 
   };
 }
 
-/** What an array of rows was last asked for: a page asks again after each key, and thousands of rows take long to sort. */
+/** Caches the last result per row array. Pages query after every key, and sorting thousands of rows is slow. */
 const lastAsked = new WeakMap<
   readonly ViewRow[],
   { readonly for: string; readonly rows: readonly ViewRow[] }

@@ -1,4 +1,4 @@
-/** The console panes' state with hands on it: keys, pastes, panes that a test sets the state of, and what is drawn. */
+/** A test driver for the console panes: send keys and pastes, set pane states, and read the screen. */
 
 import {
   drawWorkspace,

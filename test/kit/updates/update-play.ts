@@ -1,4 +1,4 @@
-/** Plays an update of the LRP `web` step by step: what an operator orders, and what the cells do meanwhile. */
+/** Simulates an update of the LRP `web` step by step, with operator commands and cell actions. */
 import { expect } from 'vitest';
 import type { ProcessGuid } from '../../../src/model/ids.ts';
 import { phaseOf, type Rollout, type RolloutChange } from '../../../src/model/rollout.ts';
@@ -19,18 +19,18 @@ export const running = (play: LrpPlay): number[] =>
   );
 export const stops = (play: LrpPlay): string[] => play.told.filter((kind) => kind.startsWith('retire'));
 
-/** The replacement starts, is healthy for ten seconds, and the old instance goes. */
+/** Starts the replacement, keeps it healthy for ten seconds, and stops the old instance. */
 export const replace = (play: LrpPlay, index: number): LrpPlay =>
   play.started(index).after(10_000).decide().after(2_000).decide().stopped().decide();
 
 interface Course {
-  /** So many instances must serve at every moment. */
+  /** The minimum number of instances that must be ready at all times. */
   readonly least?: number;
   /** This definition crashes. */
   readonly bad?: number;
 }
 
-/** The cells do what they are told, until the update has ended or waits for an operator. */
+/** Simulates the cells until the update ends or waits for an operator. */
 export function finish(play: LrpPlay, { least = 0, bad }: Course = {}): LrpPlay {
   for (let round = 0; round < 600; round++) {
     play.decide();

@@ -1,6 +1,6 @@
 /**
- * Plays an update of one LRP to its end, with the brain's own decisions and its auction. The cells start and stop what
- * they are told. Plans of updates are held against this.
+ * Simulates a complete update of one LRP with the brain's real decisions and auction, and obedient cells. Update plans
+ * are compared with the result.
  */
 
 import { intBetween, seededRng } from '../../../src/base/core/rng.ts';
@@ -43,9 +43,9 @@ export function tight(seed: number): MutableState {
 }
 
 interface Played {
-  /** The LRP is back at its old definition. */
+  /** Whether the LRP was rolled back. */
   readonly hasReturned: boolean;
-  /** Fewer instances served for a while. */
+  /** Whether the number of serving instances dropped at any point. */
   readonly hasDipped: boolean;
   /** `0 c1`: the cell of each index at the end. */
   readonly places: readonly string[];
@@ -118,7 +118,7 @@ export function playUpdate(state: MutableState, next: DesiredLrp, atOnce: number
       }
     }
     const rollout = state.rollouts.get(guid)?.value;
-    // On the way back it may be crowded too.
+    // Ignore dips during a rollback, which may also be short of capacity.
     if (rollout?.change?.back === undefined) least = Math.min(least, serving());
     if (rollout?.ended !== undefined) {
       const places = records()

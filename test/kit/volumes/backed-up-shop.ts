@@ -59,7 +59,7 @@ export async function backUpVolume(world: BackupWorld) {
 export const codes = (world: BackupWorld): string[] => world.problems().map(({ code }) => code);
 export const loss = (world: BackupWorld): string => lossOf(world.state, world.clock.now()).text;
 
-/** Each volume and image that a kept backup names is there, and opens with what the manifest says. */
+/** Asserts that every volume and image in a retained backup exists and opens with the manifest's credentials. */
 export async function expectWhole(world: BackupWorld): Promise<void> {
   for (const { volumes, images, imagesPassword } of await world.manifests()) {
     for (const volume of volumes) {

@@ -1,4 +1,4 @@
-/** The cell's part of backups, exports and imports, with the real restic, tar and rsync. Only the engine is played. */
+/** The cell's side of backups, exports and imports, with real restic, tar and rsync. Only the engine is fake. */
 import { execFileSync } from 'node:child_process';
 import * as fs from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -31,7 +31,7 @@ export const volume = { id: 'v', data: 'now', ...names };
 export const set = { id: 'next', volumeId: 'v', ...names };
 export const files = volumeFiles(clock);
 
-/** Each test begins with a new one. */
+/** Reset before each test. */
 export const cell = {
   root: '',
   data: '',
@@ -127,7 +127,7 @@ function createService(options: Partial<ResticOptions>): BackupService {
   );
 }
 
-/** @param input the frames that the client sends before it leaves, or before it waits for the answer */
+/** @param input the frames that the client sends before it disconnects or waits for the response */
 export async function serve(
   ask: BackupAsk,
   options: Partial<ResticOptions> = {},
@@ -170,7 +170,7 @@ export async function backUpData(exclude?: string[]) {
   return { repository, backupId: JSON.parse(`${made}`).backup.id as string };
 }
 
-/** The data lies in a Docker volume on another disk from now on. */
+/** Moves the data to an adopted Docker volume on another disk. */
 export async function adoptData(): Promise<void> {
   const disk = fs.mkdtempSync('/dev/shm/skep-docker-');
   onTestFinished(() => fs.rmSync(disk, { recursive: true }));
@@ -184,7 +184,7 @@ export async function adoptData(): Promise<void> {
 export const shell = (script: string, cwd = cell.data): string =>
   execFileSync('sh', ['-ec', script], { cwd, encoding: 'latin1' });
 
-/** Two directories whose files differ only in their content, as archives with fixed times have them. */
+/** Creates two directories whose files differ only in content, as if unpacked from archives with fixed timestamps. */
 export const twoReleases =
   'mkdir current next; echo price=10 >current/conf; echo price=99 >next/conf; touch -d 2020-01-01 */conf';
 export const nextRelease = 'rm -r current; mv next current; touch current/ready';

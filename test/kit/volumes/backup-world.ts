@@ -1,4 +1,4 @@
-/** One leader with the loops for backups, on a virtual clock. The target is in memory, and the test plays the cells. */
+/** A leader that runs the backup loops on a virtual clock, with an in-memory target and fake cells. */
 
 import { onTestFinished } from 'vitest';
 import { sendControl, sendData } from '../../../src/agent/links/send.ts';
@@ -56,13 +56,13 @@ export class BackupWorld {
   readonly clock = this.server.clock;
   readonly target: MemoryTarget;
   readonly context: ApiContext;
-  /** What cells were asked about backups. */
+  /** The backup requests sent to cells. */
   readonly asks: (BackupAsk & { readonly cellId: string })[] = [];
-  /** By `CELL IMAGE`: what the engines have. */
+  /** The engines' images, keyed by `CELL IMAGE`. */
   readonly images = new Map<string, { id: string; isFromRegistry: boolean; repoDigest?: string }>();
-  /** What registries have, as `NAME@DIGEST`. */
+  /** The images in registries, as `NAME@DIGEST`. */
   readonly registry = new Set<string>();
-  /** Why the dump of a volume fails, by its name. */
+  /** Dump errors, by volume name. */
   readonly dumpFailures = new Map<string, string>();
   /** Targets that are on the volume's own host. */
   readonly localTargets = new Set<string>();
@@ -109,7 +109,7 @@ export class BackupWorld {
     return this.state.clusterBackup?.value;
   }
 
-  /** A new term, whose loops know only the records. */
+  /** Starts a new leader term, whose loops have no state but the stored records. */
   elect(): Promise<void> {
     return this.put(leaderKey, { v: 1, server: 'a', raftTerm: this.state.revision, since: 0 });
   }
@@ -158,7 +158,7 @@ export class BackupWorld {
     return this.call('setClusterBackup', { body: { target, ...login, passphrase, ...more } });
   }
 
-  /** Returns why the run has failed. */
+  /** Runs a backup and returns its failure reason, if any. */
   async backUpNow(check = false): Promise<string | undefined> {
     await this.clock.advance(1_000);
     const { runId } = await this.call('startClusterBackup', { body: { check } });
@@ -166,7 +166,7 @@ export class BackupWorld {
     return this.record?.ended?.failure;
   }
 
-  /** As a restore reads them: with the passphrase alone. The newest first. */
+  /** Reads the manifests with only the passphrase, as a restore does. Newest first. */
   async manifests(): Promise<Manifest[]> {
     const store = this.target.open(repositoryAt(target, storePath, login, passphrase));
     const all = backupsIn(await store.snapshots());

@@ -15,7 +15,7 @@ const fencedMaxMs = 80_000;
 
 export const start = {
   tracksOutages: false,
-  // The home.
+  // The volume's home host.
   hasPower: true,
   hasAgent: true,
   isRunning: true,

@@ -1,4 +1,4 @@
-/** Copies between folders in memory. Each run sends all files, as JSON. */
+/** Copies between in-memory directories. Each run sends all files as JSON. */
 import { text } from 'node:stream/consumers';
 import type { Copier } from '../../../src/agent/volumes/copier.ts';
 import type { Listing } from '../../../src/agent/volumes/core/listing.ts';

@@ -1,4 +1,7 @@
-/** As much of S3 as restic uses, on loopback, for one bucket that does not exist at first. It checks only the id of the key. */
+/**
+ * The subset of S3 that restic uses, on loopback. Its single bucket does not exist initially. Authentication checks
+ * only the key ID.
+ */
 import { hash } from 'node:crypto';
 import { once } from 'node:events';
 import { createServer, type IncomingMessage } from 'node:http';

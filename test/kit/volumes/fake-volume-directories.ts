@@ -1,4 +1,4 @@
-/** The folders of a cell's volumes in memory. They outlive any agent that uses them, as a disk does. */
+/** A cell's volume directories in memory. Like a disk, they outlive the agent. */
 
 import { textHash } from '../../../src/agent/core/text-hash.ts';
 import { type Listing, makeDirectory } from '../../../src/agent/volumes/core/listing.ts';

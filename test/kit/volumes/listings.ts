@@ -1,4 +1,4 @@
-/** Listings from short texts: `PATH INODE CTIME` for each entry, in the order of find. A directory ends with a slash. */
+/** Builds listings from `PATH INODE CTIME` entries, in `find` order. Directory paths end with a slash. */
 import { Lister } from '../../../src/agent/volumes/core/lister.ts';
 import type { Listing } from '../../../src/agent/volumes/core/listing.ts';
 
@@ -7,7 +7,7 @@ interface Options {
   /** Files with an older ctime, in seconds, print only their inode. */
   readonly since?: number;
   readonly mapped?: ReadonlySet<string>;
-  /** Changes each whole line. */
+  /** Transforms each complete line. */
   readonly edit?: (line: string) => string;
 }
 

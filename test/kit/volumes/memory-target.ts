@@ -22,7 +22,9 @@ interface Snapshot extends Tagged {
 interface Stored {
   readonly seed: string;
   passwords: string[];
-  /** A check finds it if it reads at least this percentage. After that, only a full read finds it again. */
+  /**
+   * A check detects the damage if it reads at least `foundFrom` percent. After that, only a full read detects it again.
+   */
   damage?: { readonly foundFrom: number; readonly isRead?: true } | undefined;
   /** The oldest first. */
   snapshots: Snapshot[];
@@ -35,7 +37,7 @@ export class MemoryTarget {
   readonly volumeFiles = new Map<string, ReadonlyMap<string, string>>();
   /** Each change, such as `write /b/store`. */
   readonly changes: string[] = [];
-  /** Called before each use, with a text like those of `changes`. It may throw. */
+  /** Called before each operation, with a description as in `changes`. Throw to inject a fault. */
   trouble: (what: string) => void = () => undefined;
   isLocal = false;
   readonly #clock: Pick<Clock, 'now'>;
@@ -48,7 +50,10 @@ export class MemoryTarget {
   readonly files: FileRepositories = { open: (repository, _signal, use) => use(this.open(repository)) };
   readonly volumes: Repositories = { open: (repository, _signal, use) => use(this.openVolume(repository)) };
 
-  /** All that a server needs for `skep backup to`. The store is a stand-in, and the passphrase locks nothing. */
+  /**
+   * The components a server needs for `skep backup to`. The store backup is a stub, and the passphrase encrypts
+   * nothing.
+   */
   serverParts(): Pick<ApiContext, 'repositories' | 'backups' | 'backupLock'> {
     const unused = () => Promise.reject(new Error('a server in memory keeps no backups'));
     async function* stream() {

@@ -1,4 +1,7 @@
-/** The service `shop_db`, with data in one kind of place. Its path is `/precious`, and so is a part of its source. */
+/**
+ * The service `shop_db`, with its data in a given kind of storage. The mount path is `/precious`, and the source's name
+ * contains "precious" too.
+ */
 import type { DataPlace } from '../../../src/model/data-places.ts';
 import { type DesiredLrp, definitionOf } from '../../../src/model/desired-lrp.ts';
 import type { CellId } from '../../../src/model/ids.ts';
@@ -26,7 +29,7 @@ const bind = { name: 'local', options: { type: 'none', o: 'bind', device: '/srv/
 
 export interface Variant {
   readonly lrp?: Parameters<typeof buildService>[1];
-  /** In place of the mount at the path. */
+  /** Replaces the default mount. */
   readonly mounts?: Mount[];
 }
 
@@ -55,7 +58,7 @@ export async function placedData(kind: PlaceKind, container: Container, first: V
   const cellId = world.instance('db')?.cellId as CellId;
   const lrp = world.lrp('db') as DesiredLrp;
 
-  /** Plays the cell after the end of the container. */
+  /** Simulates the cell retaining `VOLUME` data after the container exits. */
   async function keepImageData(): Promise<void> {
     await world.until(() => world.instance('db') === undefined);
     if (kind !== 'image') return;

@@ -1,4 +1,7 @@
-/** Changes a directory at random, in the ways that a copy can miss: few names, so they are used again for other kinds. */
+/**
+ * Makes random changes to a directory that a copy could miss. It uses few names, so they get reused for different file
+ * types.
+ */
 import * as fs from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
@@ -7,14 +10,14 @@ import { intBetween, seededRng } from '../../../src/base/core/rng.ts';
 /** Sizes and times stay the same, so only the content tells two files apart. */
 const fixedTime = new Date('2020-01-01');
 
-/** @param outside links lead to this directory */
+/** @param outside the target of the symlinks */
 export function randomWriter(root: string, seed: number, outside = '/nowhere') {
   const rng = seededRng(seed);
   const pick = <T>(all: readonly T[]): T => all[intBetween(rng, 0, all.length - 1)] as T;
   const isDirectory = (path: string) => fs.lstatSync(path, { throwIfNoEntry: false })?.isDirectory() === true;
   let writes = 0;
 
-  /** It goes through no link. */
+  /** Returns a random path that does not pass through a symlink. */
   function somePath(): string {
     let path = join(root, pick(['a', 'b', 'c', 'd']));
     while (isDirectory(path) && rng.next() < 0.75) path = join(path, pick(['a', 'b', 'c']));
@@ -44,14 +47,14 @@ export function randomWriter(root: string, seed: number, outside = '/nowhere') {
       try {
         pick(changes)(somePath());
       } catch {
-        // Such as a directory that would move into itself.
+        // Some changes are invalid, such as moving a directory into itself.
       }
     }
   }
 
   return {
     change,
-    /** Changes the directory until the result is called. */
+    /** Keeps changing the directory until the returned function is called. */
     start(): () => Promise<void> {
       const running = { isOn: true };
       change(30);

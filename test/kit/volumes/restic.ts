@@ -1,6 +1,6 @@
 /**
- * An empty repository of restic whose key is cheap to check. With one that `restic init` makes, each call takes most of a
- * second of processor time.
+ * An empty restic repository whose key is cheap to derive. With a key from `restic init`, each call takes nearly a
+ * second of CPU time.
  */
 import { execFileSync } from 'node:child_process';
 import { hash } from 'node:crypto';

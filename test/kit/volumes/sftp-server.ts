@@ -1,4 +1,4 @@
-/** A real sshd on loopback that speaks only SFTP, for the keys in its own file. */
+/** A real SFTP-only sshd on loopback, with its own authorized_keys file. */
 import { execFileSync, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
@@ -37,14 +37,14 @@ export async function sftpServer() {
     await closed;
     rmSync(folder, { recursive: true });
   });
-  // Its first line says that it listens.
+  // sshd logs its first line once it is listening.
   await once(sshd.stderr, 'data');
   sshd.stderr.resume();
   return {
     folder,
     hostKeyFile: at('host.pub'),
     target: `sftp://${userInfo().username}@127.0.0.1:${port}/${at('all')}`,
-    /** Where the target lies on this machine. */
+    /** The target's path on this machine. */
     directory: at('all'),
     authorise: (line: string) => writeFileSync(at('authorized_keys'), `${line}\n`),
   };

@@ -1,4 +1,6 @@
-/** A file system of its own for a test that fills it, freezes it or breaks it: on a sparse file, gone after `close`. */
+/**
+ * A dedicated file system that a test can fill, freeze or break. It is backed by a sparse file, which `close` removes.
+ */
 import { execFileSync } from 'node:child_process';
 import {
   closeSync,
@@ -17,16 +19,16 @@ import { eventually } from '../wait.ts';
 export interface SmallDisk {
   /** Where it is mounted. */
   readonly path: string;
-  /** Until not one more byte goes in; nor into the last block of a file there, when one is named. */
+  /** Fills the disk completely, including the last block of `path` if given. */
   fill(path?: string): void;
-  /** Removes a file; without a path the one that `fill` made. */
+  /** Removes a file, by default the one that `fill` created. */
   free(path?: string): void;
-  /** Every write waits until it thaws. */
+  /** Blocks all writes until `thaw`. */
   freeze(): void;
   thaw(): void;
-  /** Throws while somebody has a file there open for writing. */
+  /** Throws if a file on the disk is open for writing. */
   remount(how: 'ro' | 'rw'): void;
-  /** Once nobody uses it any more: a process that was killed takes a moment. */
+  /** Unmounts once the disk is no longer busy. A killed process takes a moment to release it. */
   close(): Promise<void>;
 }
 
@@ -70,7 +72,7 @@ export function smallDisk(megabytes: number, type: 'ext4' | 'xfs' = 'ext4'): Sma
   };
 }
 
-/** Whole blocks are reserved at once, the rest is written. */
+/** Allocates most of the space with fallocate, and writes the rest. */
 function fillWith(path: string): void {
   for (let megabytes = 1_024; megabytes >= 1; megabytes /= 2) {
     for (;;) {
@@ -89,7 +91,7 @@ function writeUntilFull(path: string, text: string): void {
   try {
     for (;;) writeSync(file, text);
   } catch {
-    // That was the last of it.
+    // The disk is full.
   } finally {
     closeSync(file);
   }

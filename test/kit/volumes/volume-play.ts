@@ -1,4 +1,4 @@
-/** The whole brain with LRPs that mount volumes. The test plays the cells and the operator. */
+/** The real brain with LRPs that mount volumes. The test acts as the cells and the operator. */
 
 import { expect, onTestFinished } from 'vitest';
 import type { ActualLrp } from '../../../src/model/actual-lrp.ts';
@@ -86,7 +86,7 @@ export async function volumePlay(records: ClusterRecords, ...volumes: Volume[]) 
     setVolume: (volume: Volume) => set(volumeKey(volume), volume),
     lose: (cellId: string) => set(presenceKey(cellId as CellId), undefined),
     back: (cellId: string, change = {}) => set(presenceKey(cellId as CellId), volumeCell(cellId, change)),
-    /** The cells that are present start and stop what they were told. */
+    /** Simulates the present cells completing their pending starts and stops. */
     async work(): Promise<void> {
       for (const { key, value } of [...state.actual.keys()].flatMap((guid) => all(guid))) {
         if (value.cellId === undefined || !state.cells.has(value.cellId)) continue;

@@ -1,4 +1,4 @@
-/** One cell with volumes and the real server's side of its link, on a virtual clock. The test plays the brain. */
+/** One cell with volumes, connected to a real dispatcher on a virtual clock. The test acts as the brain. */
 import { onTestFinished } from 'vitest';
 import { startCell } from '../../../src/agent/cell.ts';
 import { seededRng } from '../../../src/base/core/rng.ts';
@@ -101,7 +101,7 @@ export async function volumeWorld(allowed: Partial<HostMounts> = {}) {
     links,
     hostPaths,
     put,
-    /** Why the cell said last that a container waits. */
+    /** Returns the last logged reason why a container is waiting for a mount. */
     waitsFor: () => String(lines.findLast(({ event }) => event === 'mount.waits')?.fields['reason']),
     volume: () => volumeOf(replica.state, dataVolume),
     disk: () => replica.state.cells.get(cell)?.value.volumeDisk,
@@ -119,7 +119,7 @@ export async function volumeWorld(allowed: Partial<HostMounts> = {}) {
       } as const;
       await put(actualKey(lrp.guid, 0), buildActual(claimed));
     },
-    /** A set on the disk that has counted in this epoch. */
+    /** Creates a data set on disk that was the active copy in this epoch. */
     async onDisk(id: string, epoch: number, volumeId = 'v1') {
       await folders.begin({ ...dataVolume, id, volumeId, epoch });
       await folders.complete(id, agent);

@@ -1,4 +1,4 @@
-/** Row 150: public tools use the API by its OpenAPI document. */
+/** Row 150: third-party tools use the API through its OpenAPI document. */
 import { execFileSync, spawnSync } from 'node:child_process';
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -35,7 +35,9 @@ function installTools(): void {
   execFileSync(join(tools, 'bin/pip'), ['install', '--quiet', '-r', join(here, 'requirements.txt')], options);
 }
 
-/** Some routes make a server dial an address from the request. So the switch may lead only to the hosts of the rig. */
+/**
+ * Some routes make the server connect to an address from the request, so the switch must reach only the rig's hosts.
+ */
 function refuseWayOut({ name }: Rig, hosts: readonly string[]): void {
   const listed = execFileSync('ip', ['-n', `${name}-sw`, '-json', 'link', 'show', 'up'], { timeout: 10_000 });
   const known = ['lo', 'br0', ...['client', ...hosts].map((host) => `p-${host}`)];
@@ -68,7 +70,7 @@ const toolsIn =
     return { status, output: stdout + stderr };
   };
 
-/** Writes the three files of an admin, as the manual says for curl. */
+/** Creates an admin and writes the CA, certificate and key files, as the manual describes for curl. */
 async function addUser(cluster: NetworkHosts, directory: string): Promise<void> {
   await cluster.insist('user add tester --role admin --console --file /root/tester.json'.split(' '));
   const file = join(cluster.rig.rootOf('h1') ?? '', 'root/tester.json');
@@ -95,7 +97,7 @@ function readEveryRoute(notes: Notes, runTool: RunTool, url: string): void {
   );
 }
 
-/** The things that hooks.py and read_all.py name. */
+/** Creates the resources that hooks.py and read_all.py refer to. */
 async function fill(cluster: NetworkHosts): Promise<void> {
   const root = cluster.rig.rootOf('h1') ?? '';
   const service = { image: testImage, command: ['sleep', '100000'], restart: 'always', mem_limit: '16m' };

@@ -1,21 +1,21 @@
-/** Lets schemathesis send generated requests, and counts the answers. */
+/** Sends generated requests with schemathesis, and counts the responses. */
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import type { OpenApi, Operation } from '../../../scripts/reference/openapi.ts';
 import type { Notes } from '../notes.ts';
 
-/** Runs a program of the virtual environment in the directory of the row, and inside the network of the cluster. */
+/** Runs a program from the virtualenv, in the row's directory and the cluster's network. */
 export type RunTool = (name: string, args: readonly string[]) => { status: number | null; output: string };
 
 export interface Target {
   readonly url: string;
   readonly directory: string;
-  /** As the server has sent it. */
+  /** The OpenAPI document that the server returned. */
   readonly document: string;
   readonly runTool: RunTool;
 }
 
-/** They could end the access of the user who sends the requests. `finishRotation` would, if a rotation had begun. */
+/** These could lock out the test user. `finishRotation` would do so if a rotation were in progress. */
 const ofAccess = ['finishRotation', 'revokeUser', 'revokeCertificates'];
 const ofRotation = ['startRotation', 'abortRotation'];
 
@@ -23,14 +23,14 @@ const checks = ['status_code', 'content_type', 'response_headers', 'response_sch
   (part) => `${part}_conformance`,
 );
 
-/** The same document without the status 500, and with objects that may have only their listed fields. */
+/** Returns the document without status 500, and with additional properties forbidden. */
 const strictCopy = (document: string): string =>
   JSON.stringify(JSON.parse(document), (key, value: { type?: unknown; properties?: unknown } | null) => {
     if (key === '500') return undefined;
     return value?.type === 'object' && value.properties ? { additionalProperties: false, ...value } : value;
   });
 
-/** Reads come again after the changes, so that they show what those have stored. Removals come late. */
+/** Reads are repeated after the changes, to cover what those stored. Removals follow afterwards. */
 function roundsOf(document: string): Record<string, Operation[]> {
   const all = Object.values((JSON.parse(document) as OpenApi).paths).flatMap((path) => Object.entries(path));
   const named = (ids: string[]) => all.flatMap(([, one]) => (ids.includes(one.operationId) ? one : []));

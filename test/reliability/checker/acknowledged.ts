@@ -1,6 +1,6 @@
 /**
- * "Acknowledged means durable": what the API has acknowledged is in the store's history at the revision that it
- * named, and the store ends in the state that was acknowledged last. Called by check.ts.
+ * Checks that acknowledged writes are durable: each appears in the store's history at its reported revision, and the
+ * store ends in the last acknowledged state. Called by check.ts.
  */
 import type { StoreChange, StoreHistory, Write } from './evidence.ts';
 
@@ -9,7 +9,7 @@ interface DesiredRecord {
   readonly removedAt?: number;
 }
 
-/** One line for each acknowledged write that is not there. Writes of one name must be in the order they were made. */
+/** Returns one line per missing acknowledged write. The writes to each name must be in chronological order. */
 export function lostWrites(writes: readonly Write[], history: StoreHistory): string[] {
   const byKey = Map.groupBy(history.changes, ({ key }) => key);
   const byName = Map.groupBy(writes, ({ guid, kind }) => `${kind} ${guid}`);
@@ -32,12 +32,12 @@ function neverMade(name: string, writes: readonly Write[], changes: readonly Sto
   });
 }
 
-/** What nobody answered after the last acknowledged write may have come to pass or not. */
+/** Checks the final state. Unanswered writes after the last acknowledged one may or may not have been applied. */
 function wrongEnd(name: string, writes: readonly Write[], changes: readonly StoreChange[]): string[] {
   const last = writes.findLastIndex(({ outcome }) => outcome === 'acknowledged');
   const acknowledged = writes[last];
   if (acknowledged === undefined) return [];
-  // A task is deleted when it is over, by the cluster itself.
+  // The cluster deletes finished tasks automatically.
   if (acknowledged.kind === 'task') return [];
   const possible = [acknowledged, ...writes.slice(last + 1).filter(({ outcome }) => outcome === 'unsure')];
   const held = wanted(acknowledged, changes.at(-1)?.value);
@@ -47,7 +47,7 @@ function wrongEnd(name: string, writes: readonly Write[], changes: readonly Stor
 
 const said = ({ instances }: Write): string => (instances === undefined ? 'its removal' : String(instances));
 
-/** What a record wants; undefined: it is gone or going. */
+/** Returns a record's desired instance count, or undefined if it is deleted or being removed. */
 function wanted({ kind }: Write, value: string | undefined): number | undefined {
   if (value === undefined) return undefined;
   if (kind === 'task') return 1;

@@ -1,6 +1,6 @@
 /**
- * "Desired is actual": after a heal, what is desired, what the API says and what the engines run are the same.
- * Called by the run when a row is over, again and again until it holds or the time for it is up.
+ * Checks that the desired state, the API and the engines agree after recovery. Polled at the end of each row until it
+ * passes or times out.
  */
 
 export interface DesiredState {
@@ -24,7 +24,7 @@ export interface RunningContainer {
   readonly index: number;
 }
 
-/** One line a difference; none: they agree. */
+/** Returns one line per difference. */
 export function differences(
   desired: readonly DesiredState[],
   rows: readonly InstanceRow[],

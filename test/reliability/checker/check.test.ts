@@ -1,4 +1,4 @@
-/** Histories made by hand, each with one thing wrong: a checker that finds nothing in them checks nothing. */
+/** Synthetic histories with one fault each, to prove that the checker detects them. */
 import { describe, expect, test } from 'vitest';
 import { differences } from './agreement.ts';
 import { check } from './check.ts';
@@ -37,7 +37,7 @@ const claim = (revision: number, slot: string, record: object | undefined): Stor
 const history = (...changes: StoreChange[]) => ({ history: { changes, faults: [] } });
 
 describe('acknowledged writes', () => {
-  test('that are there are fine', () => {
+  test('accepts writes that are in the store', () => {
     const writes = [
       write({ revision: 1 }),
       write({ instances: 3, revision: 2 }),
@@ -45,26 +45,26 @@ describe('acknowledged writes', () => {
     ];
     expect(found({ writes, ...history(desired(1, 2), desired(2, 3), desired(3, undefined)) })).toEqual([]);
   });
-  test('that were never written are found', () => {
+  test('detects writes that were never stored', () => {
     const writes = [write({ revision: 1 }), write({ instances: 3, revision: 2 })];
     expect(found({ writes, ...history(desired(1, 2)) })).toEqual([
       'lrp web: acknowledged 3 at revision 2, where it is 2',
       'lrp web: acknowledged 3, the store ends with 2',
     ]);
   });
-  test('that were written and lost later are found', () => {
+  test('detects writes that were stored and later lost', () => {
     const writes = [write({ revision: 1 }), write({ instances: 3, revision: 2 })];
     const changes = history(desired(1, 2), desired(2, 3), desired(3, 2));
     expect(found({ writes, ...changes })).toEqual(['lrp web: acknowledged 3, the store ends with 2']);
   });
-  test('a removal that came back is found', () => {
+  test('detects a removed LRP that reappears', () => {
     const writes = [write({ instances: undefined, revision: 2 })];
     const changes = history(desired(1, 2), desired(2, undefined), desired(3, 2));
     expect(found({ writes, ...changes })).toEqual([
       'lrp web: acknowledged its removal, the store ends with 2',
     ]);
   });
-  test('what nobody answered may be or not, what was refused may not', () => {
+  test('allows an unanswered write to be applied, but not a rejected one', () => {
     const writes = [write({ revision: 1 }), write({ instances: 5, outcome: 'unsure' })];
     expect(found({ writes, ...history(desired(1, 2)) })).toEqual([]);
     expect(found({ writes, ...history(desired(1, 2), desired(2, 5)) })).toEqual([]);
@@ -74,7 +74,7 @@ describe('acknowledged writes', () => {
 });
 
 describe('claims', () => {
-  test('a suspect beside its replacement is fine', () => {
+  test('accepts a suspect instance alongside its replacement', () => {
     const changes = history(
       claim(1, '', { instanceGuid: 'one' }),
       claim(2, '', { instanceGuid: 'two', cellId: 'b' }),
@@ -82,7 +82,7 @@ describe('claims', () => {
     );
     expect(found(changes)).toEqual([]);
   });
-  test('two that count are found, at the revision where it begins', () => {
+  test('detects two active claims at the revision where they first overlap', () => {
     const changes = history(
       claim(1, '', { instanceGuid: 'one' }),
       claim(2, '/suspect', { instanceGuid: 'two', cellId: 'b' }),
@@ -90,7 +90,7 @@ describe('claims', () => {
     );
     expect(found(changes)).toEqual(['web/0 has 2 claims at revision 2']);
   });
-  test('one instance under two keys, and a claim of nobody, are found', () => {
+  test('detects one instance under two keys, and a claim without an owner', () => {
     const twice = history(
       claim(1, '', { instanceGuid: 'one' }),
       claim(2, '/suspect', { instanceGuid: 'one', presence: 'SUSPECT' }),
@@ -98,7 +98,7 @@ describe('claims', () => {
     expect(found(twice)).toEqual(['web/0 has one instance twice at revision 2']);
     expect(found(history(claim(1, '', {})))).toEqual(['web/0 is claimed by nobody at revision 1']);
   });
-  test('what the watches disagreed about is passed on', () => {
+  test('reports disagreements between watches', () => {
     expect(found({ history: { changes: [], faults: ['revision 3: h1 and h2 differ'] } })).toHaveLength(1);
   });
 });
@@ -122,11 +122,11 @@ describe('containers', () => {
     ...change,
   });
 
-  test('an end that nobody asked for is found', () => {
+  test('detects an exit that was not requested', () => {
     const events = [event(1, 'start', 'a'), event(5_000, 'die', 'a'), event(5_001, 'start', 'b')];
     expect(found({ events })).toEqual(['web/0 ended on h1 at 00:00:05.000 without a cause']);
   });
-  test('an end that was asked for, or was made, is fine', () => {
+  test('accepts an exit caused by a request or a deliberate kill', () => {
     const events = [event(1, 'start', 'a'), event(5_000, 'die', 'a')];
     expect(
       found({ events, writes: [write({ instances: 0, askedAt: 4_000 })], ...history(desired(1, 0)) }),
@@ -137,18 +137,18 @@ describe('containers', () => {
     expect(found({ events, kills: [{ containerId: 'a', at: 4_999 }] })).toEqual([]);
     expect(found({ events, kills: [{ containerId: 'b', at: 4_999 }] })).toHaveLength(1);
   });
-  test('a second copy is found unless the cell of the first is lost', () => {
+  test("detects a duplicate instance unless the original's cell is lost", () => {
     const events = [event(1, 'start', 'a'), event(17_000, 'start', 'b', 'h2'), event(31_000, 'die', 'a')];
     expect(found({ events })).toEqual(['web/0 started on h2 at 00:00:17.000 while it runs on h1']);
     expect(found({ events, losses: [loss({})] })).toEqual([]);
   });
-  test('a blip is no loss', () => {
+  test('does not treat a brief outage as a lost cell', () => {
     const events = [event(1, 'start', 'a'), event(12_000, 'start', 'b', 'h2')];
     expect(found({ events, losses: [loss({ to: 12_000 })] })).toHaveLength(1);
     const later = [event(1, 'start', 'a'), event(14_000, 'start', 'b', 'h2')];
     expect(found({ events: later, losses: [loss({ to: 12_000 })] })).toHaveLength(1);
   });
-  test('the newer one that is stopped after a return is found, unless it was not needed', () => {
+  test("allows a replacement to stop only shortly after the original's cell returns", () => {
     const events = [
       event(1, 'start', 'a'),
       event(17_000, 'start', 'b', 'h2'),
@@ -158,7 +158,7 @@ describe('containers', () => {
     const soon = [event(1, 'start', 'a'), event(17_000, 'start', 'b', 'h2'), event(31_000, 'die', 'b', 'h2')];
     expect(found({ events: soon, losses: [loss({})] })).toEqual([]);
   });
-  test('what ran on a host without power runs no more', () => {
+  test('treats containers on a powered-off host as stopped', () => {
     const events = [
       event(1, 'start', 'a'),
       event(17_000, 'start', 'b', 'h2'),
@@ -168,7 +168,7 @@ describe('containers', () => {
     expect(found({ events, losses: [loss({ isOff: true }), second] })).toEqual([]);
     expect(found({ events, losses: [loss({ isOff: false }), second] })).toHaveLength(1);
   });
-  test('a task that ran twice is found, by the engines and by what it said', () => {
+  test('detects a task that ran twice, from engine events or its own reports', () => {
     const start: EngineEvent = { ...event(1, 'start', 'a'), kind: 'task', guid: 'once' };
     expect(found({ events: [start] }, [['once', 1]])).toEqual([]);
     expect(found({ events: [start, { ...start, host: 'h2' }] })).toEqual([

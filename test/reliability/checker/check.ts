@@ -1,4 +1,4 @@
-/** Everything that a run is held to once it is over, as one list. Called by the run after each row. */
+/** Runs all invariant checks and returns the violations as one list. Called after each row. */
 import { lostWrites } from './acknowledged.ts';
 import { doubleClaims } from './claims.ts';
 import { causeless } from './containers.ts';
@@ -16,7 +16,7 @@ export interface CheckResult {
   readonly tasks: number;
 }
 
-/** @param marks how often each task said that it ran */
+/** @param marks how many times each task reported running */
 export function check(evidence: Evidence, marks: ReadonlyMap<string, number>): CheckResult {
   const { writes, history, events } = evidence;
   const claims = doubleClaims(history);

@@ -1,6 +1,6 @@
 /**
- * "One claim an index": at no revision of the store do two records that count, ordinary or evacuating but not
- * suspect, claim the same index for the same duty. Called by check.ts.
+ * Checks that no index has two active claims at any revision. Suspect and evacuating records are not counted. Called by
+ * check.ts.
  */
 import type { StoreHistory } from './evidence.ts';
 
@@ -19,7 +19,7 @@ export interface ClaimsFound {
   readonly checkedRevisions: number;
 }
 
-/** Replays the history revision by revision. A drain's evacuating instance beside its replacement is no violation. */
+/** Replays the history revision by revision. An evacuating instance alongside its replacement is not a violation. */
 export function doubleClaims(history: StoreHistory): ClaimsFound {
   const slots = new Map<string, Map<string, ClaimRecord>>();
   const violations: string[] = [];
@@ -58,7 +58,7 @@ function judged(index: string, revision: number, records: Map<string, ClaimRecor
   return found;
 }
 
-/** What is no record, because a run put it there, claims nothing. */
+/** Ignores corrupt values that a test wrote on purpose. */
 function parsed(value: string): ClaimRecord | undefined {
   try {
     return JSON.parse(value) as ClaimRecord;

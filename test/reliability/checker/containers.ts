@@ -1,14 +1,14 @@
 /**
- * "No container starts or stops without a cause": each start and each end that the engines told is laid to a change
- * that somebody asked for, to a cell that the run took away, or to a container that it killed. Called by check.ts.
+ * Checks that every container start and exit has a cause: a requested change, a cell that the test took down, or a
+ * deliberate kill. Called by check.ts.
  */
 import type { EngineEvent, Evidence, Kill, Loss, Write } from './evidence.ts';
 
-/** A cell counts as lost when its lease of 6 s has run out; what stops on it before is no loss. */
+/** A cell is lost only when its 6 s lease expires, so a shorter outage than this cannot explain a stop. */
 const lossAfterMs = 3_000;
-/** After a cell is back, what was replaced meanwhile is stopped there. */
+/** The time a returning cell has to stop the instances that were replaced. */
 const afterReturnMs = 30_000;
-/** A stop that was asked for comes within this time. */
+/** A requested stop happens within this time. */
 const stopWithinMs = 60_000;
 
 export interface ContainersFound {
@@ -19,7 +19,7 @@ export interface ContainersFound {
   readonly restarts: number;
 }
 
-/** @param evidence whose events are in order of time for each host */
+/** @param evidence its events must be in chronological order for each host */
 export function causeless(evidence: Evidence): ContainersFound {
   const lrps = evidence.events.filter(({ kind }) => kind === 'lrp');
   const ordered = [...lrps].sort((a, b) => a.at - b.at);
@@ -38,7 +38,7 @@ export function causeless(evidence: Evidence): ContainersFound {
   return { violations, starts, ends: lrps.length - starts, restarts };
 }
 
-/** Judges the events of one index in turn; what is wrong with one, or undefined. */
+/** Returns a function that checks one index's events in order, and returns a violation or undefined. */
 function judgeOf(
   name: string,
   { writes, losses, kills }: Evidence,
@@ -58,7 +58,7 @@ function judgeOf(
     const wasReplaced = last !== undefined && last.containerId !== event.containerId;
     if (!wasKnown || wasReplaced || wasKilled(kills, event) || isLost(losses, event.host, event.at))
       return undefined;
-    // The one it was to replace has come back in time and is kept.
+    // The original instance came back in time, so its replacement was stopped.
     if (others(event.at).some(({ host }) => isLost(losses, host, event.at))) return undefined;
     if (wasAskedFor(writes, event)) return undefined;
     return `${name} ended on ${event.host} at ${when} without a cause`;
@@ -84,7 +84,7 @@ function isLost(losses: readonly Loss[], host: string, at: number): boolean {
   });
 }
 
-/** Somebody asked for fewer instances, and was answered or not: of late, or nothing else since. */
+/** Whether a scale-down explains this exit. The request, answered or not, must be recent or still the latest. */
 function wasAskedFor(writes: readonly Write[], { guid, index, at }: EngineEvent): boolean {
   const before = writes.filter(
     (write) =>

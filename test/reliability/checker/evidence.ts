@@ -1,27 +1,27 @@
 /**
- * What is known of a run when it is over: what was asked for and acknowledged, what the store held at each revision,
- * what the engines did. Gathered by the files beside this folder, judged by the pure functions in it.
+ * The evidence from a finished run: requests and acknowledgements, store history and engine events. The parent
+ * directory collects it, and the pure functions here check it.
  */
 
-/** One change that a client asked for, one after the other for each name. Times are milliseconds since the epoch. */
+/** A change requested by a client. Changes to one name are sequential. Times are milliseconds since the epoch. */
 export interface Write {
   readonly guid: string;
-  /** How many instances were wanted from then on; undefined: removed. A task wants 1. */
+  /** The desired instance count, or undefined for a removal. Always 1 for a task. */
   readonly instances: number | undefined;
   readonly kind: 'lrp' | 'task';
   readonly askedAt: number;
-  /** `unsure`: no answer, or one that says that it may have been made or not. */
+  /** `unsure` means no response, or a response that leaves the outcome unknown. */
   readonly outcome: 'acknowledged' | 'refused' | 'unsure';
-  /** Of the store, as the answer said. */
+  /** The store revision in the response. */
   readonly revision?: number | undefined;
 }
 
 export interface StoreChange {
   readonly revision: number;
   readonly key: string;
-  /** Undefined: deleted. */
+  /** Undefined for a deletion. */
   readonly value: string | undefined;
-  /** When the first of the watches told us. */
+  /** When the first watch reported the change. */
   readonly seenAt: number;
 }
 
@@ -29,7 +29,7 @@ export interface StoreChange {
 export interface StoreHistory {
   /** In order of revision. */
   readonly changes: readonly StoreChange[];
-  /** Revisions of which two members told different things, and stretches that nobody told. */
+  /** Revisions on which two members disagreed, and ranges that no member reported. */
   readonly faults: readonly string[];
 }
 
@@ -44,12 +44,12 @@ export interface EngineEvent {
   readonly instanceGuid: string;
 }
 
-/** A span in which a cell may count as lost, because the run made it so. `to` undefined: it is still on. */
+/** A period in which an injected fault may make a cell appear lost. `to` is undefined while it is ongoing. */
 export interface Loss {
   readonly host: string;
   readonly from: number;
   readonly to: number | undefined;
-  /** Its power was cut: what ran there has ended, and no engine told. */
+  /** The power was cut, so the containers stopped without any engine event. */
   readonly isOff: boolean;
 }
 

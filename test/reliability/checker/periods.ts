@@ -1,4 +1,4 @@
-/** "A message states the lost period": compares what an operator was told with the rows that are missing. */
+/** Compares the period of data loss reported to the operator with the rows that are actually missing. */
 import type { Entry } from '../hosts/ledger.ts';
 
 /** Messages show whole seconds. */
@@ -6,11 +6,11 @@ const precisionMs = 1_000;
 
 export interface Period {
   readonly from: number;
-  /** Absent: the message names no end. */
+  /** Omitted if the message gives no end time. */
   readonly until?: number;
 }
 
-/** The times that follow some words in a message. The hosts' clocks show UTC. */
+/** Parses the timestamp that follows `words` in a message. The hosts use UTC. */
 export function timeAfter(words: string, message: string): number {
   const [, day, time] =
     new RegExp(`${words} (\\d{4}-\\d\\d-\\d\\d)[ T](\\d\\d:\\d\\d:\\d\\d)`).exec(message) ?? [];
@@ -18,6 +18,6 @@ export function timeAfter(words: string, message: string): number {
   return Date.parse(`${day}T${time}Z`);
 }
 
-/** The missing rows of which the message did not warn. */
+/** Returns the missing rows that the message did not warn about. */
 export const outside = (missing: readonly Entry[], { from, until = Infinity }: Period): Entry[] =>
   missing.filter(({ sentAt, acknowledgedAt }) => acknowledgedAt < from || sentAt >= until + precisionMs);

@@ -1,7 +1,7 @@
-/** "A task runs at most once": counted by what engines started and by what the tasks told themselves. */
+/** Checks that each task runs at most once, using both engine events and the tasks' own reports. */
 import type { EngineEvent } from './evidence.ts';
 
-/** @param marks how often each task said that it ran */
+/** @param marks how many times each task reported running */
 export function repeatedTasks(events: readonly EngineEvent[], marks: ReadonlyMap<string, number>): string[] {
   const started = Map.groupBy(
     events.filter(({ kind, action }) => kind === 'task' && action === 'start'),

@@ -1,4 +1,4 @@
-/** Rows that run the contract tests of the container engine against the other engines that the manual names. */
+/** Rows that run the engine contract tests against the other engines listed in the manual. */
 
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
@@ -50,13 +50,13 @@ interface Report {
 }
 
 const project = fileURLToPath(new URL('../../..', import.meta.url));
-/** With the first download of the packages. */
+/** Includes the initial package download. */
 const deadlineMs = 45 * 60_000;
-/** More than this would mean that tests are skipped without a cause. */
+/** More than this suggests that tests are being skipped by mistake. */
 const skippedMax = 15;
 const passedMin = 100;
 
-/** @param engine as with-engine.sh names it */
+/** @param engine an engine name that with-engine.sh accepts */
 async function playEngine(notes: Notes, engine: string): Promise<void> {
   const directory = mkdtempSync(join(tmpdir(), 'skep-reliability-'));
   const file = join(directory, 'report.json');

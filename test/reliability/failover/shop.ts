@@ -63,7 +63,7 @@ async function confirmedWrites(store: Store, since: number): Promise<{ id: strin
   );
 }
 
-/** Returns when the first write was confirmed. */
+/** Returns the time of the first confirmed write after `since`. */
 export const waitForWrite = (store: Store, since: number): Promise<number> =>
   poll(`${store} confirms a write`, async () => {
     const [first] = await confirmedWrites(store, since);

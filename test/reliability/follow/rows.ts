@@ -1,4 +1,7 @@
-/** Row 107: three servers follow a repository behind a real sshd. They are hosts of a rig, because a rehearsal needs service addresses. */
+/**
+ * Row 107: three servers deploy from a Git repository behind a real sshd. They run on rig hosts, because a rehearsal
+ * needs service addresses.
+ */
 
 import { type ChildProcess, execFileSync, spawn } from 'node:child_process';
 import { writeFileSync } from 'node:fs';
@@ -24,7 +27,7 @@ export const followRow: Playable = {
   play: playFollow,
 };
 
-/** It ends at once when its volume has the line that `$REFUSE` names. */
+/** The service exits immediately if its volume contains a line matching `$REFUSE`. */
 const composeFile = (version: string, { more = '', refuse = 'nothing' } = {}): string => `
 services:
   web:
@@ -55,7 +58,7 @@ class Fixture {
     [this.notes, this.cluster, this.git, this.url] = [notes, cluster, git, url];
   }
 
-  /** Shows the command with what it prints, and throws for another status. */
+  /** Runs a command and logs its output. Throws on an unexpected exit status. */
   async type(line: string | readonly string[], status = 0): Promise<string> {
     const words = typeof line === 'string' ? line.split(' ') : line;
     const { code, stdout, stderr } = await this.cluster.skep(words, this.host);
@@ -89,7 +92,7 @@ class Fixture {
   inside = async (name: string, script = 'echo $VERSION $DB_PASSWORD $(cat /site.conf)') =>
     (await this.type(['exec', `${name}_web`, '--', 'sh', '-c', script])).trim();
 
-  /** One line for each container of all hosts, with its LRP and its id. */
+  /** Lists the containers on all hosts, one line each with the LRP and container ID. */
   async containers(flags = ''): Promise<string[]> {
     const { hosts, rig } = this.cluster;
     const list = `docker ps ${flags} --format '{{.Label "skep.guid"}} {{.ID}}'`;
@@ -214,7 +217,7 @@ async function rehearsed(fixture: Fixture): Promise<void> {
   );
 }
 
-/** Returns the commit. */
+/** Kills the leader during a rehearsal. Returns the commit. */
 async function withoutLeader(fixture: Fixture): Promise<string> {
   const { notes, cluster } = fixture;
   const commit = await fixture.push({ 'shop/compose.yaml': composeFile('4') }, 'Mend it', 'rehearsing');

@@ -1,4 +1,7 @@
-/** A part of row 100. Row 107 shows what following does; here git, ssh and the reader run within the limits of the unit. */
+/**
+ * Part of row 100. Checks that git, ssh and the checkout reader work under the systemd unit's restrictions. Row 107
+ * covers Git deployments themselves.
+ */
 
 import { eventually } from '../../kit/wait.ts';
 import { laptop } from '../hosts/laptop.ts';

@@ -1,4 +1,4 @@
-/** Row 100: the two lines of the README from a checkout, and then what goes wrong later. */
+/** Row 100: runs the README's two setup commands from a checkout, followed by failures. */
 
 import { writeFileSync } from 'node:fs';
 import { checkout } from '../../kit/install/install.ts';
@@ -48,7 +48,7 @@ async function playHostAdd(notes: Notes): Promise<void> {
   await followUnderSystemd(notes);
 }
 
-/** At a terminal, as the reader does. */
+/** Runs a command in a terminal and confirms its prompt, as a user would. */
 const answerYes = (notes: Notes, line: string): Promise<string> =>
   type(
     notes,
@@ -68,7 +68,7 @@ async function addOverBadLine(notes: Notes): Promise<void> {
   const cut = (when: string): Promise<string> =>
     eventually(when, () => rig.must('h4', `${when} && kill $(pgrep -u ann -x sshd)`));
   await rig.run(['rate', 'h2', '40mbit']);
-  // The first run ends with Ctrl-C while install.sh works.
+  // The first run is interrupted with Ctrl-C while install.sh is running.
   const first = type(notes, 'echo $$ >/run/add.pid; exec skep host add far --yes', 130);
   first.catch(() => undefined);
   await cut('find /var/cache/skep-host-add -size +5M | grep -q .');
@@ -106,7 +106,7 @@ async function loseLaptop(notes: Notes): Promise<void> {
 async function removeLastKeeper(notes: Notes): Promise<void> {
   const key = '/etc/skep/release-key.pem';
   for (const host of ['h1', 'h2']) await rig.must(host, `rm ${key}`);
-  // The fourth host has no images, so it could take no instances.
+  // The fourth host has no images, so instances could not move there.
   await type(notes, 'skep down shop --yes');
   await type(notes, 'skep host rm h3 --yes');
   const copies = await onAll(`if [ -s ${key} ]; then uname -n; fi`);

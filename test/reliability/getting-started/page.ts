@@ -1,4 +1,4 @@
-/** What docs/start/getting-started.md tells its reader to save and to type. */
+/** Extracts the Compose file and commands from docs/start/getting-started.md. */
 import { readFileSync } from 'node:fs';
 
 export const page = readFileSync(new URL('../../../docs/start/getting-started.md', import.meta.url), 'utf8');
@@ -10,7 +10,7 @@ export const blocksOf = (language: string, markdown = page): string[] =>
 
 export const [composeFile = ''] = blocksOf('yaml');
 
-/** In the order of the page. `place` is the prompt without its sign. */
+/** In page order. `place` is the shell prompt without the `$`. */
 export const commands = blocksOf('sh')
   .flatMap((block) => block.trimEnd().split('\n'))
   .map((line) => {

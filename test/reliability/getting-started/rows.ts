@@ -1,4 +1,7 @@
-/** Row 81: the commands of docs/start/getting-started.md, typed on a laptop that has the npm package, for three bare hosts. */
+/**
+ * Row 81: runs the commands in docs/start/getting-started.md against three bare hosts, from a laptop with the npm
+ * package.
+ */
 
 import { execFileSync } from 'node:child_process';
 import { mkdirSync, readdirSync, readFileSync, rmSync } from 'node:fs';
@@ -29,7 +32,7 @@ async function playGettingStarted(notes: Notes): Promise<void> {
   await checkRestore(notes);
 }
 
-/** The laptop reaches no registry, so npm takes what the package depends on from this checkout. */
+/** The laptop cannot reach a registry, so npm installs the dependencies from this checkout. */
 export async function installPackage(): Promise<void> {
   const [copy, folder] = [otherCheckout(), fileOn(laptop, 'root/npm')];
   try {
@@ -50,7 +53,7 @@ export async function installPackage(): Promise<void> {
   );
 }
 
-/** Types the command on a terminal, and answers its questions. The row adds the new key on nas, as the reader would. */
+/** Runs the command in a terminal and answers its prompts. Also authorises the new key on nas, as a user would. */
 async function backUpTo(notes: Notes, command: string): Promise<void> {
   const shows = (text: string) =>
     eventually(text, async () => {
@@ -87,7 +90,7 @@ async function follow(notes: Notes, command: string): Promise<unknown> {
     await loadImages();
     await type(notes, usePebble);
   }
-  // The reader waits for the certificate too.
+  // A user would also have to wait for the certificate.
   if (command.startsWith('curl ')) return eventually(command, () => type(notes, command));
   return type(notes, command);
 }

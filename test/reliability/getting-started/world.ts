@@ -1,6 +1,6 @@
 /**
- * What the reader has before the first command: a laptop, and bare hosts with systemd and sshd. The fourth host is also
- * `nas`. The name server and the CA (pebble) run beside the laptop.
+ * The guide's starting point: a laptop, and bare hosts with systemd and sshd. The fourth host doubles as `nas`. The
+ * name server and CA (pebble) run on the laptop.
  */
 
 import { appendFileSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
@@ -17,12 +17,15 @@ const nas = 'h4';
 const names = { 'host-a': 'h1', 'host-b': 'h2', 'host-c': 'h3', 'host-d': 'h4' };
 const address = rig.addressOf(laptop);
 
-/** The only command that the page lacks: it takes pebble for Let's Encrypt, also for the reserved example.com. */
+/**
+ * The only command that is not in the guide. It replaces Let's Encrypt with pebble, and enables ACME for the reserved
+ * example.com.
+ */
 export const usePebble = `skep https set --directory https://${address}:14000/dir --ca /root/pebble.pem --acme-for example.com`;
 /** The CA that signs the certificates of routes. */
 const rootFile = '/root/pebble-root.pem';
 
-/** On the laptop, beside the Compose file. Returns all that it printed. */
+/** Runs a command on the laptop, in the Compose file's directory. Returns its combined output. */
 export async function type(notes: Notes, command: string, status = 0): Promise<string> {
   const line = `exec 2>&1; cd shop; export CURL_CA_BUNDLE=${rootFile}; ${command}`;
   const { code, stdout } = await rig.shell(laptop, line, 900_000);
@@ -32,7 +35,7 @@ export async function type(notes: Notes, command: string, status = 0): Promise<s
 }
 
 export async function makeWorld(): Promise<void> {
-  // The first time, this makes the system of the hosts.
+  // The first run also builds the hosts' base system.
   await rig.run(['up', '4'], 1_200_000);
   await rig.run(['weigh', '4']);
   await rig.must(nas, 'useradd -m -d /srv/backups -p "*" bak && install -d -o bak /srv/backups/.ssh');
@@ -50,7 +53,10 @@ export async function makeWorld(): Promise<void> {
   }
 }
 
-/** The hosts reach no registry, so images from Debian's packages get the names of the page. Call it once they have Docker. */
+/**
+ * The hosts cannot reach a registry, so this tags images built from Debian packages with the guide's names. Call it
+ * after Docker is installed.
+ */
 export async function loadImages(more: Record<string, string> = {}): Promise<void> {
   for (const [name, tag] of Object.entries({ nginx: 'nginx:1.27', postgres: 'postgres:17', ...more })) {
     await loadImage(name, hosts);
@@ -58,12 +64,12 @@ export async function loadImages(more: Record<string, string> = {}): Promise<voi
   }
 }
 
-/** What ssh-copy-id does once somebody has typed the password. */
+/** Authorises a key on nas, like ssh-copy-id. */
 export async function authorise(publicKey: string): Promise<void> {
   await rig.must(nas, `echo "${publicKey}" >/srv/backups/.ssh/authorized_keys`);
 }
 
-/** Every name then leads to the first host. Returns the root of the CA. */
+/** Starts pebble and a name server that resolves every name to the first host. Returns the CA's root certificate. */
 async function startPebble(): Promise<string> {
   const pebble = {
     certificate: '/root/pebble.pem',

@@ -37,7 +37,7 @@ export interface Hook {
 
 export interface Receivers {
   readonly hooks: readonly Hook[];
-  /** When each heartbeat came. */
+  /** The arrival time of each heartbeat. */
   readonly pings: readonly number[];
   /** Oldest first. */
   mails(): Promise<{ at: number; subject: string; text: string }[]>;

@@ -1,6 +1,6 @@
 /**
- * The cluster on the hosts: reached over TLS with a context of its own. Agents
- * are started and ended here: by systemd, or as it would.
+ * Connects to the rig's cluster over TLS with its own context. Also starts and stops agents, through systemd or by
+ * imitating it.
  */
 
 import { cpSync, existsSync, readFileSync } from 'node:fs';
@@ -21,20 +21,20 @@ export const hosts = [...servers, 'h4', 'h5'] as const;
 export interface Cluster {
   readonly context: Context;
   readonly store: StoreFiles;
-  /** Of one server and no other. */
+  /** Returns a client that uses only this server. */
   client(server: string): Client;
   status(server: string, deadlineMs?: number): Promise<Status>;
-  /** The first that says who leads and is not stale. */
+  /** Returns the first status that names a leader and is not stale. */
   anyStatus(): Promise<Status>;
-  /** Waits until every host is up, every cell present, every server votes and is current. */
+  /** Waits until every host is up, every cell is present, and every server is an up-to-date voter. */
   whole(withinMs?: number): Promise<void>;
 }
 
 export const hasSystemd = (host: string): boolean => existsSync(fileOn(host, 'run/systemd/system'));
 
-/** The context of an administrator, made by a server, and the store's certificate of it, copied into the folder. */
+/** Creates an admin context on h1, and copies that server's store certificates into `folder`. */
 export async function openCluster(folder: string): Promise<Cluster> {
-  // A name of its own for each run on a cluster that was kept.
+  // Use a unique name, because the cluster may be reused between runs.
   const name = `run-${Date.now().toString(36)}`;
   await must('h1', `rm -f run.json; skep user add ${name} --role admin --console --file run.json`);
   const root = rootOf('h1') ?? '';
@@ -91,7 +91,7 @@ async function whole(status: Cluster['status'], withinMs: number): Promise<void>
   });
 }
 
-/** Sends a signal to the agent, and to its etcd too, unless told. */
+/** Sends a signal to the agent and, by default, to its etcd. */
 export async function signalAgent(
   host: string,
   name: 'KILL' | 'STOP' | 'CONT' | 'TERM',
@@ -106,7 +106,7 @@ export async function startAgent(host: string): Promise<void> {
   else await rig('spawn', host, 'skep-boot', '/etc/rig-boot.d/skep');
 }
 
-/** Ends the agent in order, with its etcd, and waits. */
+/** Stops the agent and its etcd gracefully, and waits for them to exit. */
 export async function stopAgent(host: string): Promise<void> {
   if (hasSystemd(host)) return void (await must(host, 'systemctl stop skep'));
   await signalAgent(host, 'TERM', false);

@@ -1,6 +1,6 @@
 /**
- * What the Docker daemon of each host tells, from outside: containers that start and end, as they do, and those that
- * run now. Survives a daemon and a host that go and come back.
+ * Observes each host's Docker daemon from outside: container start and exit events, and running containers. Survives
+ * daemon and host restarts.
  */
 import { type IncomingMessage, request } from 'node:http';
 import { setTimeout as sleep } from 'node:timers/promises';
@@ -9,7 +9,7 @@ import type { EngineEvent } from '../checker/evidence.ts';
 import { rootOf } from './rig.ts';
 
 export interface Engines {
-  /** In the order in which they were told; of each host in order of time. */
+  /** In order of arrival, which is chronological for each host. */
   readonly events: readonly EngineEvent[];
   /** LRP containers that run on the hosts that are up; throws when an engine does not answer. */
   running(): Promise<RunningContainer[]>;
@@ -32,7 +32,7 @@ export function followEngines(hosts: readonly string[]): Engines {
   const take = (host: string, event: DockerEvent): void => {
     const { ID: containerId, Attributes: labels } = event.Actor;
     const guid = labels['skep.guid'];
-    // The daemon tells again what it told before a stream broke.
+    // The daemon repeats some events after a reconnect.
     const id = `${containerId} ${event.Action} ${event.timeNano}`;
     if (labels['skep.kind'] === 'sidecar') return;
     if (guid === undefined || seen.has(id) || (event.Action !== 'start' && event.Action !== 'die')) return;
@@ -74,7 +74,7 @@ async function follow(host: string, signal: AbortSignal, take: (event: DockerEve
         take(event);
       }
     } catch (error) {
-      // The host or its daemon is away; what it tells once it is back begins where it stopped.
+      // The host or its daemon is down. Resume from the last event when it is back.
       if (signal.aborted) return;
       if (error instanceof SyntaxError) throw error;
     }

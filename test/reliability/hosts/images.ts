@@ -1,4 +1,4 @@
-/** Images for hosts that reach no registry. The Docker of h1 makes them, because this machine may have none running. */
+/** Images for hosts without registry access. They are built on h1, because this machine may not be running Docker. */
 import { join } from 'node:path';
 import { run, testImage } from '../../kit/e2e-cluster.ts';
 import { checkout } from '../../kit/install/install.ts';
@@ -7,7 +7,7 @@ import { fileOn, must, shell, usualRig } from './rig.ts';
 export const imageOf = (name: string): string => `skep-test/${name}:1`;
 
 async function make(script: string, name: string): Promise<string> {
-  // The network of a row may have no way to Debian's packages. That of the runner has.
+  // Use the runner's network, because the row's may not reach Debian's package archive.
   const words = [`--net=/proc/${process.ppid}/ns/net`, 'sh', join(checkout, 'scripts', script), name];
   const env = { ...process.env, DOCKER_HOST: `unix://${fileOn('h1', 'run/docker.sock')}` };
   const { code, stdout, stderr } = await run('nsenter', words, { env, deadlineMs: 600_000 });
@@ -15,7 +15,7 @@ async function make(script: string, name: string): Promise<string> {
   return stdout.trim();
 }
 
-/** The image of a real server, from Debian's packages. */
+/** Builds an image from Debian packages, and loads it on the hosts that lack it. */
 export async function loadImage(name: string, hosts: readonly string[]): Promise<void> {
   const file = await make('debian-image.sh', name);
   for (const host of hosts) {

@@ -1,4 +1,4 @@
-/** Makes three servers and two cells of five hosts. */
+/** Installs a five-host cluster with three servers and two cells. */
 import { cpSync, readFileSync, writeFileSync } from 'node:fs';
 import { basename, join } from 'node:path';
 import type { Notes } from '../notes.ts';
@@ -20,7 +20,7 @@ export async function install(notes: Notes): Promise<void> {
   notes.holds('only the first three hosts are servers', found === servers.join(), found);
 }
 
-/** Types the commands of "Install manually". */
+/** Runs the commands in the manual's "Install manually" section. */
 export async function installByHand(notes: Notes): Promise<void> {
   const release = releaseFile();
   for (const host of hosts) {
@@ -28,14 +28,14 @@ export async function installByHand(notes: Notes): Promise<void> {
     if (!hasSystemd(host)) writeFileSync(fileOn(host, 'etc/rig-boot.d/skep'), bootHook, { mode: 0o755 });
   }
   for (const { host, command: line } of manualCommands()) {
-    // The manual says so below its commands.
+    // The manual mentions this flag below the commands.
     const command = hasSystemd(host) && line.startsWith('sh ') ? `${line} --install-docker` : line;
     notes.say(`${host}# ${command}`);
     await type({ host, command });
   }
 }
 
-/** What a service manager does at boot. */
+/** Starts the agent at boot, in place of a service manager. */
 export const bootHook = `#!/bin/sh
 mkdir -p /run/skep
 cd /
@@ -61,13 +61,13 @@ function manualCommands(): TypedCommand[] {
   return [...typed, ...typed.flatMap(anotherCell)];
 }
 
-/** The fifth host does as the fourth. */
+/** Repeats the fourth host's commands for the fifth. */
 function anotherCell({ host, command }: TypedCommand): TypedCommand[] {
   if (command.endsWith(' host-d:')) return [{ host, command: command.replace('host-d:', 'host-e:') }];
   return host === 'h4' ? [{ host: 'h5', command: command.replace('10.0.0.14', '10.0.0.15') }] : [];
 }
 
-/** Types one: `scp FILE... HOST:` is done by hand, for the hosts cannot log in to each other. */
+/** Runs one command. `scp FILE... HOST:` is emulated, because the hosts cannot log in to each other. */
 async function type({ host, command }: TypedCommand): Promise<void> {
   const copy = /^scp (.*) host-([a-e]):$/.exec(command);
   if (copy === null) return void (await must(host, command));

@@ -1,4 +1,4 @@
-/** The rig's client as the laptop of the README: it has a checkout, and may log in to bare hosts. */
+/** The rig's client acts as the README's laptop. It has a checkout and can log in to bare hosts. */
 import { checkout } from '../../kit/install/install.ts';
 import type { Notes } from '../notes.ts';
 import { nextVersion } from './releases.ts';
@@ -6,7 +6,7 @@ import { must, shell } from './rig.ts';
 
 export const laptop = 'client';
 
-/** Types a command on the laptop, or on a host. Returns its status and all that it printed. */
+/** Runs a command on the laptop or a host. Returns its exit status and combined output. */
 export async function attempt(
   notes: Notes,
   command: string,
@@ -23,7 +23,7 @@ export async function type(notes: Notes, command: string, host = laptop): Promis
   return output;
 }
 
-/** From now on, `skep` on the laptop is that of the directory. */
+/** Points `skep` on the laptop at the checkout in `directory`. */
 export async function useCheckout(directory = checkout): Promise<void> {
   await must(laptop, `ln -sf ${directory}/bin/skep /usr/local/bin/`);
 }
@@ -36,13 +36,13 @@ async function copyAsNextVersion(): Promise<void> {
   );
 }
 
-/** From now on, `skep` on the laptop is this checkout with the next version number. */
+/** Points `skep` on the laptop at a copy of this checkout with the next version number. */
 export async function useNextVersion(): Promise<void> {
   await copyAsNextVersion();
   await useCheckout('/root/next');
 }
 
-/** Makes a release file of that on the laptop, signed with the key that `skep host add` has left on h1. */
+/** Builds a release file of the next version on the laptop, signed with the key that `skep host add` stored on h1. */
 export async function packNextVersion(notes: Notes): Promise<string> {
   await copyAsNextVersion();
   await must(laptop, 'scp -q h1:/etc/skep/release-key.pem next/key.pem');

@@ -1,6 +1,6 @@
 /**
- * Writes numbered rows to a database all the time, with the database's own client. A row counts only after the database
- * has acknowledged it. The list of those rows is kept here, outside all hosts.
+ * Continuously writes numbered rows with the database's own client. Acknowledged rows are tracked here, outside the
+ * hosts.
  */
 import { spawn } from 'node:child_process';
 import { randomBytes } from 'node:crypto';
@@ -13,10 +13,10 @@ import type { Engines } from './engines.ts';
 import { rootOf } from './rig.ts';
 
 export interface Dialect {
-  /** It reads SQL, prints bare values at once, and ends at the first error. */
+  /** A client that reads SQL, prints bare values unbuffered, and exits on the first error. */
   readonly client: readonly string[];
   readonly schema: string;
-  /** The database's own check of its files, and all that it prints when they are sound. */
+  /** The database's integrity check, and its expected output. */
   readonly check: { readonly sql: string; readonly sound: RegExp };
 }
 
@@ -28,7 +28,7 @@ export interface Entry {
 
 export interface Audit {
   readonly present: ReadonlySet<number>;
-  /** Acknowledged rows that are not there. No later audit asks for them again. */
+  /** Acknowledged rows that are missing. Later audits ignore them. */
   readonly missing: readonly Entry[];
 }
 
@@ -54,7 +54,7 @@ export class Ledger {
     this.#dialect = dialect;
   }
 
-  /** The table is made only here. So a database that starts empty later takes no row. */
+  /** The table is created only here, so a database that later starts empty rejects all rows. */
   async start(): Promise<void> {
     await eventually('the ledger has its table', () => this.ask(this.#dialect.schema));
     this.#writing = (async () => {
@@ -68,7 +68,7 @@ export class Ledger {
     await this.#writing;
   }
 
-  /** Waits until the database has acknowledged so many more rows. */
+  /** Waits until the database has acknowledged `rows` more rows. */
   async grows(rows = 20): Promise<void> {
     const wanted = this.acknowledged + rows;
     await eventually('the database takes rows', async () => {
@@ -76,7 +76,7 @@ export class Ledger {
     });
   }
 
-  /** Throws when the database finds a fault in its files. */
+  /** Throws if the database's integrity check fails. */
   async audit(): Promise<Audit> {
     await this.grows();
     const expected = [...this.#expected.values()];
@@ -94,7 +94,7 @@ export class Ledger {
     const words = this.#words(this.#container());
     const { code, stdout, stderr } = await eventually('the container is not paused', async () => {
       const result = await run('docker', words, { input: `${sql}\n`, deadlineMs: 60_000 });
-      // A refresh of the standby copy may come at any time.
+      // A standby refresh can pause the container at any time.
       if (result.code !== 0 && /paused/.test(result.stdout + result.stderr)) throw new Error(result.stderr);
       return result;
     });
@@ -111,7 +111,7 @@ export class Ledger {
     return ['-H', socket, 'exec', '-i', container?.containerId ?? '', ...this.#dialect.client];
   }
 
-  /** One client, until it fails or a newer container starts. */
+  /** Runs one client until it fails or a newer container starts. */
   async #session(): Promise<void> {
     const container = this.#container();
     const child = spawn('docker', this.#words(container));

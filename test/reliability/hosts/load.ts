@@ -1,6 +1,6 @@
 /**
- * Somebody who uses the cluster meanwhile: makes, scales and removes LRPs and runs tasks, one change after the other
- * for each name, through whichever server answers, and writes down what was acknowledged.
+ * Background load that creates, scales and removes LRPs and runs tasks through any available server. Changes to one
+ * name are sequential, and every outcome is recorded.
  */
 
 import type { RouteInput, RouteName, RouteOutput } from '../../../src/api/endpoints.ts';
@@ -16,11 +16,11 @@ import { must } from './rig.ts';
 export const image = 'skep-test/busybox:1';
 
 export interface Load {
-  /** Those of one name in order. */
+  /** In chronological order for each name. */
   readonly writes: Write[];
-  /** How long each acknowledged write took, in ms, with when it was asked for. */
+  /** The start time and duration of each acknowledged write. */
   readonly latencies: readonly { readonly askedAt: number; readonly ms: number }[];
-  /** Lets every change that is under way end. */
+  /** Stops the load and waits for changes in flight. */
   stop(): Promise<void>;
 }
 
@@ -28,7 +28,7 @@ export interface LoadOptions {
   readonly clients: readonly Client[];
   readonly rng: Rng;
   readonly marks: Marks;
-  /** Names begin with it. */
+  /** The prefix of all generated names. */
   readonly prefix: string;
   /** From `measureSlowdown`. Containers are started and stopped this many times less often. */
   readonly slowdown: number;
@@ -52,7 +52,7 @@ export async function measureSlowdown(host: string): Promise<number> {
   return Math.max(1, Number(elapsedNs) / 1e6 / runs / referenceRunMs);
 }
 
-/** Chooses the server that answered last, and the next one when it does not. */
+/** Keeps using one server, and moves to the next when it is unavailable. */
 class Turns {
   readonly #clients: readonly Client[];
   #at: number;
@@ -88,7 +88,7 @@ export function startLoad({ clients, rng, marks, prefix, slowdown }: LoadOptions
       latencies.push({ askedAt, ms: Date.now() - askedAt });
       return 'acknowledged';
     } catch (error) {
-      // Everything else the server has refused in words, and then nothing was written.
+      // Any other error is an explicit rejection, so nothing was written.
       const isUnsure =
         !(error instanceof SkepError) || error.code === 'Unavailable' || error.code === 'Internal';
       writes.push({ ...change, askedAt, outcome: isUnsure ? 'unsure' : 'refused' });
@@ -151,7 +151,7 @@ export function startLoad({ clients, rng, marks, prefix, slowdown }: LoadOptions
   };
 }
 
-/** An LRP that does nothing and ends at once when told to. */
+/** An idle LRP that stops quickly. */
 export const sleeper = (guid: string, instances: number, memoryMb = 16) => ({
   guid,
   instances,

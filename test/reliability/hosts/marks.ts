@@ -1,11 +1,11 @@
-/** Counts how often each task says that it runs: a web server where the run is, which tasks ask for their own name. */
+/** Counts task runs. Each task reports by requesting its own name from a web server in this process. */
 import { once } from 'node:events';
 import { createServer } from 'node:http';
 import { clientAddress } from './rig.ts';
 
 export interface Marks {
   readonly counts: ReadonlyMap<string, number>;
-  /** What a task runs to be counted: busybox's nc, whose wget gives up with a fault when it may not wait. */
+  /** Returns the command with which a task reports. It uses nc, because busybox's wget crashes when given a timeout. */
   command(guid: string): string;
   stop(): void;
 }

@@ -1,10 +1,10 @@
-/** Types the commands of the manual on a server, and shows them with their answers. */
+/** Runs commands from the manual on a server, and logs them with their output. */
 
 import { eventually } from '../../kit/wait.ts';
 import type { Row } from '../row.ts';
 import { must, shell } from './rig.ts';
 
-/** Returns all that the command printed. Throws for another exit status. */
+/** Returns the command's combined output. Throws on an unexpected exit status. */
 export async function types(row: Row, command: string, status = 0): Promise<string> {
   const { code, stdout } = await shell('h1', `exec 2>&1; ${command}`, 600_000);
   const lines = stdout.replaceAll(row.prefix, 'APP').trimEnd().split('\n');
@@ -13,7 +13,9 @@ export async function types(row: Row, command: string, status = 0): Promise<stri
   return stdout;
 }
 
-/** Returns what the command says before its question, and only then agrees. */
+/**
+ * Captures a command's output up to its confirmation prompt, then reruns it with `--yes`. Returns the captured text.
+ */
 export async function decides(row: Row, command: string): Promise<string> {
   const question = await eventually(`${command} asks`, async () => {
     const { stdout } = await shell('h1', `exec 2>&1; ${command}`);

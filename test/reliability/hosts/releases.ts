@@ -1,4 +1,4 @@
-/** Release files of this checkout. Each is made once, when a row asks for it. */
+/** Release files of this checkout, each built once on demand. */
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { checkout } from '../../kit/install/install.ts';

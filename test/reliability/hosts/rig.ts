@@ -1,11 +1,11 @@
-/** The hosts of a run. Used by everything in this folder. */
+/** The rig hosts of a run. Used throughout this directory. */
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { checkout } from '../../kit/install/install.ts';
 import { spotsOf } from '../../kit/networking/spots.ts';
 import { rigOf } from '../../kit/rig.ts';
 
-/** Two runs at once need different names. */
+/** Concurrent runs need different names. */
 export const rigName = process.env['RIG'] ?? 'rel';
 export const rigScript = join(checkout, 'test/rig/rig.sh');
 
@@ -15,7 +15,7 @@ export const platforms = {
   RIG_ENGINE: process.env['RIG_ENGINE'] ?? 'default newest default newest default',
 };
 
-/** Its network is that of the README's examples, whose commands are typed as they stand. */
+/** Uses the same network as the README's examples, so that their commands run unchanged. */
 const withInit = (init: string, env: NodeJS.ProcessEnv = {}) =>
   rigOf({
     name: rigName,
@@ -35,7 +35,7 @@ export const newestRig = withInit('systemd', { RIG_DEBIAN: '13', RIG_ENGINE: 'ne
 export const { folder: rigDirectory, addressOf, rootOf, shell, must, attempt: tryRig } = usualRig;
 export const rig = (...words: readonly string[]): Promise<string> => usualRig.run(words);
 
-/** A file of a host, as this machine sees it. */
+/** Returns the path of a host's file as seen from this machine. */
 export function fileOn(host: string, path: string): string {
   const root = rootOf(host);
   if (root === undefined) throw new Error(`${host} is off`);
@@ -45,13 +45,13 @@ export function fileOn(host: string, path: string): string {
 /** Clients on the hosts and in their containers. */
 export const spots = spotsOf(usualRig);
 
-/** Where the run itself is. */
+/** The address of the test process itself. */
 export const clientAddress = addressOf('client');
 export const clientNetwork = usualRig.networkOf('client');
 
 /** When the rig began to cut the power of a host, in ms since 1970. */
 export function powerCutAt(host: string): number {
   const seconds = readFileSync(join(rigDirectory, 'hosts', host, 'cut-at'), 'utf8');
-  // Some locales write a comma.
+  // Some locales use a decimal comma.
   return Math.floor(Number(seconds.replace(',', '.')) * 1_000);
 }

@@ -1,11 +1,11 @@
-/** What the rows with databases need on the hosts: a disk for the volumes. */
+/** Provides volume disks on the hosts for the database rows. */
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { must, rootOf, shell } from './rig.ts';
 
 const volumeFolder = '/var/lib/skep/volumes';
 
-/** The two hosts that are no servers, with the file system of their volumes. Only XFS has reflinks. */
+/** The two non-server hosts, by the file system of their volumes. Only XFS has reflinks. */
 export const homes = { XFS: 'h4', ext4: 'h5' } as const;
 
 /** The hosts have no udev. */
@@ -15,7 +15,7 @@ for number in $(seq 0 127); do mknod /dev/loop$number b 7 $number; done
 mount -o loop /var/lib/volumes.img ${volumeFolder}
 `;
 
-/** The disks stay, and the hosts mount them at each boot. */
+/** The disks persist, and are mounted at every boot. */
 export async function mountDisks(): Promise<void> {
   for (const [type, host] of Object.entries(homes)) {
     if ((await shell(host, `mountpoint ${volumeFolder}`)).code === 0) continue;

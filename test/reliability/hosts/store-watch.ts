@@ -1,6 +1,6 @@
 /**
- * The history of the store from outside, by etcdctl: a watch on every member from the first revision, put together.
- * The first that tells of a revision counts, the others must tell the same.
+ * Records the store's history by merging an etcdctl watch on every member, from the first revision. The first report of
+ * a revision is kept, and the others must match it.
  */
 import { type ChildProcess, spawn } from 'node:child_process';
 import { createInterface } from 'node:readline';
@@ -16,7 +16,7 @@ export interface StoreFiles {
 
 export interface StoreWatch {
   history(): StoreHistory;
-  /** Waits until a change after `from` (a time) passes; when it was seen. Throws when none does in time. */
+  /** Waits for a change seen after the time `from` that passes `test`, and returns it. Throws on timeout. */
   until(
     what: string,
     withinMs: number,
@@ -36,7 +36,7 @@ interface WatchLine {
   readonly CompactRevision?: number;
 }
 
-/** As options of etcdctl. */
+/** Returns etcdctl's connection flags. */
 export const storeOptions = (files: StoreFiles, servers: readonly string[]): string[] => [
   `--endpoints=${servers.map((server) => `https://${addressOf(server)}:7401`).join(',')}`,
   `--cacert=${files.ca}`,
@@ -93,7 +93,7 @@ export function watchStore(files: StoreFiles, servers: readonly string[], fromRe
   };
 }
 
-/** Every revision writes below /skep, so that one that nobody told is a gap. */
+/** Every revision writes under /skep, so any unreported revision is a gap. */
 function gaps(revisions: readonly number[]): string[] {
   const inOrder = revisions.toSorted((a, b) => a - b);
   return inOrder.flatMap((revision, at) => {
@@ -111,7 +111,7 @@ function changeOf({ type, kv }: NonNullable<WatchLine['Events']>[number]): Store
   };
 }
 
-/** Begins again where it stopped when etcdctl ends, which it does when its member goes for long. */
+/** Resumes the watch when etcdctl exits, which happens when its member is down for a while. */
 async function watchMember(
   files: StoreFiles,
   server: string,
@@ -134,7 +134,7 @@ async function watchMember(
     try {
       for await (const text of createInterface({ input: child.stdout })) {
         const line = JSON.parse(text) as WatchLine;
-        // What this member has thrown away another watch has told, or it is missed in the end.
+        // Skip compacted revisions. Either another watch reported them, or they show up as a gap.
         next = Math.max(
           next,
           line.CompactRevision ?? 0,
@@ -157,7 +157,6 @@ async function ended(child: ChildProcess): Promise<void> {
   await exit;
 }
 
-/** The revision of the store now. */
 export async function currentRevision(files: StoreFiles, servers: readonly string[]): Promise<number> {
   const words = [...storeOptions(files, servers), 'get', '/skep/v1/cluster', '-w', 'json'];
   const { stdout, stderr } = await run('etcdctl', words, { deadlineMs: 10_000 });

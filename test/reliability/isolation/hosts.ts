@@ -28,7 +28,7 @@ export async function prepareHosts(rig: Rig, program: readonly string[]): Promis
   const { token } = await cluster
     .api()
     .call('createToken', { body }, { signal: AbortSignal.timeout(30_000) });
-  // As docs/reference/containers.md has it.
+  // As documented in docs/reference/containers.md.
   const agent = `skep agent --server=false --address ${rig.addressOf('h3')} --join ${rig.addressOf('h1')}:7400 --token-file -`;
   await rig.run([
     'spawn',

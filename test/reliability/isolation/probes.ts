@@ -1,4 +1,4 @@
-/** What row 93 tries, as an operator types it on h1. docs/reference/containers.md has the table of the results. */
+/** The commands that row 93 runs on h1. docs/reference/containers.md has the table of results. */
 import { hostScript, user } from './hosts.ts';
 
 export interface Probe {
@@ -6,7 +6,7 @@ export interface Probe {
   /** Default: h1. */
   readonly host?: string;
   readonly script: string;
-  /** In its output, or in its errors. */
+  /** Must match the script's stdout or stderr. */
   readonly shows: RegExp;
 }
 
@@ -14,7 +14,7 @@ const image = 'skep-test/busybox:1';
 const download = '--download http://10.77.0.3:8000/app.tar:/app';
 const on = (host: string): string => `--constraint node.hostname==${host}`;
 const soon = '--timeout 60s';
-/** For work that no cell takes. */
+/** For workloads that cannot be scheduled. */
 const briefly = '--timeout 8s';
 
 export const preparation = `printf hunter2hunter2 | skep secret set key; printf conf | skep file set conf

@@ -44,7 +44,7 @@ async function playIsolation(notes: Notes): Promise<void> {
   try {
     execFileSync(hostScript, ['fetch'], { stdio: ['ignore', 2, 2], timeout: 600_000 });
     await buildProgram(join(folder, 'dist'));
-    // The checkout may lie in a home directory that other users cannot enter.
+    // The checkout may be in a home directory that other users cannot access.
     cpSync(process.execPath, join(folder, 'node'));
     chmodSync(folder, 0o755);
     await rig.run(['up', '3']);

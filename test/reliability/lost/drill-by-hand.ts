@@ -1,4 +1,4 @@
-/** Row 132: somebody drills at a terminal, on two spare hosts, from a laptop that reaches hosts only by ssh. */
+/** Row 132: an interactive restore drill on two spare hosts, from a laptop that has only SSH access. */
 import { writeFileSync } from 'node:fs';
 import { stripVTControlCharacters } from 'node:util';
 import { allEnded } from '../../../src/base/all-ended.ts';
@@ -41,7 +41,7 @@ export const drillByHand: Playable = {
   async play(notes) {
     await makeHosts(4);
     await rig('net', laptop, ...'iptables -A OUTPUT -p tcp --dport 7400 -j REJECT'.split(' '));
-    // The drill takes a host that is alone in an empty cluster, and a bare one.
+    // The drill uses one host that already runs an empty single-host cluster, and one bare host.
     const empty = type(notes, 'XDG_CONFIG_HOME=/tmp/unused skep host add root@h2 --yes');
     await allEnded([backUpNotes(notes), empty]);
     const running = await containers([living]);
@@ -98,7 +98,7 @@ async function seeRefusals(notes: Notes): Promise<void> {
   );
 }
 
-/** @param answers by the words of each question, in their order */
+/** @param answers maps each prompt's text to its answer, in order */
 async function atTerminal(notes: Notes, command: string, answers: Readonly<Record<string, string>>) {
   const typing = Object.entries(answers).map(
     ([question, answer]) =>
@@ -106,7 +106,7 @@ async function atTerminal(notes: Notes, command: string, answers: Readonly<Recor
   );
   const line = `rm -f said; { ${typing.join('; ')}; } | script -qefc 'stty cols 160 rows 50; ${command}' said`;
   const { code, stdout } = await shell(laptop, `TERM=xterm; export TERM; ${line}`, 900_000);
-  // Each step of a host draws its lines again.
+  // The progress display redraws its lines at every step.
   const lines = stripVTControlCharacters(stdout).split(/[\r\n]+/);
   const output = [...new Set(lines.filter((one) => !one.endsWith('%')))].join('\n');
   notes.say(`${laptop}# ${command}\n${output}`);

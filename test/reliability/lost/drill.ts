@@ -1,4 +1,4 @@
-/** A part of row 130: a drill on a spare host, while the cluster lives. */
+/** Part of row 130: a drill on a spare host while the cluster is live. */
 import { attempt, laptop, type } from '../hosts/laptop.ts';
 import { addressOf, must, shell } from '../hosts/rig.ts';
 import type { Notes } from '../notes.ts';
@@ -13,11 +13,11 @@ interface Hosts {
 
 type Visit = Awaited<ReturnType<typeof visit>>;
 
-/** A lock that came and went would show in the time of its directory. */
+/** Even a short-lived lock would change its directory's mtime. */
 const stateOfTarget =
   "cd /srv/backups/shop; find . -printf '%p %T@\\n' | sort; find . -type f | sort | xargs sha256sum";
 
-/** @param commands those of the page: the drill, a look at the data, and the wipe */
+/** @param commands the guide's commands to start the drill, inspect the data and wipe the host */
 export async function drill(
   notes: Notes,
   hosts: Hosts,

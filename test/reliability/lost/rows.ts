@@ -1,4 +1,4 @@
-/** Rows 130 and 131: a cluster comes back from its backups, on other hosts and from another laptop. */
+/** Rows 130 and 131: a cluster is restored from backup onto new hosts, from a different laptop. */
 import { execFileSync } from 'node:child_process';
 import { existsSync, readFileSync } from 'node:fs';
 import { eventually } from '../../kit/wait.ts';
@@ -11,10 +11,10 @@ import { drill } from './drill.ts';
 import { checkShop, giveNames, loseLaptop, openShop, placeOrders, secret, visit } from './shop.ts';
 
 const passphrase = 'five words that nobody guesses';
-/** A backup at 03:00 would change the target while a row judges it. */
+/** A backup at 03:00 would change the target while a row is checking it. */
 const noNightly = '--schedule never';
 
-/** The names of the page, and the hosts that have them. */
+/** Maps the guide's host names to rig hosts. */
 const named = {
   'host-a': 'h1',
   'host-b': 'h2',
@@ -26,7 +26,7 @@ const named = {
 };
 const page = readFileSync(new URL('../../../docs/guides/disaster-recovery.md', import.meta.url), 'utf8');
 
-/** The commands below a heading of the page, each with the machine of its prompt. */
+/** Returns the commands under a heading of the guide, each with the machine named in its prompt. */
 export function commandsOf(heading: string): { readonly host: string; readonly command: string }[] {
   const section = page.split(/^## /m).find((text) => text.startsWith(`${heading}\n`)) ?? '';
   const inRig = section.replace(
@@ -45,7 +45,7 @@ export function commandsOf(heading: string): { readonly host: string; readonly c
 async function follow(notes: Notes, heading: string): Promise<void> {
   for (const { host, command } of commandsOf(heading)) {
     await type(notes, command, host);
-    // The reader looks at skep status too.
+    // A user would also wait until the host is ready.
     if (command === 'systemctl start skep')
       await eventually('a server leads', () => must(host, `skep cells | grep -E '^${host} +ready'`));
   }
@@ -64,7 +64,7 @@ export const thingsAreLost: Playable = {
     await makeHosts(7);
     giveNames([laptop, ...hosts], { nas });
     await addHosts(notes, ['h1', 'h2', 'h3']);
-    // So the database begins on the host that is lost first.
+    // Start the database on the host that fails first.
     await type(notes, 'skep volume create shop/data --cell h1');
     await openShop(notes, 'h2');
     await placeOrders(100_000);
@@ -112,7 +112,7 @@ export async function backUpOverSftp(notes: Notes, nas: string): Promise<void> {
   await type(notes, `skep backup to sftp:bak@nas:/srv/backups/shop ${login} ${noNightly} --yes`);
 }
 
-/** The row's shop has a constraint, which that of the page lacks. */
+/** Unlike the guide's shop, this one has a placement constraint. */
 async function restoreAsThePageSays(notes: Notes): Promise<void> {
   for (const { command } of commandsOf('Restore the whole cluster')) {
     if (!command.includes('--restore')) {
@@ -147,7 +147,7 @@ async function readWithoutSkep(notes: Notes): Promise<void> {
   notes.holds('plain restic reads a volume and an image', found.code === 0, found.stderr);
 }
 
-/** The laptop reaches no archive of packages, so it gets the program of this machine, with its libraries. */
+/** The laptop cannot install packages, so copy the program and its libraries from this machine. */
 async function putProgram(path: string): Promise<void> {
   const libraries = execFileSync('ldd', [path], { encoding: 'utf8' }).match(/\/\S*\/lib(jq|onig)\S+/g) ?? [];
   for (const file of [path, ...libraries]) await rig('put', laptop, file, file);
@@ -203,7 +203,7 @@ export const lostWithS3: Playable = {
   },
 };
 
-/** rclone comes from conda-forge, because that of Debian 12 has no S3 server. Returns the target. */
+/** Uses rclone from conda-forge, because Debian 12's has no S3 server. Returns the backup target. */
 async function serveS3(host: string): Promise<string> {
   const create = ['micromamba', 'create', '-qy', '-p', '/var/tmp/skep-rclone', '-c', 'conda-forge', 'rclone'];
   if (!existsSync(rclone)) execFileSync('nsenter', [`--net=/proc/${process.ppid}/ns/net`, ...create]);
@@ -229,14 +229,14 @@ async function watchCommandLines(hosts: readonly string[], work: () => Promise<v
   }
 }
 
-/** Each with a command that succeeds at that moment. */
+/** The points at which to interrupt the restore, each with a command that detects it. */
 const moments = {
   'in the installation': "grep -q 'step 4/' said",
   'while the store is replaced': 'ssh h2 grep -qs Replacing /var/cache/skep-host-add/log',
   'while an image loads': "grep -q 'Loading image' said && sleep 2",
 };
 
-/** Kills the command, as on a laptop that loses its power. */
+/** Kills the command, as if the laptop had lost power. */
 async function cutAt(notes: Notes, command: string, moment: string, isNow: string): Promise<void> {
   const wait = `while kill -0 $pid && ! { ${isNow}; }; do sleep 0.2; done`;
   const line = `: >said; setsid ${command} >said 2>&1 & pid=$!; ${wait}; kill -s KILL -- -$pid && tail -n 3 said`;

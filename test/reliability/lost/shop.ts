@@ -59,7 +59,7 @@ configs:
   site: { content: 'server { listen 80; location / { proxy_pass http://web:8080/cgi-bin/shop; } }' }
 `;
 
-/** It ends at once without its database, so a start in the wrong order shows as a crash. */
+/** The container exits immediately without its database, so a wrong start order shows up as a crash. */
 const dockerfile = `FROM ${imageOf('postgres')}
 COPY shop /www/cgi-bin/shop
 CMD psql -c 'SELECT FROM orders LIMIT 0' && exec httpd -f -p 8080 -h /www
@@ -71,7 +71,7 @@ queue=$(printf 'LLEN queue\\r\\nQUIT\\r\\n' | nc redis 6379 | head -n 1 | tr -dc
 echo "orders=$(psql -Atc 'SELECT count(*) FROM orders') queue=$queue word=$(cat /run/secrets/word)"
 `;
 
-/** Lets these hosts find others by more names. */
+/** Adds host aliases to /etc/hosts on the hosts in `on`. */
 export function giveNames(on: readonly string[], names: Readonly<Record<string, string>>): void {
   for (const [name, host] of Object.entries(names)) {
     for (const one of on) appendFileSync(fileOn(one, 'etc/hosts'), `${addressOf(host)} ${name}\n`);
@@ -80,7 +80,7 @@ export function giveNames(on: readonly string[], names: Readonly<Record<string, 
   }
 }
 
-/** The laptop builds with the Docker of h1. No host reaches a registry, so it pushes the other images too. */
+/** The laptop builds with h1's Docker. No host can reach a registry, so the laptop also pushes the other images. */
 export async function openShop(notes: Notes, redisHost: string): Promise<void> {
   mkdirSync(fileOn(laptop, 'root/shop/web'), { recursive: true });
   const files = {
@@ -106,7 +106,7 @@ export async function placeOrders(count: number): Promise<void> {
   await must(laptop, 'skep exec shop_redis -- redis-cli rpush queue mail');
 }
 
-/** What a client gets from this host. */
+/** Returns the page and certificate that this host serves. */
 export async function visit(host: string): Promise<{ page: string; certificate: string }> {
   const ask = `curl -fsSk -m 20 -w '%{certs}' --resolve ${site}:443:${addressOf(host)} https://${site}`;
   const answer = await eventually(`${host} answers for ${site}`, () => must(laptop, ask));
@@ -115,7 +115,7 @@ export async function visit(host: string): Promise<{ page: string; certificate: 
   return { page: answer.split('\n')[0] ?? '', certificate };
 }
 
-/** Only these files and the keys for ssh are left. */
+/** Wipes the laptop except for `kept` and the SSH keys. */
 export async function loseLaptop(kept: readonly string[]): Promise<void> {
   const others = ['.ssh', ...kept].map((name) => `! -name ${name}`).join(' ');
   await must(laptop, `find /root -mindepth 1 -maxdepth 1 ${others} -exec rm -rf {} +`);

@@ -1,4 +1,4 @@
-/** Row 106: `skep host add --mesh` on bare hosts with systemd, and then their upkeep from a laptop outside the mesh. */
+/** Row 106: `skep host add --mesh` on bare systemd hosts, followed by maintenance from a laptop outside the mesh. */
 
 import { writeFileSync } from 'node:fs';
 import type { MeshPath } from '../../../src/api/mesh/path-routes.ts';
@@ -102,7 +102,7 @@ async function remove(notes: Notes): Promise<void> {
   notes.holds('the context has only outer addresses of the other servers', isOuter, contexts);
 }
 
-/** Each removal restarts the etcd of the others, so a command may have to wait for that. */
+/** Each removal restarts etcd on the other servers, so commands may need a retry. */
 async function revokeOneOfTwo(notes: Notes): Promise<void> {
   const onLast = (words: string, status = 0): Promise<string> =>
     eventually(words, () => type(notes, `ssh root@host-d skep ${words} --yes`, status));

@@ -37,7 +37,7 @@ export const meshRow: Playable = {
 
 async function playMesh(notes: Notes): Promise<void> {
   await install(releaseFile());
-  // The row is long, so one run shows all parts that fail.
+  // The row is slow, so continue after a failure and report every failing part.
   for (const part of [layout, traffic, outerAddresses, relayLost, badLines, reboots, revoked])
     await part(notes).catch((error: unknown) => notes.holds(`${part.name} ends`, false, messageOf(error)));
 }
@@ -62,7 +62,7 @@ async function layout(notes: Notes): Promise<void> {
   notes.holds('skep doctor on the laptop shows the relay', /h3 - h4: relayed by h[12]/.test(stdout), stdout);
 }
 
-/** Everything that crosses the outer network until the returned function is called. */
+/** Captures traffic on the outer network until the returned function is called. */
 async function capture(): Promise<() => Promise<Buffer>> {
   const script = fileURLToPath(new URL('../../rig/rig.sh', import.meta.url));
   const env = { ...process.env, RIG: rig.name, RIG_DIR: rig.folder };
@@ -86,7 +86,10 @@ async function capture(): Promise<() => Promise<Buffer>> {
 
 const timesIn = (bytes: Buffer, word: string): number => bytes.toString('latin1').split(word).length - 1;
 
-/** The laptop's own requests are in clear. The capture has those to one port, to show that it would find the word. */
+/**
+ * The laptop's own requests are unencrypted. Those to one port are captured, to prove that the search would find the
+ * marker.
+ */
 async function traffic(notes: Notes): Promise<void> {
   const stop = await capture();
   await bringUp(1);
@@ -185,7 +188,7 @@ async function reboots(notes: Notes): Promise<void> {
   }
 }
 
-/** @param asked one that still reaches a majority */
+/** @param asked a host that can still reach a quorum */
 const problemOf = (code: string, subject: RegExp, asked: string) =>
   eventually(`skep status has ${code}`, async () => {
     const { stdout } = await rig.shell(asked, 'skep status -o json');
@@ -213,7 +216,7 @@ async function plainCell(): Promise<string> {
   return hosts.find((host) => !servers.includes(host)) ?? '';
 }
 
-/** Its agent is stopped first, because a thief would not let it take the interface down. */
+/** Suspends the agent first, because an attacker would not let it take the interface down. */
 async function revoked(notes: Notes): Promise<void> {
   const cell = await plainCell();
   const { hosts: all } = await ask<{ hosts: { name: string; address: string }[] }>('mesh paths');

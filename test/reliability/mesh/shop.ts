@@ -1,4 +1,6 @@
-/** The application of row 104: `web` on each host, and `db` behind NAT. Their answers have a word to look for. */
+/**
+ * The application of row 104: `web` on each host, and `db` behind NAT. Their responses contain a marker to search for.
+ */
 import { writeFileSync } from 'node:fs';
 import { testImage } from '../../kit/e2e-cluster.ts';
 import { eventually } from '../../kit/wait.ts';
@@ -44,7 +46,7 @@ export async function bringUp(version: number): Promise<void> {
   await skep('up --yes');
 }
 
-/** What a container of the application gets on this host. It asks the engine, so it needs no server. */
+/** Runs a command in the probe container on this host. Uses Docker directly, so it needs no server. */
 export const fromContainer = (host: string, command: string): Promise<string> =>
   rig.must(
     host,

@@ -15,7 +15,7 @@ export const hosts = [...publicHosts, 'h3', 'h4'];
 /** A command on the laptop, which is outside the mesh and has only a context. */
 export const skep = (words: string): Promise<string> => rig.must('client', `skep ${words}`);
 
-/** Some commands print their data and end with 1. */
+/** Ignores the exit status, because some commands print their data and then exit with 1. */
 export async function ask<T>(words: string): Promise<T> {
   const { stdout, stderr } = await rig.shell('client', `skep ${words} -o json`);
   if (stdout === '') throw new Error(`skep ${words}: ${stderr}`);
@@ -52,7 +52,7 @@ export async function install(release: string): Promise<void> {
   await rig.must('client', 'sh skep.run --role cli && skep ctx add ann.json');
 }
 
-/** Waits until all hosts are there, all paths work, and nothing is wrong. */
+/** Waits until all hosts are present, all paths work and there are no errors. */
 export async function whole(): Promise<void> {
   await eventually('the cluster is whole', async () => {
     const status = await ask<Status>('status');

@@ -31,7 +31,7 @@ const until = (what: string, isSo: () => Promise<boolean>) =>
     () => false,
   );
 
-/** The running server does not notice, and the backup has the file as it is. */
+/** Backs up a corrupted PG_VERSION, which the running server does not notice. */
 async function cannotStart(fixture: Fixture): Promise<void> {
   const { notes, types, must } = fixture;
   const version = (text: string) => must(`skep exec ${application}_db -- sh -c 'cd $PGDATA; ${text}'`);

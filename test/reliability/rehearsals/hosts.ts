@@ -1,6 +1,6 @@
 /**
- * The hosts of rows 108 and 109. h1 has its volumes on ext4, and h2 on XFS. The rig's client is the world outside: it has
- * a name server, a web server, and the webhook for alerts.
+ * The hosts of rows 108 and 109. h1 stores its volumes on ext4, and h2 on XFS. The rig's client acts as the outside
+ * world, with a name server, a web server and the alert webhook.
  */
 
 import { cpSync, mkdtempSync, rmSync } from 'node:fs';
@@ -22,11 +22,11 @@ export const homes = { ext4: 'h1', XFS: 'h2' } as const;
 export interface Fixture {
   readonly rig: Rig;
   readonly notes: Notes;
-  /** A shell command on h1. It is shown with what it prints. */
+  /** Runs a shell command on h1 and logs its output. */
   types(line: string): Promise<CliResult & { readonly said: string }>;
-  /** The same, but it must succeed. */
+  /** Like `types`, but throws on failure. */
   must(line: string): Promise<string>;
-  /** The bodies that the webhook has got. */
+  /** Returns the request bodies that the webhook has received. */
   alerts(): Promise<string>;
 }
 
@@ -92,7 +92,7 @@ export const up = (home: string, flags = '', { sql = schema, greeting = 'old' } 
 export const query = async ({ rig }: Fixture, application: string, sql: string): Promise<string> =>
   (await rig.must('h1', `skep exec ${application}_web -- psql -qAt -v ON_ERROR_STOP=1 -c "${sql}"`)).trim();
 
-/** Waits until no host has a container or a directory of a copy, and the cluster has no record of one. */
+/** Waits until no container, directory or record of a rehearsal copy is left. */
 export async function isClean({ rig, notes }: Fixture, what: string): Promise<void> {
   const left = async (): Promise<string> => {
     const onHost = `docker ps -a --format '{{.Names}}'; cat /var/lib/skep/volumes/*/set.json; true`;

@@ -1,4 +1,4 @@
-/** Row 108: PostgreSQL with a migration that fails only on the real rows. The real service works all the time. */
+/** Row 108: a PostgreSQL migration that fails only on real data. The live service stays up throughout. */
 
 import type { Rehearsal } from '../../../src/model/rehearsal.ts';
 import { eventually } from '../../kit/wait.ts';
@@ -42,7 +42,7 @@ async function fails(fixture: Fixture, type: string, home: string): Promise<void
   notes.time(`${type}: pause of the live database`, volume?.pauseMs ?? Infinity, 15_000);
 }
 
-/** Each way is tried from the real service too, so a probe that cannot work shows. */
+/** Each path is also tried from the live service, to expose probes that could never succeed. */
 async function isSealed({ rig, notes }: Fixture, real: string, copy: string): Promise<void> {
   const asks = (host: string, port: number) => `pg_isready -t 5 -h ${host} -p ${port}`;
   const addressOf = async (application: string) =>

@@ -1,4 +1,4 @@
-/** Hosts as providers rent them: behind 1:1 NAT, with a firewall, and with sudo. */
+/** Hosts set up like rented servers: behind 1:1 NAT, with a firewall and sudo. */
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { run } from '../../kit/e2e-cluster.ts';
@@ -11,7 +11,7 @@ import type { Notes } from '../notes.ts';
 const password = 'sesame';
 const install = 'DEBIAN_FRONTEND=noninteractive apt-get install -y --no-install-recommends';
 
-/** Each has rules of its user: a saved one, and in firewalld one that a reload would drop. */
+/** Each includes user rules: a persistent one, and for firewalld a runtime one that a reload would drop. */
 const firewalls = {
   ufw: `${install} ufw && ufw limit ssh && ufw allow 8025/tcp comment mine && ufw --force enable`,
   firewalld: `${install} firewalld && systemctl start firewalld && firewall-cmd --permanent --add-port=8025/tcp &&
@@ -21,7 +21,7 @@ const firewalls = {
 export const enableFirewall = (host: string, tool: keyof typeof firewalls): Promise<string> =>
   rig.must(host, firewalls[tool]);
 
-/** All rules of a host, the saved ones too. */
+/** Returns a host's firewall rules, both runtime and persistent. */
 export const rulesOf = (host: string): Promise<string> =>
   rig.must(
     host,
@@ -29,7 +29,10 @@ export const rulesOf = (host: string): Promise<string> =>
     firewall-cmd --zone=public --list-all | sort; firewall-cmd --permanent --zone=public --list-all | sort`,
   );
 
-/** The user `admin` needs a password for sudo-rs. It needs the C library of its Debian, so reboot the host then. */
+/**
+ * Installs sudo-rs and an `admin` user who needs a password. This replaces the C library, so reboot the host
+ * afterwards.
+ */
 export async function giveSudoRs(host: string): Promise<void> {
   const user = `useradd -m -G sudo admin && echo admin:${password} | chpasswd`;
   await rig.must(host, `${user} && cp -r /root/.ssh ~admin/ && chown -R admin ~admin`);
@@ -43,7 +46,7 @@ export async function giveSudoRs(host: string): Promise<void> {
   if (code !== 0) throw new Error(`sudo-rs could not be unpacked: ${stderr.slice(-1_000)}`);
 }
 
-/** `skep` and its ssh reach only port 22. The CA and the clients beside them reach everything. */
+/** Restricts `skep` and its ssh to port 22. The CA and other clients on the laptop are unaffected. */
 export async function allowOnlySsh(): Promise<void> {
   const rule = 'meta skgid 4242 oifname eth0 tcp dport != 22 drop';
   await rig.must(
@@ -54,7 +57,7 @@ export async function allowOnlySsh(): Promise<void> {
   );
 }
 
-/** Types the line at a terminal, and answers sudo and the question of the plan. */
+/** Runs the command in a terminal, and answers the sudo and confirmation prompts. */
 export function atTerminal(notes: Notes, line: string, status = 0): Promise<string> {
   const answer = (question: string, text: string): string =>
     `if [ ! -e ${text} ] && grep -q '${question}' typed; then touch ${text}; sleep 1; echo ${text}; fi`;
@@ -66,7 +69,7 @@ export function atTerminal(notes: Notes, line: string, status = 0): Promise<stri
   return type(notes, `sh ../at-terminal '${line}'`, status);
 }
 
-/** Which TCP ports a client outside reaches, of Skep's own and those that the host listens at or forwards. */
+/** Returns the TCP ports reachable from outside. Checks Skep's ports and those the host listens on or forwards. */
 export async function openPorts(host: string): Promise<string> {
   const listed = await rig.must(
     host,

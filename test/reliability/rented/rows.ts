@@ -39,7 +39,7 @@ async function rent(hosts: readonly string[], line: string): Promise<void> {
   await Promise.all([enableFirewall('h1', 'ufw'), enableFirewall('h2', 'firewalld')]);
 }
 
-/** While the provider blocks that port of the host. */
+/** Runs `work` while the provider blocks this port on the host. */
 async function whileBlocked<T>(host: string, port: string, work: () => Promise<T>): Promise<T> {
   await rig.run(['block', host, port.replace('-', ':')]);
   try {
@@ -58,7 +58,7 @@ async function planNames(notes: Notes, add: string, host: string, port: string):
   notes.holds(`the plan names only ${port} of ${host}`, isNamed, lines.join('; '));
 }
 
-/** @param look throws what it sees instead */
+/** @param look throws with the observed state until the condition holds */
 async function holdsSoon(notes: Notes, what: string, look: () => Promise<void>): Promise<void> {
   const failure = await eventually(what, look).then(() => '', String);
   notes.holds(what, failure === '', failure);
@@ -163,7 +163,7 @@ async function playClosedPorts(notes: Notes): Promise<void> {
   notes.holds('after the uninstall, firewalld has only the rules of its user', left === before[1], left);
 }
 
-/** A rule of the user wins over those of Skep, which only the second try shows. */
+/** A user's rule overrides Skep's, which only the second connectivity check reveals. */
 async function refuseAfterRules(notes: Notes, add: string): Promise<void> {
   await rig.must('h1', 'ufw deny 7402/tcp');
   const said = await atTerminal(notes, add, 4);

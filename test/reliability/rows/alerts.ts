@@ -1,4 +1,4 @@
-/** Row 82: things break, and a mail server and a webhook hear of it. The row prints each mail. */
+/** Row 82: faults trigger alerts to a mail server and a webhook. The row prints each email. */
 
 import { within } from '../../kit/wait.ts';
 import { type Hook, type Receivers, startReceivers, urls } from '../hosts/alert-receivers.ts';
@@ -10,7 +10,7 @@ import type { Row, RowDefinition } from '../row.ts';
 
 const password = 'hunter2-0f-the-row';
 const firstWithinMs = 60_000;
-/** A new leader waits two minutes before it calls anything over. */
+/** A new leader waits two minutes before it resolves any alert. */
 const endWithinMs = 200_000;
 const quickly = '--healthy-for 1s --watch-for 2s --yes';
 const serves = `sh -c 'trap exit TERM; sleep 100000 & wait'`;
@@ -76,7 +76,7 @@ async function quietChanges({ row, receivers }: Scene, web: string): Promise<voi
   row.count('messages about a drain and a good update', receivers.hooks.length - before, 0);
 }
 
-/** Each step returns the wait for its end, so that the next fault need not wait for it. */
+/** Each step returns a function that waits for its alert to resolve, so the next fault can start right away. */
 async function powerCut(scene: Scene): Promise<() => Promise<unknown>> {
   const { row } = scene;
   const host = await row.leader();
@@ -137,7 +137,7 @@ async function lostMajority(scene: Scene): Promise<void> {
   };
   const cutAt = Date.now();
   const starts = await Promise.all(['h2', 'h3'].map((host) => row.cutPower(host)));
-  // So the channels can only come from its disk.
+  // Restart, so that the server has to read the channels from disk.
   await restart();
   await arrives(
     scene,

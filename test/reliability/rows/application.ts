@@ -1,4 +1,4 @@
-/** Row 43: the five services of ../shop run from their Compose file while customers order. */
+/** Row 43: the five services in ../shop run from their Compose file while customers place orders. */
 import { randomBytes } from 'node:crypto';
 import { cpSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -17,7 +17,7 @@ const files = fileURLToPath(new URL('../shop', import.meta.url));
 export const shopServices = { proxy: 1, web: 3, worker: 1, db: 1, redis: 1 };
 
 export class Shop {
-  /** The orders that a customer was told of. */
+  /** The orders that were confirmed to a customer. */
   readonly orders = new Set<string>();
   readonly row: Row;
 
@@ -29,7 +29,7 @@ export class Shop {
     return `${this.row.prefix}_${service}`;
   }
 
-  /** The folder gives the application its name. */
+  /** The application is named after the directory. */
   types(command: string, status = 0): Promise<string> {
     return types(this.row, `cd ${this.row.prefix}; ${command}`, status);
   }
@@ -44,7 +44,7 @@ export class Shop {
       await this.row.untilRunning(this.guidOf(name), count, 120_000, except);
   }
 
-  /** Customers order at the published port of a host, from before the work until after it. */
+  /** Places orders through a host's published port before, during and after `work`. */
   async serves(
     host: string,
     work = async (): Promise<unknown> => undefined,
@@ -63,7 +63,7 @@ export class Shop {
     return await load.stop();
   }
 
-  /** New orders go through, and each order so far is in PostgreSQL and has passed the worker. */
+  /** Checks that new orders succeed, and that every order so far is in PostgreSQL and was processed by the worker. */
   async isWhole(what: string): Promise<void> {
     const before = this.orders.size;
     const { failed } = await this.serves('h1');

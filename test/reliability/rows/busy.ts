@@ -1,4 +1,4 @@
-/** Row 50: hosts that are far too busy are not taken for dead, and every command says how it ended. */
+/** Row 50: heavily overloaded hosts are not mistaken for dead, and every command reports its outcome. */
 import { loadavg } from 'node:os';
 import type { ActualLrp } from '../../../src/model/actual-lrp.ts';
 import { hosts } from '../hosts/cluster.ts';
@@ -9,11 +9,11 @@ import type { Row, RowDefinition } from '../row.ts';
 import { firstUp, Shop, shopServices } from './application.ts';
 
 const loops = 30;
-/** Each order starts several processes. Five a second pile up on such hosts, to a load of over 100. */
+/** Each order starts several processes. At five per second they pile up on these hosts, to a load above 100. */
 const orderEveryMs = 3_000;
 const busyMs = 5 * 60_000;
 
-/** The LRPs that had no ready instance at some revision after a time, by the history of the store. */
+/** Returns the LRPs that had no ready instance at some revision after `from`, according to the store's history. */
 function downSince(row: Row, guids: readonly string[], from: number): string[] {
   const ready = new Map(guids.map((guid) => [guid, new Set<string>()]));
   const down = new Set<string>();
@@ -30,7 +30,7 @@ function downSince(row: Row, guids: readonly string[], from: number): string[] {
   return [...down];
 }
 
-/** Each of them throws unless it ends with 0. */
+/** Each command throws unless it exits with 0. */
 async function operate(shop: Shop, site: string): Promise<void> {
   const { row } = shop;
   const until = Date.now() + busyMs;
@@ -65,7 +65,7 @@ export const busyHosts: RowDefinition = {
     await firstUp(shop);
     await shop.types(`skep run ${site} ${imageOf('nginx')} --pull never -p 80 --check tcp:80`);
     const from = Date.now();
-    // The limit ends the loops when this process is killed.
+    // The timeout stops the loops even if this process is killed.
     const loop = `for _ in $(seq ${loops / hosts.length}); do while :; do :; done & done; wait`;
     for (const host of hosts) await rig('spawn', host, 'busy', 'timeout', '20m', 'sh', '-c', loop);
     try {

@@ -21,7 +21,7 @@ const countsAsLost = (row: Row, guid: string, what: string, from: number) =>
     ({ key, value }) => isActual(guid, key) && key.endsWith('/suspect') && value !== undefined,
   );
 
-/** Detected, asked for, running: of all instances that the host had. */
+/** Measures the time until the loss is detected, and until all the host's instances are rescheduled and running. */
 async function measuresLoss(
   row: Row,
   guid: string,
@@ -78,7 +78,7 @@ export const cellLost: RowDefinition = {
   },
 };
 
-/** Should the machine be so busy that it takes longer than a lease, it is a loss. */
+/** Registered as a possible loss, because on a busy machine the partition can outlast the lease. */
 async function cutFor(row: Row, ms: number): Promise<void> {
   const back = row.lose('h4');
   await rig('partition', 'h4');
@@ -207,7 +207,8 @@ export const massLoss: RowDefinition = {
     let backs = victims.map((host) => row.lose(host));
     await Promise.all(victims.map((host) => rig('partition', host)));
     await row.wait(20_000);
-    // Leases end up to 2 s apart: what the first two had may be replaced before a third tells that it is a storm.
+    // Leases expire up to 2 s apart, so two cells' instances may be replaced before the third loss reveals a mass
+    // outage.
     const paused = row.restarts(from);
     row.count('started elsewhere in 20 s, of those of three cells: then replacement is paused', paused, 6);
     const status = await row.lab.cluster.anyStatus();
@@ -228,7 +229,7 @@ export const massLoss: RowDefinition = {
     await Promise.all(victims.map((host) => rig('partition', host)));
     await row.wait(12_000);
     const confirmedAt = Date.now();
-    // For a minute instead of ten: the next storm of these hosts is none that somebody confirmed.
+    // Confirm for one minute instead of ten, so that it does not cover the next mass outage on these hosts.
     const said = await shell(leader, 'skep brain confirm-loss --for 1m --yes');
     row.holds('skep brain confirm-loss', said.code === 0, said.stderr);
     await row.untilRunning(steady, 15, 60_000, victims);
@@ -240,7 +241,7 @@ export const massLoss: RowDefinition = {
   },
 };
 
-/** Four find place on each host of 21 GB. */
+/** Four instances fit on each 21 GB host. */
 const bigMb = 5_000;
 
 export const lostTwice: RowDefinition = {

@@ -1,6 +1,6 @@
 /**
- * Rows 41 and 42: a database is taken over, moved and restored again and again while it keeps a ledger. One database
- * lies on XFS and one on ext4, and both go through their rounds at the same time.
+ * Rows 41 and 42: a database is repeatedly failed over, moved and restored while it writes a ledger. Two databases run
+ * concurrently, one on XFS and one on ext4.
  */
 import { messageOf } from '../../../src/base/core/errors.ts';
 import { eventually } from '../../kit/wait.ts';
@@ -14,7 +14,7 @@ import { call, type Row, type RowDefinition } from '../row.ts';
 
 interface Database extends Dialect {
   readonly image: string;
-  /** The end of `skep run`. */
+  /** The trailing arguments of `skep run`. */
   readonly options: string;
 }
 
@@ -26,7 +26,7 @@ const mariadb: Database = {
   check: { sql: 'CHECK TABLE ledger EXTENDED;', sound: /^test\.ledger\tcheck\tstatus\tOK$/ },
 };
 
-/** Many checkpoints make both files change all the time. The stop of the container kills the client. */
+/** Frequent checkpoints keep both files changing. Stopping the container kills the client. */
 const sqlite: Database = {
   image: 'sqlite',
   options: '-v data:/data --init -- sleep 1000000',
@@ -54,9 +54,9 @@ interface Lane {
   readonly other: string;
 }
 
-/** What one step has cost. The database has passed its own check. */
+/** The data lost in one step, after the database has passed its integrity check. */
 interface Outcome {
-  /** Missing rows of which nobody was told. */
+  /** Missing rows that the operator was not warned about. */
   readonly untold: number;
   readonly missing: number;
 }
@@ -66,14 +66,14 @@ async function outcomeOf({ ledger }: Lane, from = Infinity): Promise<Outcome> {
   return { untold: outside(missing, { from }).length, missing: missing.length };
 }
 
-/** An old copy with an honest time would be no proof of the one that was asked for. */
+/** Rejects an older copy. Even with an accurate timestamp, it would prove nothing about the requested one. */
 function timeOfCopy(words: string, question: string, askedAt: number): number {
   const at = timeAfter(words, question);
   if (at < askedAt - 1_000) throw new Error(`it offers an older copy: ${question}`);
   return at;
 }
 
-/** The old home is only cut off, so the ledger goes on there until the copy runs. */
+/** The old host is only partitioned, so the ledger keeps writing there until the copy starts. */
 async function takeOver(lane: Lane): Promise<Outcome> {
   const { row, db, volume, home, other } = lane;
   const askedAt = Date.now();
@@ -81,7 +81,7 @@ async function takeOver(lane: Lane): Promise<Outcome> {
   const back = row.lose(home);
   const cutAt = Date.now();
   await rig('partition', home);
-  // Until then the command refuses, because the home does not count as lost.
+  // The command is rejected until the old host is considered lost.
   await row.wait(7_000);
   const question = await decides(row, `skep volume takeover ${volume}`);
   if (!question.includes('may still be running and writing'))
@@ -132,14 +132,14 @@ async function playLane(row: Row, database: Database, type: keyof typeof homes):
       row.say(`${type}, round ${round}: ${JSON.stringify([...outcomes.values()].map((all) => all.at(-1)))}`);
     }
   } catch (error) {
-    // The other lane may go on for minutes.
+    // Report it now, because the other lane may keep running for minutes.
     row.say(`${type} broke off: ${messageOf(error)}`);
     throw error;
   } finally {
     await ledger.stop();
   }
   for (const [name, all] of outcomes) {
-    // A takeover or restore that leaves no row out has not used the copy.
+    // A takeover or restore that loses no rows cannot have used the copy.
     const good = all.filter(({ untold, missing }) => untold === 0 && (name === 'moves' || missing > 0));
     row.count(
       `${type}: ${name} with a sound database and every row that was promised`,

@@ -8,14 +8,14 @@ import { storeOptions } from '../hosts/store-watch.ts';
 import type { Row, RowDefinition } from '../row.ts';
 
 const filler = '/var/filler';
-/** Whole blocks are reserved at once, the rest is written. */
+/** Allocates most of the space with fallocate, and writes the rest. */
 const fill = `: >${filler}; for size in 4096 512 64 8 1; do
   while fallocate -o $(stat -c %s ${filler}) -l "$size"M ${filler} 2>/dev/null; do :; done
 done; dd if=/dev/zero bs=4k oflag=append conv=notrunc of=${filler} 2>/dev/null || true`;
 
 /**
- * Uses up the room that etcd has reserved: over 100 MB, which is too much for the API in a busy cluster. The watches of
- * the row see only the small key, and would take a revision without it for a gap.
+ * Uses up etcd's preallocated space. At over 100 MB, that is too much to write through the API of a busy cluster. The
+ * row's watches see only the small key, and would report a revision without it as a gap.
  */
 async function writeMuch(row: Row, server: string, isOver: () => boolean): Promise<void> {
   const words = [...storeOptions(row.lab.cluster.store, [server]), 'txn'];
@@ -69,7 +69,7 @@ export const diskFull: RowDefinition = {
     await row.timeWhole('space again → recovered', freedAt, 90_000, 30_000);
     await eventually('nothing is wrong any more', async () => {
       const { problemList = [] } = await row.lab.cluster.status(leader);
-      // Crashes, and tasks that the full disk has failed, stay in the list for a while.
+      // Crashes and task failures caused by the full disk stay in the list for a while.
       const left = problemList.filter(({ code }) => code !== 'task.failed' && code !== 'lrp.unhealthy');
       if (left.length > 0) throw new Error(left.map(({ text }) => text).join('; '));
     });
@@ -82,7 +82,7 @@ export const diskFull: RowDefinition = {
 };
 
 const slowMinutes = 10;
-/** As on a spinning disk that others write to. */
+/** Typical of a busy spinning disk. */
 const syncDelayMs = 200;
 
 export const diskSlow: RowDefinition = {

@@ -1,4 +1,4 @@
-/** Row 103: psql and pg_dump on the machine of a user, through `skep forward`, and a dump through `skep cp`. */
+/** Row 103: psql and pg_dump on a user's machine through `skep forward`, and a dump through `skep cp`. */
 import { spawn } from 'node:child_process';
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -14,7 +14,7 @@ import type { Row, RowDefinition } from '../row.ts';
 const home = 'h4';
 const rows = 200_000;
 
-/** The machine of a user with a context. `types` shows a command there, and throws for another exit status. */
+/** A user's machine with a context. `types` runs and logs a command there, and throws on an unexpected exit status. */
 function laptop(row: Row) {
   const directory = mkdtempSync(join(tmpdir(), 'skep-laptop-'));
   const login = { PGHOST: '127.0.0.1', PGPORT: '15432', PGUSER: 'postgres', PGPASSWORD: 'secret' };

@@ -1,4 +1,4 @@
-/** Row 89: `skep why --at` tells of a kill for memory after the containers are gone. The row prints each page. */
+/** Row 89: `skep why --at` explains an out-of-memory kill after the containers are gone. The row prints each report. */
 import { timeWord } from '../../../src/api/timeline/story-command.ts';
 import type { ClusterEvent } from '../../../src/model/event.ts';
 import { eventually } from '../../kit/wait.ts';
@@ -9,7 +9,7 @@ import { must, shell } from '../hosts/rig.ts';
 import type { Row, RowDefinition } from '../row.ts';
 
 const quickly = '--healthy-for 1s --watch-for 2s --yes';
-/** It takes a mebibyte every 1.5 s, until it has CACHE_MB. */
+/** Allocates 1 MiB every 1.5 s, up to CACHE_MB. */
 const fills = `awk "BEGIN { for (s = 1; length(s) < 1048576;) s = s s; while (n < $CACHE_MB) { kept[++n] = n s; print \\"cache has \\" n \\" of $CACHE_MB MB\\"; fflush(); system(\\"sleep 1.5\\") } system(\\"sleep 100000\\") }"`;
 
 async function runs(row: Row, name: string, flags: string, program: string): Promise<string> {

@@ -1,4 +1,4 @@
-/** Row 90: the history of a container that burns CPU and grows until its memory runs out, of its volume, and of a route. */
+/** Row 90: metric history for a container that burns CPU and runs out of memory, for its volume and for a route. */
 import { spawnSync } from 'node:child_process';
 import { Readable } from 'node:stream';
 import { fileURLToPath } from 'node:url';
@@ -14,7 +14,7 @@ const mb = 2 ** 20;
 const route = 'metrics.test';
 const partial = 'test $? -ne 0';
 
-/** Takes 1 MB a second in memory that the kernel cannot free. */
+/** Allocates 1 MB per second that the kernel cannot reclaim. */
 const greedy = `(while :; do :; done) &
 while head -c 1000000 /dev/zero >>/dev/shm/ballast; do sleep 1; done; exit 1`;
 const failing = `mkdir /www/cgi-bin; echo ok >/www/index.html

@@ -1,4 +1,4 @@
-/** Row 70: nginx with `resolver` finds the `db` of its own application on another host, whatever happens to its own. */
+/** Row 70: nginx with `resolver` finds its own application's `db` on another host, despite faults on nginx's host. */
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { eventually } from '../../kit/wait.ts';
@@ -11,7 +11,7 @@ import type { Row, RowDefinition } from '../row.ts';
 const [frontHost, dbHost] = ['h4', 'h5'];
 const ports = [8071, 8072];
 
-/** By the path that asks this way: the name servers, and the name. */
+/** The name servers and the name to resolve, by URL path. */
 const waysOf = (application: string) => ({
   docker: ['127.0.0.11', 'db'],
   listed: ['198.19.0.1 198.19.0.2', 'db'],
@@ -46,7 +46,7 @@ async function up(row: Row, application: string, port: number): Promise<void> {
   await types(row, `cd ${application}; skep up --yes`);
 }
 
-/** Asks when nginx has forgotten its last answers. */
+/** Waits for nginx's DNS cache to expire, then counts the wrong responses. */
 async function wrongAnswers(row: Row, applications: readonly string[]): Promise<number> {
   await row.wait(2_500);
   let wrong = 0;

@@ -1,4 +1,4 @@
-/** Row 71: real containers on a host with a small MTU, of which one forges frames while no agent runs. */
+/** Row 71: real containers on a host with a small MTU. One forges frames while the agent is stopped. */
 import { arp, datagram, frameListeners, type Station, sendFrames } from '../../kit/networking/frames.ts';
 import { webServer } from '../../kit/networking/web-lrps.ts';
 import { startAgent, stopAgent } from '../hosts/cluster.ts';
@@ -11,7 +11,7 @@ const size = 9_000_000;
 
 interface Guest extends Station {
   readonly id: string;
-  /** The beginning of a command with its network and all rights. */
+  /** A command prefix for running in the container's network with full privileges. */
   readonly inside: string;
 }
 

@@ -64,7 +64,7 @@ async function kills(scene: Scene): Promise<void> {
   await isWhole(scene, 'the container is killed');
 
   await signalAgent(first, 'KILL', false);
-  // Long enough for the cell to count as lost.
+  // Long enough for the cell to be considered lost.
   await row.wait(12_000);
   await ledger.grows();
   await startAgent(first);

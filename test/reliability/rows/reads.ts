@@ -1,4 +1,4 @@
-/** Row 30: what servers show as current while they lose each other. */
+/** Row 30: what servers report as current while they are partitioned. */
 
 import { systemClock } from '../../../src/base/node/system-clock.ts';
 import { wsDial } from '../../../src/base/node/ws-socket.ts';
@@ -15,7 +15,7 @@ const maxRounds = 4;
 
 interface Fault {
   readonly name: string;
-  /** A follower that nobody reaches still asks the leader for what it misses, and votes. */
+  /** A follower with inbound traffic blocked can still catch up from the leader, and vote. */
   readonly sparesFollowers?: boolean;
   begin(host: string): Promise<unknown>;
   end(host: string): Promise<unknown>;
@@ -38,7 +38,7 @@ const faults: readonly Fault[] = [
   { name: 'its store stands still', begin: signalEtcd('STOP'), end: signalEtcd('CONT') },
 ];
 
-/** Counts through one server, and reads there what was counted through all. */
+/** Increments a counter through one server, and reads all counters from it. */
 function use(row: Row, server: string, seen: CountedReads): Promise<void>[] {
   let warning = '';
   const reader = createClient({
@@ -117,7 +117,7 @@ export const oldReads: RowDefinition = {
   },
 };
 
-/** As another server tells it. */
+/** Returns the host's health as reported by another server. */
 async function healthOf(row: Row, host: string): Promise<string | undefined> {
   const other = servers.find((server) => server !== host) ?? '';
   const { servers: told } = await row.lab.cluster.status(other, 5_000);

@@ -24,8 +24,9 @@ const publishedPort = 8066;
 const versions = ['--http1.1', '--http2'];
 
 /**
- * `/cgi-bin/work?SECONDS-ID` tells the row that it has arrived, and answers after that time. SIGTERM ends all at once.
- * httpd closes each connection, and must say so. Otherwise a GET may meet one that is closing, and get 502.
+ * `/cgi-bin/work?SECONDS-ID` reports its arrival to the row, and responds after SECONDS. SIGTERM stops everything
+ * immediately. httpd closes each connection, so it must send `Connection: close`; otherwise a GET could reuse a closing
+ * connection and get a 502.
  */
 const program = (ledgerPort: number): string => `mkdir /www/cgi-bin
 cat >/www/cgi-bin/work <<'END'
@@ -39,9 +40,9 @@ trap exit TERM
 httpd -f -p 80 -h /www &
 wait`;
 
-/** Visitors with curl, which repeats a request when a proxy makes it believe that nothing has arrived. */
+/** Clients that use curl, which retries a request if the proxy makes it appear undelivered. */
 class Visitors {
-  /** How often each request has reached an instance. */
+  /** How many times each request has reached an instance. */
   readonly arrivals = new Map<string, number>();
   #count = 0;
   readonly ledger = createServer(({ url = '' }, response) => {
@@ -49,7 +50,7 @@ class Visitors {
     response.end();
   });
 
-  /** Requests of so many seconds, one after the other on one connection. Returns the status of each. */
+  /** Sends requests of these durations sequentially on one connection. Returns the status of each. */
   async send(flags: readonly string[], seconds: readonly number[]): Promise<string[]> {
     const edge = addressOf(servers[this.#count % servers.length] ?? '');
     const urls = seconds.map((one) => `https://${name}/cgi-bin/work?${one}-${this.#count++}`);
@@ -166,7 +167,7 @@ async function play(row: Row, version: RegExp): Promise<void> {
   }
 }
 
-/** It ends a moment after the last route. The next one is the program that is installed then. */
+/** HAProxy exits shortly after the last route is removed. The next start uses whichever binary is installed. */
 const untilNoProxy = () =>
   eventually('HAProxy has ended', () =>
     Promise.all(hosts.map((host) => must(host, 'test ! -e /var/lib/skep/proxy/haproxy.cfg'))),
@@ -177,7 +178,9 @@ const unpacked = join(process.env['SKEP_ENGINES'] ?? '/var/tmp/skep-engines', 'h
 const project = fileURLToPath(new URL('../../..', import.meta.url));
 const execute = promisify(execFile);
 
-/** With the libraries of its own Debian. The master starts itself again by the name that it was called with. */
+/**
+ * Runs HAProxy with the libraries of its Debian release. Preserves argv[0], which the master uses to re-execute itself.
+ */
 const starter = (usr: string): string => `#!/bin/sh
 libraries=$(echo ${usr}/lib/*-linux-gnu)
 exec $libraries/ld-linux-* --library-path $libraries --argv0 "$0" ${usr}/sbin/haproxy "$@"
@@ -185,7 +188,7 @@ exec $libraries/ld-linux-* --library-path $libraries --argv0 "$0" ${usr}/sbin/ha
 
 async function installHaproxy3(): Promise<void> {
   const unpack = join(project, 'test/rig/unpack.sh');
-  // The row runs in the network of the rig, which has no way to Debian's archive.
+  // The row runs in the rig's network, which cannot reach Debian's archive.
   const outside = `--net=/proc/${process.ppid}/ns/net`;
   await execute('nsenter', [outside, unpack, unpacked, 'trixie', 'haproxy'], { timeout: 600_000 });
   for (const host of servers) {
@@ -196,7 +199,7 @@ async function installHaproxy3(): Promise<void> {
   }
 }
 
-/** `npm run test:slow` runs them only with the HAProxy of this machine. */
+/** `npm run test:slow` runs these tests only with this machine's HAProxy. */
 async function contractTests(row: Row): Promise<void> {
   writeFileSync(join(unpacked, 'haproxy'), starter(join(unpacked, 'usr')), { mode: 0o755 });
   const env = { ...process.env, PATH: `${unpacked}:${process.env['PATH']}` };

@@ -1,4 +1,4 @@
-/** Rows 6 and 32: the store is lost on every server and restored on one, with all hosts there and without some. */
+/** Rows 6 and 32: the store is lost on every server and restored on one, with all hosts up and with some down. */
 import { hosts, servers, startAgent, stopAgent } from '../hosts/cluster.ts';
 import { addressOf, must } from '../hosts/rig.ts';
 import { watchStore } from '../hosts/store-watch.ts';
@@ -9,7 +9,7 @@ const file = '/root/run.skep-backup';
 
 const save = (): Promise<string> => must('h1', `rm -f ${file}; skep backup save ${file}`);
 
-/** Returns when it was begun, once h1 leads with so many cells. */
+/** Restores on h1 and waits until it leads with `cells` cells present. Returns the start time. */
 async function restore(row: Row, cells: number): Promise<number> {
   const from = Date.now();
   await must('h1', `skep backup restore ${file} --yes`);
@@ -22,7 +22,7 @@ async function restore(row: Row, cells: number): Promise<number> {
   return from;
 }
 
-/** What the restore prints for the other servers; their agents have ended. */
+/** Follows the rejoin steps that the restore prints. The server's agent must be stopped. */
 export async function joinAgain(server: string, first = 'h1'): Promise<void> {
   await must(server, 'rm -rf /var/lib/skep/etcd.old; mv /var/lib/skep/etcd /var/lib/skep/etcd.old');
   const join = `join: [${addressOf(first)}:7400]`;
@@ -30,7 +30,7 @@ export async function joinAgain(server: string, first = 'h1'): Promise<void> {
   await startAgent(server);
 }
 
-/** Its writes were made in another store, whose revisions are not these. */
+/** Watches the new store, and clears the row's recorded revisions because they belong to the old one. */
 function beginAnew(row: Row): void {
   row.lab.store = watchStore(row.lab.cluster.store, servers, 1);
   for (const write of row.writes) Object.assign(write, { revision: undefined });
@@ -80,7 +80,8 @@ export const restoredWithout: RowDefinition = {
     const unknown = (await row.instances(late)).filter(({ cellId }) => !isOff(cellId)).length;
     const from = Date.now();
     await row.lab.store.stop();
-    // The servers first: they would replace what runs on the hosts that are off, which makes more unknown containers.
+    // Stop the servers first. Otherwise they would replace the instances of the powered-off hosts, creating more
+    // unknown containers.
     for (const server of ['h1', 'h2']) await stopAgent(server);
     const powerOn = await Promise.all(off.map((host) => row.cutPower(host)));
     await restore(row, 1);

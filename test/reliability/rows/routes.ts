@@ -1,4 +1,4 @@
-/** Rows 37 to 39, and 68: visitors ask a route at the public address. The three servers are the edge hosts. */
+/** Rows 37 to 39, and 68: clients request a route at the public address. The three servers are the edge hosts. */
 import type { DesiredLrpInput } from '../../../src/model/desired-lrp.ts';
 import type { ProcessGuid } from '../../../src/model/ids.ts';
 import type { LoadReport } from '../../kit/networking/connection-load.ts';
@@ -13,7 +13,7 @@ import { desire, drain, everydaySteps, playSteps, shown, update } from './servic
 const address = addressOf('h1').replace(/\d+$/, '150');
 const name = 'shop.test';
 
-/** Waits until one host holds the address and so many others can take it. Returns that host. */
+/** Waits until one host holds the address and `standby` others can take over. Returns the holder. */
 const holder = (row: Row, standby = servers.length - 1): Promise<string> =>
   eventually('one host holds the address', async () => {
     const [view] = (await row.lab.cluster.client('h1').call('listAddresses', {}, call())).rows;
@@ -52,7 +52,7 @@ async function leaveEdge(row: Row): Promise<void> {
   row.holds('the address moves, and does not jump back', next !== old && next === (await holder(row)));
 }
 
-/** These hosts have no systemd. The master process starts again by itself, with new workers. */
+/** These hosts have no systemd. On SIGUSR2, the master re-executes itself with new workers. */
 async function reloadProxies(row: Row): Promise<void> {
   for (const host of servers)
     await must(host, 'kill -s USR2 $(pgrep --oldest --full /var/lib/skep/proxy/master[.]sock)');
@@ -137,7 +137,7 @@ export const loginMoves: RowDefinition = {
   hasLoad: false,
   play: (row) =>
     withVisitors(row, { instances: 1 }, async (_web, visitors) => {
-      // A web server lets everybody in at `/`, and nobody at a path that it does not have.
+      // As a login service, a plain web server allows everyone at `/` and denies everyone at a missing path.
       const login = await desire(row, 'login', { instances: 1, ...webServer(81), expose: [{ port: 81 }] }, 1);
       const askAt = (path: string) => must('h1', `skep route set ${name} --forward-auth ${login}${path}`);
       const answers = async (what: string, status: string): Promise<void> => {

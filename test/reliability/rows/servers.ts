@@ -1,4 +1,4 @@
-/** Rows 1 to 4, 19 and 29: the servers and their store lose each other, or their power. */
+/** Rows 1 to 4, 19 and 29: the servers and their store are partitioned or lose power. */
 import { messageOf, SkepError } from '../../../src/base/core/errors.ts';
 import { eventually } from '../../kit/wait.ts';
 import { servers, signalAgent, startAgent } from '../hosts/cluster.ts';
@@ -8,7 +8,7 @@ import { call, type Row, type RowDefinition } from '../row.ts';
 
 const followersOf = (leader: string): string[] => servers.filter((server) => server !== leader);
 
-/** A write is acknowledged and its instance starts. */
+/** Returns the time from `from` until a write is acknowledged and its instance starts. */
 async function nextPlacement(row: Row, name: string, from: number): Promise<number> {
   let guid = '';
   await eventually('a write is acknowledged', async () => {
@@ -68,7 +68,7 @@ export const leaderPaused: RowDefinition = {
       const back = row.lose(leader);
       await signalAgent(leader, 'STOP', etcdToo);
       const change = await row.newLeader(from, leader);
-      // Nobody but the agent can tell that it hangs: its lease of 5 s must run out while its etcd still leads.
+      // If only the agent hangs, its etcd remains the leader, so failover has to wait for the 5 s lease to expire.
       row.time(
         `${etcdToo ? 'both' : 'the agent'} stopped → new leader`,
         change.seenAt - from,
@@ -98,7 +98,7 @@ export const minority: RowDefinition = {
     const leader = await row.leader();
     const had = (await row.instances(steady)).filter(({ cellId }) => cellId === leader).length;
     const from = Date.now();
-    // The cell on that host reaches only its own server, which has nobody to tell: it counts as lost.
+    // The cell on that host can reach only its own isolated server, so it is considered lost.
     const back = row.lose(leader);
     await Promise.all(followersOf(leader).map((other) => rig('partition', leader, other)));
     const isMarked = row.took('the minority says that it may be old', from, 30_000, async () => {
@@ -120,7 +120,7 @@ export const minority: RowDefinition = {
   },
 };
 
-/** A write through this server is refused as Unavailable, in words, and soon. */
+/** Checks that this server promptly rejects a write as Unavailable. */
 async function refusesWrites(row: Row, server: string): Promise<void> {
   const askedAt = Date.now();
   const guid = `${row.prefix}-refused-${askedAt % 1e6}`;
@@ -198,7 +198,7 @@ export const serverFlaps: RowDefinition = {
     const second = Date.now();
     const now = await row.leader();
     for (let turn = 0; turn < 5; turn++) {
-      // Should the machine be so busy that this takes seconds, it is a loss of the cell there.
+      // On a busy machine the partition can last seconds, in which case the cell is lost.
       const back = row.lose(now);
       await Promise.all(followersOf(now).map((other) => rig('partition', now, other)));
       await row.wait(150);

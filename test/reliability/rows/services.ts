@@ -1,6 +1,6 @@
 /**
- * Rows 35 and 36: clients open a new connection for each request, by name from a container on every host and to the
- * published port from outside, while the cluster moves, restarts or loses what serves them.
+ * Rows 35 and 36: clients open a new connection per request while the instances are moved, restarted or lost. They
+ * connect by name from containers, and to the published port from outside.
  */
 import type { DesiredLrpInput } from '../../../src/model/desired-lrp.ts';
 import type { CellId, ProcessGuid } from '../../../src/model/ids.ts';
@@ -39,7 +39,7 @@ async function serve(row: Row, instances: number): Promise<Service> {
   return { visitor, web: await desire(row, 'web', { instances, ...webServer(80), service }, instances) };
 }
 
-/** Its containers are lost in each row, so no client is there. */
+/** Both rows take down this host's containers, so it runs no client. */
 const victim = 'h5';
 
 /** @param from the hosts whose published ports are used */
@@ -78,7 +78,7 @@ async function killLeader(row: Row): Promise<void> {
   await row.lab.cluster.whole();
 }
 
-/** One name server after the other, on all hosts at once. */
+/** Kills each name server in turn, on all hosts at once. */
 async function killNameServers(row: Row): Promise<void> {
   for (const turn of [1, 2]) {
     const pidFile = `/var/lib/skep/network/dns/${turn}.pid`;
@@ -92,7 +92,7 @@ export async function drain(row: Row, web: ProcessGuid, host: string): Promise<v
   const client = row.lab.cluster.client('h1');
   const onVictim = async (): Promise<number> =>
     (await row.instances(web)).filter(({ cellId }) => cellId === id).length;
-  // One on every host.
+  // One instance on every host.
   await row.scales(web, hosts.length);
   await row.untilRunning(web, hosts.length, 60_000);
   if ((await onVictim()) === 0) throw new Error(`nothing of ${web} runs on ${id}`);
@@ -152,7 +152,7 @@ export const servicesMove: RowDefinition = {
     'Services are scaled, updated and drained while agents, Docker and DNS servers restart and the leader is killed',
   outcome: 'No new connection fails, by service name or published port',
   headline: /requests, failed/,
-  // The drain would replace the instances of others too.
+  // The drain would also replace the background load's instances.
   hasLoad: false,
   async play(row) {
     const service = await serve(row, 2);

@@ -1,4 +1,4 @@
-/** Row 0, the first proof: the manual's commands, typed as they stand, make a cluster that is encrypted everywhere. */
+/** Row 0: the manual's commands, run verbatim, create a cluster that is encrypted throughout. */
 
 import { run } from '../../kit/e2e-cluster.ts';
 import { eventually } from '../../kit/wait.ts';
@@ -36,7 +36,7 @@ async function checkStatus(notes: Notes): Promise<void> {
   notes.holds('skep status: no problems', status.problems.length === 0, status.problems.join('; '));
 }
 
-/** Except for sshd, every port that another host can reach speaks TLS 1.3 with a certificate of the cluster, and nothing else. */
+/** Checks that every externally reachable port except sshd accepts only TLS 1.3, with a cluster certificate. */
 async function checkPorts(notes: Notes): Promise<void> {
   const plain: string[] = [];
   const unsafe: string[] = [];

@@ -1,4 +1,7 @@
-/** Row 92: Compose files with `network_mode: "service:…"` run unchanged: nginx before a program, and the shape of a VPN. */
+/**
+ * Row 92: Compose files with `network_mode: "service:…"` run unchanged: nginx in front of an app, and a VPN-style
+ * setup.
+ */
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { testImage } from '../../kit/e2e-cluster.ts';
@@ -13,7 +16,7 @@ import { playSteps } from './services.ts';
 const port = 8092;
 const vpnHost = 'h4';
 
-/** The program listens only on the loopback address, so each answer has passed the proxy. */
+/** The app listens only on loopback, so every response must have passed through the proxy. */
 const serve = (address: string, text: string): string =>
   JSON.stringify([
     'sh',
@@ -81,7 +84,9 @@ function writer(row: Row, application: string, services: readonly string[]) {
 const answerAt = async (at: number): Promise<string> =>
   (await shell('client', `curl -si -m 10 http://${addressOf('h2')}:${at}/`)).stdout;
 
-/** Waits for the new agent. The presence of the old one lasts some seconds, so the cluster seems whole at once. */
+/**
+ * Waits for the new agent's boot ID. The old presence lasts a few seconds, so the cluster would look healthy too early.
+ */
 async function restartAgent(row: Row, host: string, meanwhile = 'true'): Promise<void> {
   const bootId = async (): Promise<string> => {
     const cell = await row.lab.cluster.client('h1').call('getCell', { params: { id: host } }, call());

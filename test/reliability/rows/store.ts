@@ -1,4 +1,4 @@
-/** Rows 5, 7, 20, 21, 25 and 27: what is done to the store, to its members, its readers and the program. */
+/** Rows 5, 7, 20, 21, 25 and 27: faults in the store, its members and its readers, and a Skep upgrade. */
 
 import { request } from 'node:https';
 import type { Socket as TcpSocket } from 'node:net';
@@ -21,7 +21,7 @@ const etcdctl = async (row: Row, ...words: readonly string[]): Promise<string> =
   return said.stdout;
 };
 
-/** Container id and start of all that a row runs: what a restart would change. */
+/** Returns the index and container ID of each running instance, to detect restarts. */
 export async function running(row: Row, guid: string): Promise<string[]> {
   const containers = await row.lab.engines.running();
   return containers.flatMap((one) => (one.guid === guid ? [`${one.index} ${one.containerId}`] : [])).sort();
@@ -73,7 +73,7 @@ export const compacted: RowDefinition = {
 
 const slowReaders = 20;
 
-/** A client that asks for everything and reads nothing of it. */
+/** Opens a watch and never reads from it. */
 function deafWatch(row: Row, server: string, kind: string): Promise<TcpSocket> {
   const headers = {
     connection: 'Upgrade',
@@ -126,7 +126,7 @@ export const slowConsumers: RowDefinition = {
     const times: number[] = [];
     for (let turn = 0; turn < 150; turn += 1) {
       const from = Date.now();
-      // Large records, so that what is not read soon exceeds what the kernel holds.
+      // Use large records, so that unread data soon overflows the kernel's buffers.
       await Promise.all(
         noise.map((guid) => {
           const update = { params: { guid }, body: { annotation: `${annotation}${turn}` } };
@@ -209,7 +209,7 @@ export const memberReplaced: RowDefinition = {
     const refused = await shell(leader, `skep server remove ${third} --yes`);
     row.holds('removing a living one of the two is refused', refused.code !== 0, refused.stdout);
     row.say(refused.stderr.trim().split('\n')[0] ?? '');
-    // Else it would make a server of another host, which is tried elsewhere.
+    // Otherwise another host would be promoted to server, which is tested elsewhere.
     await must(leader, 'skep server auto off --yes');
     await must(leader, `skep server remove ${gone} --yes`);
     const status = await row.lab.cluster.anyStatus();
@@ -225,7 +225,7 @@ export const memberReplaced: RowDefinition = {
     await row.took('it is back as a cell', startedAt, 60_000, async () => {
       if ((await row.lab.cluster.status(leader)).cells.present < hosts.length) throw new Error('it is not');
     });
-    // Ended before it has heard of its removal, it joins by itself: its own file still says server.
+    // If it was stopped before learning of its removal, it is still configured as a server and rejoins automatically.
     const added = await shell(leader, `skep server add ${gone} --yes`);
     const isAdded = added.code === 0 || /is already a server/.test(added.stderr);
     row.holds('it is made a server again', isAdded, added.stderr);
@@ -243,7 +243,7 @@ export const upgraded: RowDefinition = {
   fault: 'All five hosts are upgraded, then rolled back',
   outcome: 'No container restarts',
   headline: /one by one/,
-  // The load begins after the build, which is no part of the upgrade.
+  // The load starts after the build, which is not part of the upgrade.
   hasLoad: false,
   async play(row) {
     const file = await packNextVersion(row);
@@ -269,7 +269,7 @@ export const upgraded: RowDefinition = {
   },
 };
 
-/** etcd's own switch for a quota that is used up: raising the alarm by hand is the same as filling 8 GB. */
+/** Raises etcd's NOSPACE alarm directly, which has the same effect as filling the 8 GB quota. */
 async function raiseNoSpace(row: Row, server: string): Promise<void> {
   const { ca, pair } = row.lab.cluster.store;
   const files = ['--cacert', ca, '--cert', pair, '--key', pair];
@@ -319,7 +319,7 @@ export const outOfSpace: RowDefinition = {
     );
     row.time('alarm off → writes are acknowledged', accepted, 5_000);
     await row.untilRunning(steady, 11, 30_000);
-    // The one that was killed is the one start that is due.
+    // Only the killed container should restart.
     row.count('restarts of running containers', row.restarts(from), 1);
   },
 };

@@ -13,7 +13,7 @@ import type { Row, RowDefinition } from '../row.ts';
 
 const host = 'h4';
 const patienceMs = 120_000;
-/** Its last line is one more number, so that a missing end shows too. */
+/** Ends with a final numbered line, so that a missing tail is detected too. */
 const script =
   'trap "stop=1" TERM; i=0; until [ "$stop" ]; do seq $((i+1)) $((i+5000)); i=$((i+5000)); done; echo $((i+1)) end';
 
@@ -34,7 +34,7 @@ async function count(directory: string, key: string, tally: Tally): Promise<void
     for (const entry of parseEntries(block.text().toString())) {
       if (entry.kind !== 'line') {
         tally.gaps += 1;
-        // Nobody knows at which line the engine restarted, so that gap has only its period.
+        // The line at which the engine restarted is unknown, so this gap has only a time range.
         if (entry.kind === 'gap' && entry.reason === 'engine') restarts.push(entry);
         else isMarked = true;
         continue;
@@ -52,7 +52,7 @@ async function count(directory: string, key: string, tally: Tally): Promise<void
   if (!hasEnd) tally.unended += 1;
 }
 
-/** The keys of the logs of an LRP, when all of them have ended. */
+/** Returns the keys of an LRP's logs. Throws unless all have ended. */
 async function endedLogs(directory: string, guid: string): Promise<string[]> {
   const keys: string[] = [];
   for (const key of readdirSync(directory)) {

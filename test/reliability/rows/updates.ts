@@ -1,4 +1,4 @@
-/** Rows 33 and 34: instances are replaced while clients ask them, and new definitions fail in every way. */
+/** Rows 33 and 34: instances are replaced under load, and new definitions fail in various ways. */
 import type { DesiredLrpInput, UpdatedFields } from '../../../src/model/desired-lrp.ts';
 import type { CellId, ProcessGuid } from '../../../src/model/ids.ts';
 import { type HttpLoad, readyOf, startHttpLoad } from '../../kit/routes/http-load.ts';
@@ -8,7 +8,7 @@ import { must } from '../hosts/rig.ts';
 import { call, type Row, type RowDefinition } from '../row.ts';
 
 const count = 6;
-/** Somebody who deploys several times a day waits about so long. */
+/** Realistic timings for a team that deploys several times a day. */
 const policy = { steadyMs: 1_000, watchMs: 25_000, timeoutMs: 60_000 } as const;
 
 const httpd = (guid: string): DesiredLrpInput => ({
@@ -40,7 +40,7 @@ async function serve(row: Row, name: string): Promise<Service> {
 
 /**
  * Waits until the update or restart has ended and each index has one container.
- * @returns why it went back
+ * @returns the reason for a rollback, if any
  */
 async function settled(row: Row, { guid }: Service, withinMs: number): Promise<string | undefined> {
   let problem: string | undefined;
@@ -79,7 +79,7 @@ export const replaced: RowDefinition = {
   fault: 'An update, rollback, restart and drain under load',
   outcome: 'No request fails, and the number of ready instances never drops',
   headline: /failed requests/,
-  // The drain would replace the instances of others too.
+  // The drain would also replace the background load's instances.
   hasLoad: false,
   async play(row) {
     const service = await serve(row, 'web');
@@ -101,7 +101,7 @@ export const replaced: RowDefinition = {
   },
 };
 
-/** An image whose program is for another kind of processor: the first bytes of such a file. */
+/** An image whose executable is just an ELF header for another CPU architecture. */
 const foreign = 'skep-test/foreign:1';
 const makeForeign = `d=$(mktemp -d) && printf '\\177ELF\\002\\001\\001\\000\\000\\000\\000\\000\\000\\000\\000\\000\\002\\000\\267\\000' >$d/run &&
   head -c 4096 /dev/zero >>$d/run && chmod 755 $d/run && tar -C $d -c run | docker import - ${foreign} && rm -r $d`;
@@ -151,7 +151,7 @@ export const badUpdates: RowDefinition = {
     }
     await service.load.stop();
     const { asked, failed, least } = service.load;
-    // One that is ready and then crashes fails its own requests. No other one may.
+    // A new instance that crashes after becoming ready fails its own requests. Old instances must not fail any.
     const others = failed.filter((text) => text.includes('of definition 1 '));
     row.say(`${asked} requests; ${others.slice(0, 5).join('; ')}`);
     row.count('failed requests to the old definition', others.length, 0);

@@ -11,13 +11,13 @@ const file = join(checkout, manualPage);
 
 export const recordedResults = (): Results => readResults(readFileSync(file, 'utf8'));
 
-/** Reads the page anew, because a run on another rig may have written it. */
+/** Rereads the page first, because a run on another rig may have changed it. */
 export function record(results: Results): void {
   const page = readFileSync(file, 'utf8');
   writeFileSync(file, withTable(page, rows, new Map([...readResults(page), ...results])));
 }
 
-/** Undefined when the files are not those of a commit. The page of results itself does not count. */
+/** Returns undefined if there are uncommitted changes, other than to the results page. */
 export function currentCommit(): string | undefined {
   const git = (...words: string[]) =>
     spawnSync('git', words, { cwd: checkout, encoding: 'utf8', timeout: 60_000 });

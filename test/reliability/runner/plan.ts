@@ -1,8 +1,8 @@
-/** Which rows run, which of them together, and what they need. Pure. */
+/** Pure functions that select and batch rows, and list the packages they need. */
 import type { ListedRow } from '../definition.ts';
 import type { Results } from './table.ts';
 
-/** By name or number, in the order of the list. No word means all rows. */
+/** Selects rows by name or number, in list order. No arguments selects all rows. */
 export function selectRows(rows: readonly ListedRow[], words: readonly string[]): ListedRow[] {
   const fits = ({ id, name }: ListedRow, word: string): boolean => word === name || word === String(id);
   const unknown = words.filter((word) => !rows.some((row) => fits(row, word)));

@@ -1,4 +1,4 @@
-/** From what a row has measured to what the manual and the report say of it. Pure. */
+/** Pure functions that format a row's measurements for the manual and the report. */
 import type { RowDescription } from '../definition.ts';
 import type { Measurement } from '../notes.ts';
 
@@ -6,7 +6,7 @@ export interface Played {
   readonly id: number;
   readonly seconds: number;
   readonly measurements: readonly Measurement[];
-  /** Why it broke off. */
+  /** The error that aborted the row. */
   readonly failure: string | undefined;
 }
 
@@ -27,7 +27,7 @@ export function summarize({ headline }: RowDescription, { measurements, failure 
   if (failure !== undefined) return failed('the row broke off');
   if (measurements.length === 0) return failed('the row checked nothing');
   if (headline === undefined) return { result: `all ${measurements.length} checks pass`, budget: 'all' };
-  // Of equal ones the last, because its totals cover the whole row.
+  // On a tie, pick the last, because its totals cover the whole row.
   const [worst] = measurements
     .filter(({ what }) => headline.test(what))
     .reverse()

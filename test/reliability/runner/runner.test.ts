@@ -10,25 +10,25 @@ const page = readFileSync(new URL('../../../docs/internals/test-results.md', imp
 const pick = (words: string) => selectRows(rows, words.split(' '));
 const ids = (list: readonly { id: number }[]): number[] => list.map(({ id }) => id);
 
-describe('the plan', () => {
-  test('each name and each number means one row', () => {
+describe('row selection', () => {
+  test('each name and number identifies exactly one row', () => {
     for (const row of rows) {
       expect(row.name).toMatch(/^[a-z][a-z\d-]+$/);
       expect(pick(`${row.name} ${row.id}`)).toEqual([row]);
     }
   });
 
-  test('no word means all rows, and an unknown one is refused', () => {
+  test('selects all rows by default and rejects unknown names', () => {
     expect(selectRows(rows, [])).toEqual(rows);
     expect(() => pick('1 999 leader')).toThrow(/no row 999, leader\..*--list/);
   });
 
-  test('only rows of one shared testbed run together', () => {
+  test('batches only rows that share a testbed', () => {
     expect(ids(nextBatch(pick('6 2 1 104')))).toEqual([1, 2]);
     expect(ids(nextBatch(pick('101 102')))).toEqual([101]);
   });
 
-  test('a run continues with the rows that have no result of its commit, and repeats no failure', () => {
+  test('resumes with the rows that have no result for this commit, without repeating failures', () => {
     const results = new Map([
       [1, { result: '1 s', budget: '', commit: 'new' }],
       [2, { result: '1 s', budget: '', commit: 'old' }],
@@ -37,7 +37,7 @@ describe('the plan', () => {
     expect(ids(withoutResult(pick('1 2 3 4'), results, 'new'))).toEqual([2, 4]);
   });
 
-  test('packages are those of the chosen rows and their testbeds', () => {
+  test('requires only the packages of the selected rows and their testbeds', () => {
     expect(neededPackages(pick('44 104'))).toEqual(
       expect.arrayContaining(['etcd-client', 'strace', 'tcpdump']),
     );
@@ -57,21 +57,21 @@ describe('a result', () => {
     return { id: 1, seconds: 1, measurements: notes.measurements, failure: undefined };
   }
 
-  test('is the headline that is nearest to its budget, or else the number of checks', () => {
+  test('shows the headline measurement closest to its budget, or else the number of checks', () => {
     const summary = summarize({ ...row, headline: /start$/ }, played());
     expect(summary).toEqual({ result: 'second start: 2.0 s', budget: '≤ 3 s' });
     expect(hasPassed(summary)).toBe(true);
     expect(summarize(row, played()).result).toBe('all 4 checks pass');
   });
 
-  test('names a failed check in place of the headline. Only the report has its details', () => {
+  test('shows a failed check instead of the headline, with details only in the report', () => {
     expect(summarize({ ...row, headline: /start$/ }, played(false)).result).toBe(
       '**failed**: a \\| b is whole: no',
     );
     expect(report(row, played(false))).toContain('/some/path');
   });
 
-  test('fails when the row broke off, checked nothing, or lacks its headline', () => {
+  test('fails if the row aborted, checked nothing or has no headline measurement', () => {
     expect(hasPassed(summarize(row, { ...played(), failure: 'no host' }))).toBe(false);
     expect(hasPassed(summarize(row, { ...played(), measurements: [] }))).toBe(false);
     expect(hasPassed(summarize({ ...row, headline: /other/ }, played()))).toBe(false);
@@ -79,11 +79,11 @@ describe('a result', () => {
 });
 
 describe('the table', () => {
-  test('of the manual fits the list. If not: npm run reliability -- --table', () => {
+  test('in the manual matches the row list (fix with npm run reliability -- --table)', () => {
     expect(page).toBe(withTable(page, rows, readResults(page)));
   });
 
-  test('gives back what was written, and nothing for a row without a result', () => {
+  test('round-trips results and omits rows without a result', () => {
     const results = new Map([[2, { result: 'a \\| b: 1', budget: '0', commit: '0123abcd' }]]);
     expect(readResults(withTable(page, rows, results))).toEqual(results);
   });
@@ -96,7 +96,7 @@ describe('the table', () => {
     }
   });
 
-  test('must be there', () => {
+  test('is required in the page', () => {
     expect(() => readResults('# Reliability\n')).toThrow('no table');
   });
 });

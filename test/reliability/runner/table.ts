@@ -1,4 +1,7 @@
-/** The table of docs/internals/test-results.md. It is the only store of results, so an interrupted run continues from it. Pure. */
+/**
+ * Pure functions for the table in docs/internals/test-results.md. It is the only record of results, so an interrupted
+ * run resumes from it.
+ */
 import type { RowDescription } from '../definition.ts';
 import type { Summary } from './result.ts';
 
@@ -6,7 +9,7 @@ export interface Recorded extends Summary {
   readonly commit: string;
 }
 
-/** By the number of the row. */
+/** Keyed by row number. */
 export type Results = ReadonlyMap<number, Recorded>;
 
 const head =

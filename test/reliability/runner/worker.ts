@@ -1,4 +1,4 @@
-/** `worker.ts SEED ROW…`: plays rows where their testbed has put it. Each result is a line of JSON on standard output. */
+/** `worker.ts SEED ROW…` runs rows inside their testbed, and prints each result as a JSON line on stdout. */
 import { messageOf } from '../../../src/base/core/errors.ts';
 import { usualRig } from '../hosts/rig.ts';
 import { rows } from '../list.ts';
@@ -29,5 +29,5 @@ for (const row of selectRows(rows, names)) {
   // The hosts may be in any state now, so the next row gets new ones.
   if (failure !== undefined) break;
 }
-// Watchers, and the clients of a row that broke off, would keep this process. The runner ends its group.
+// Watchers and an aborted row's clients would keep this process alive. The runner kills the process group.
 process.exit(0);

@@ -1,4 +1,4 @@
-/** Row 88: two real rsyslogs, over TCP and TLS, get every line across their restarts. All runs on loopback. */
+/** Row 88: two real rsyslog servers on loopback, one TCP and one TLS, receive every line despite restarts. */
 
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -24,7 +24,7 @@ export const sinksRow: Playable = {
   play: playSinks,
 };
 
-/** Its last line says how many it has written. */
+/** Prints numbered lines, and ends with the total. */
 const counts = `h=$(head -c 8 /proc/sys/kernel/random/uuid); i=0; trap 'stop=1' TERM
 while [ -z "$stop" ]; do i=$((i+1)); echo "$h line $i"; [ $((i % 200)) = 0 ] && sleep 1; done; echo "$h end $i"`;
 const containers = 4;

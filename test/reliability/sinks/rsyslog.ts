@@ -50,7 +50,7 @@ export class Rsyslog {
     });
   }
 
-  /** Its kernel still accepts connections and data. */
+  /** Suspends rsyslog. The kernel still accepts connections and data. */
   freeze(): void {
     this.#process?.kill('SIGSTOP');
   }

@@ -1,4 +1,4 @@
-/** Clients who ask the hosts in turn, each time on a new connection, and never try again. */
+/** Clients that send requests to each host in turn, on a new connection each time and without retries. */
 import { get } from 'node:http';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { eventually } from '../../kit/wait.ts';
@@ -23,7 +23,7 @@ interface Visit {
 const names = Object.keys(sites) as Site[];
 
 export class Clients {
-  /** The numbers that the shop has confirmed. */
+  /** The order numbers that the shop has confirmed. */
   readonly orders: number[] = [];
   /** Failed requests to sites that should have had none. */
   readonly faults: string[] = [];
@@ -33,7 +33,7 @@ export class Clients {
   #isOver = false;
   readonly #loops = names.map((site) => this.#visit(site));
 
-  /** A request that hangs holds up no other. */
+  /** Requests run concurrently, so one that hangs does not delay the others. */
   async #visit(site: Site): Promise<void> {
     for (let id = Date.now() % 1e9; !this.#isOver; id++) {
       const asking: Promise<unknown> = this.#ask(site, id).then(() => this.#open.delete(asking));
@@ -59,7 +59,7 @@ export class Clients {
     if (site === 'orders' && fault === undefined) this.orders.push(id);
   }
 
-  /** Waits until all sites answer on every host, and ends a row of the table. */
+  /** Waits until all sites respond on every host, and adds a row to the results table. */
   async report(step: string, ...mayFail: readonly Site[]): Promise<void> {
     const since = Date.now();
     const of = (site: Site): Visit[] =>

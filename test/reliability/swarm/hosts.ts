@@ -1,4 +1,4 @@
-/** Three hosts with a Swarm that runs the stacks of this folder, and with Skep beside it. h2 and h3 are workers. */
+/** Three hosts with a Swarm that runs the stacks in this directory, alongside Skep. h2 and h3 are workers. */
 import { execFileSync } from 'node:child_process';
 import { cpSync } from 'node:fs';
 import { join } from 'node:path';
@@ -10,14 +10,14 @@ import { eventually } from '../../kit/wait.ts';
 const checkout = join(import.meta.dirname, '../../..');
 const built = join(checkout, 'node_modules/.cache/leave-swarm');
 export const hosts = ['h1', 'h2', 'h3'];
-// Swarm refuses live-restore.
+// Swarm is incompatible with live-restore.
 export const rig = rigOf({ name: 'swarm', env: { RIG_LIVE_RESTORE: 'false', RIG_SHARE: built } });
 
 export async function makeHosts(): Promise<void> {
   await buildProgram(built);
   await rig.attempt(['down']);
   await rig.run(['up', String(hosts.length)]);
-  // All hosts together have the weight of one process unless told, and a busy machine would starve them.
+  // By default all hosts share the CPU weight of one process, so a busy machine would starve them.
   await rig.run(['weigh', String(hosts.length * 4)]);
   for (const name of ['postgres', 'nginx']) {
     const file = execFileSync('sh', [join(checkout, 'scripts/debian-image.sh'), name], { encoding: 'utf8' });
@@ -34,7 +34,7 @@ export async function makeHosts(): Promise<void> {
   );
   for (const stack of ['proxy', 'shop', 'extra'])
     await rig.must('h1', `docker stack deploy --resolve-image never -c stacks/${stack}.yml ${stack}`);
-  // What Swarm leaves behind when a task has once run on another node.
+  // Swarm leaves such a volume behind on a node where the task once ran.
   await rig.must('h3', 'docker volume create shop_data');
   const program = [process.execPath, join(built, 'skep.mjs')];
   await foundCluster({ rig, hosts, servers: 1, program });
@@ -46,6 +46,6 @@ export async function makeHosts(): Promise<void> {
   await eventually('the old database answers', () => sql('create table orders (id int primary key)'));
 }
 
-/** In the container that runs the database now, whoever has started it. */
+/** Runs SQL in the current database container, whether Swarm or Skep started it. */
 export const sql = (text: string): Promise<string> =>
   rig.must('h2', `docker exec $(docker ps -q --filter volume=shop_data) psql -U postgres -Atc '${text}'`);

@@ -1,7 +1,7 @@
 /**
- * `npm run leave-swarm`: moves a Swarm on three real hosts to Skep by the commands of docs/start/from-swarm.md, under
- * load, goes back, and moves again. It is no row of `npm run reliability`, because Swarm refuses live-restore.
- * With `--keep` the hosts stay.
+ * `npm run leave-swarm` follows docs/start/from-swarm.md to migrate a three-host Swarm to Skep under load, rolls back,
+ * and migrates again. It is separate from `npm run reliability` because Swarm is incompatible with live-restore.
+ * `--keep` keeps the hosts.
  */
 import assert from 'node:assert/strict';
 import { spawnSync } from 'node:child_process';
@@ -9,7 +9,7 @@ import { eventually } from '../../kit/wait.ts';
 import { Clients } from './clients.ts';
 import { hosts, makeHosts, rig, sql } from './hosts.ts';
 
-/** Types a command on the manager, and shows it with what it prints. */
+/** Runs a command on the manager and prints it with its output. */
 async function type(command: string, status = 0): Promise<string> {
   const { code, stdout } = await rig.shell('h1', `{ ${command}; } 2>&1`, 900_000);
   process.stdout.write(`h1# ${command}\n${stdout}\n`);
@@ -33,7 +33,7 @@ async function moveShop(clients: Clients): Promise<void> {
   await type('skep import swarm --yes');
   await type('! grep -r w0rd *.yml *.configs /var/log/agent.log && skep audit | grep secret.imported');
   await type('skep route front --yes');
-  // Only the server is an edge host so far, and the old proxy has all three.
+  // So far only the server is an edge host, while the old proxy serves on all three.
   await type('skep up -f shop.yml --take-over --yes 2>&1 | grep -A1 "does not serve routes"');
   await type('skep route edge h1 h2 h3');
   await clients.report('skep route front');
@@ -44,7 +44,7 @@ async function moveShop(clients: Clients): Promise<void> {
   await goBack(output);
   await runs('shop', 7);
   await clients.report('going back', 'orders');
-  // The line is lost just after the old database was told to stop.
+  // The terminal hangs up just after the old database is told to stop.
   await type(
     'skep up -f shop.yml --take-over --yes >log 2>&1 & until grep -q "Stopping the old" log || ! kill -0 $!; do sleep 0.1; done; kill -HUP $!; wait $!; cat log',
   );

@@ -1,4 +1,7 @@
-/** Row 120: a cell of a mesh returns after a long absence, and `skep host add` mends a revoked cell and a context. */
+/**
+ * Row 120: a cell rejoins a mesh after a long outage, and `skep host add` repairs a revoked cell and an expired
+ * context.
+ */
 
 import { writeFileSync } from 'node:fs';
 import { testImage } from '../../kit/e2e-cluster.ts';
@@ -43,7 +46,7 @@ async function hasData(notes: Notes, when: string): Promise<void> {
   notes.holds(`${when}, the volume has its data`, read.trim() === word, read);
 }
 
-/** The new key of h1 breaks the tunnel, so h2 must ask outside of it. */
+/** h1's new key breaks the tunnel, so h2 must reconnect from outside the mesh. */
 async function returnByItself(notes: Notes): Promise<void> {
   await rig.must('h2', 'systemctl stop skep');
   const code = `import { signedInPast } from '${checkout}/test/kit/past-certificates.ts';

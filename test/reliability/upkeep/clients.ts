@@ -1,6 +1,6 @@
 /**
- * Asks a route over HTTPS until SIGTERM, and never tries again. Half of the clients keep their connection.
- * Arguments: the name and the address. It prints each failure, and at the end the number of requests.
+ * Requests a route over HTTPS until SIGTERM, without retries. Half of the clients use keep-alive. Takes the hostname
+ * and address as arguments. Prints each failure, and finally the request count.
  */
 import { Agent, get } from 'node:https';
 import { setTimeout as sleep } from 'node:timers/promises';

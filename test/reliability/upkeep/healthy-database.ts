@@ -125,7 +125,7 @@ async function killedInPause(notes: Notes): Promise<void> {
     `skep volume backup data --to /var/backups/skep/data --schedule never --pause-limit 1m ${commands}`,
     host,
   );
-  // The stopped agent holds the pause, so the kill cannot come too late.
+  // Suspending the agent keeps the container paused, so the kill cannot come too late.
   const { output } = await attempt(
     notes,
     `agent=$(systemctl show -P MainPID skep); timeout 120 skep volume backup data >/dev/null 2>&1 &
@@ -149,7 +149,7 @@ async function killedInPause(notes: Notes): Promise<void> {
   notes.holds('the same container has its rows', (await container()) === id && (await hasRows('db')));
 }
 
-/** As while a release is being built: its list of manifests lacks this CPU so far. */
+/** Publishes a manifest list without this CPU, as happens while a release is still being built. */
 async function publishForAnotherCpu(tag: string): Promise<void> {
   const [one, list] = ['v2', 'list.v2'].map(
     (kind) => `application/vnd.docker.distribution.manifest.${kind}+json`,

@@ -1,4 +1,7 @@
-/** Row 112: the last release, built from its commit, runs an application. This checkout upgrades it, and goes back. */
+/**
+ * Row 112: the last release, built from its commit, runs an application. It is upgraded to this checkout and then
+ * rolled back.
+ */
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';

@@ -1,4 +1,7 @@
-/** Rows 110 and 111: the two emergency procedures of docs/guides/disaster-recovery.md, on hosts of `skep host add`. */
+/**
+ * Rows 110 and 111: the two emergency procedures in docs/guides/disaster-recovery.md, on hosts set up with `skep host
+ * add`.
+ */
 import { testImage } from '../../kit/e2e-cluster.ts';
 import { eventually } from '../../kit/wait.ts';
 import type { Playable } from '../definition.ts';
@@ -27,7 +30,7 @@ export const recovered: Playable = {
     await attempt(notes, 'skep status', last);
     const from = Date.now();
     await type(notes, 'systemctl stop skep', last);
-    // etcd has 10 s to end, and systemd kills the agent after 60 s.
+    // etcd gets 10 s to stop, and systemd kills the agent after 60 s.
     notes.time('the agent stops without a majority', Date.now() - from, 25_000);
     await type(notes, 'skep server recover --yes && systemctl start skep', last);
     await eventually('a change', () => must(last, `skep cell label ${last} recovered=yes`));

@@ -1,4 +1,4 @@
-/** Rows 101 and 102: `skep host reboot` and `skep host rm`, typed on a laptop. */
+/** Rows 101 and 102: `skep host reboot` and `skep host rm`, run from a laptop. */
 
 import type { Servers } from '../../../src/api/auth/server-shapes.ts';
 import type { Status } from '../../../src/api/status/status-shapes.ts';
@@ -52,7 +52,7 @@ async function refuses(
   notes.holds(`it refuses ${what}`, code === status && words.test(output), `status ${code}`);
 }
 
-/** Ends the command as soon as it has printed the words. */
+/** Kills the command as soon as it prints `words`. */
 async function interrupted(notes: Notes, command: string, words: string): Promise<string> {
   const wait = `until grep -q '${words}' out || ! kill -0 $!; do sleep 0.2; done`;
   return (await attempt(notes, `: >out; ${command} >out 2>&1 & ${wait}; kill $!; wait; cat out`)).output;

@@ -1,4 +1,4 @@
-/** Three bare hosts with systemd that are a cluster, a laptop, a web server with three instances, and PostgreSQL. */
+/** A cluster of three bare systemd hosts that runs PostgreSQL and three web instances, plus a laptop. */
 
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
@@ -67,7 +67,7 @@ export async function makeHosts(count: number, kind = rig): Promise<void> {
   await useCheckout();
 }
 
-/** With the `skep` that the laptop has now. */
+/** Uses the laptop's current `skep`. */
 export async function installShop(notes: Notes): Promise<void> {
   await addHosts(notes, hosts);
   for (const name of ['nginx', 'postgres']) await loadImage(name, hosts);
@@ -78,7 +78,7 @@ export async function installShop(notes: Notes): Promise<void> {
   await sql('CREATE TABLE orders AS SELECT generate_series(1, 100000) AS id');
 }
 
-/** Clients ask the public address while the work goes on. */
+/** Sends requests to the public address while `work` runs. */
 export async function underLoad(notes: Notes, work: () => Promise<unknown>): Promise<void> {
   const words = [
     `--net=${rig.networkOf('client')}`,
@@ -106,7 +106,7 @@ export async function underLoad(notes: Notes, work: () => Promise<unknown>): Pro
   notes.count(`of ${requests} requests, failed`, faults.length, 0);
 }
 
-/** A line for each container, with the time of its start. */
+/** Returns one line per container, with its start time. */
 export async function containers(on: readonly string[]): Promise<string> {
   const list = "docker ps -q | sort | xargs -r docker inspect -f '{{.Name}} {{.State.StartedAt}}'";
   return (await Promise.all(on.map((host) => rig.must(host, list)))).join('').trim();

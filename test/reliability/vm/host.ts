@@ -13,17 +13,17 @@ const deadlineMs = 30 * 60_000;
 const attempt = (words: readonly string[]): Promise<CliResult> =>
   run('bash', [script, ...words], { env: { ...process.env, RIG: rigName }, deadlineMs });
 
-/** A command of vm.sh; throws what it says when it fails. */
+/** Runs a vm.sh command. Throws with its output on failure. */
 export async function vm(...words: readonly string[]): Promise<string> {
   const { code, stdout, stderr } = await attempt(words);
   if (code === 0) return stdout.trim();
   throw new Error(`${stdout.slice(-1_500)}${stderr.slice(-1_500)}(status ${code} of: ${words.at(-1)})`);
 }
 
-/** Shell commands in the host, in /root. Throws when one fails. */
+/** Runs shell commands in /root on the host. Throws if one fails. */
 export const must = (commands: string): Promise<string> => vm('exec', 'sh', '-ec', commands);
 
-/** All that the commands say, also when one fails. */
+/** Returns the commands' combined output, even if one fails. */
 export async function outputOf(commands: string): Promise<string> {
   const { stdout, stderr } = await attempt(['exec', 'sh', '-ec', `exec 2>&1; ${commands}`]);
   return `${stdout}${stderr}`.trim();

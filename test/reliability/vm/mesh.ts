@@ -1,6 +1,6 @@
 /**
- * Row 105. h1 has systemd and wireguard-go, and founds a mesh. The host in QEMU has the WireGuard of Debian's kernel,
- * and joins from behind NAT. Both are set up by install.sh.
+ * Row 105: h1 creates a mesh with systemd and wireguard-go. The QEMU host uses Debian's kernel WireGuard and joins from
+ * behind NAT. Both are set up by install.sh.
  */
 
 import { execFileSync } from 'node:child_process';
@@ -47,7 +47,7 @@ async function found(notes: Notes): Promise<void> {
   await rig.run(['weigh', '4']);
   await rig.run(['put', 'h1', releaseFile(), '/root/skep.run']);
   await rig.run(['put', 'h1', releaseFile(nextVersion), '/root/next.run']);
-  // On a machine whose own kernel has WireGuard, an interface that is there already decides.
+  // If this machine's kernel has WireGuard, force wireguard-go by creating the interface first.
   await rig.must(
     'h1',
     'if unshare -n ip link add t type wireguard 2>/dev/null; then apt-get -qy install wireguard-go && wireguard-go skepwg; fi',
@@ -64,7 +64,7 @@ async function found(notes: Notes): Promise<void> {
   );
 }
 
-/** The neighbour of the host in QEMU becomes its router, with an address in the network of the rig. */
+/** Turns the QEMU host's network namespace into a NAT router on the rig's network. */
 function connect(rig: Rig): void {
   const [router, hub] = [`skep-vm-${rigName}`, `${rig.name}-sw`];
   const script = `ip -n ${hub} link add p-vm type veth peer name wan netns ${router}
@@ -75,11 +75,11 @@ function connect(rig: Rig): void {
   execFileSync('sh', ['-ec', script]);
 }
 
-/** Returns a condition: the service on h1 answers the host in QEMU. */
+/** Joins the QEMU host. Returns a shell condition that tests whether it can reach the service on h1. */
 async function join(notes: Notes): Promise<string> {
   connect(rig);
   notes.say(await must('uname -sr; systemctl start docker'));
-  // A base image from before the mesh.
+  // An older cached base image may lack `wg`.
   if ((await outputOf('command -v wg')) === '' && existsSync('/usr/bin/wg'))
     await vm('put', '/usr/bin/wg', '/usr/bin/wg');
   const token = (await rig.must('h1', 'skep token create --role cell')).trim();

@@ -12,7 +12,7 @@ import { nextVersion, releaseFile } from '../hosts/releases.ts';
 import type { Notes } from '../notes.ts';
 import { address, must, outputOf, put, until, vm } from './host.ts';
 
-/** Cuts the power and waits until the agent is back by itself. The canary shows that this cut can lose a file. */
+/** Cuts the power and waits for the agent to restart automatically. A canary file proves that unsynced data is lost. */
 async function cutPower(notes: Notes): Promise<Status> {
   await must('echo unsynced >/var/tmp/canary.$$');
   await vm('kill');
@@ -21,14 +21,17 @@ async function cutPower(notes: Notes): Promise<Status> {
   const canary = await must('find /var/tmp -maxdepth 1 -name "canary.*" -size +0');
   notes.holds('a file that nobody synced is lost', canary === '', canary);
   await must(until(90, '[ -S /run/skep/skep.sock ]'));
-  // An empty launcher ends with 0 too, and prints nothing.
+  // Check the output, because a launcher truncated to nothing also exits with 0.
   const hasCell = `skep status -o json >/run/status; tr -d ' \\n' </run/status | grep -q '"present":1'`;
   const status = JSON.parse(await must(`${until(90, `{ ${hasCell}; }`)}; cat /run/status`)) as Status;
   notes.holds('the agent comes back by itself, and leads', status.leader !== undefined);
   return status;
 }
 
-/** What the installer and the first start of the agent have written: links, sizes, and the sums of small files. */
+/**
+ * Lists the files written by the installer and the agent's first start, with link targets, sizes and checksums of small
+ * files.
+ */
 const listFiles = `set -- /etc/skep /usr/local/bin/skep /opt/skep /var/lib/skep-install /var/lib/skep/releases \
     /var/lib/skep/pki /var/lib/skep/cluster.json /etc/systemd/system
   find "$@" -name cache -prune -o -type l -printf '%p %l\\n' -o -type f -printf '%p %s %m\\n' -size -64k -exec cksum {} +
@@ -69,7 +72,7 @@ export const upgraded: Playable = {
   outcome: 'The new release starts',
   async play(notes) {
     const file = await put(releaseFile(nextVersion));
-    // As if this unit were new in the release: ext4 would flush by itself what replaces an old file.
+    // Make the unit new in this release, because ext4 automatically flushes a file that replaces an old one.
     const unit = '/etc/systemd/system/skep-address.service';
     const upgrade = `rm ${unit}; sync; skep upgrade ${file} --local --yes; test -s ${unit}`;
     const { version } = await keepsFiles(notes, upgrade);
@@ -139,7 +142,7 @@ export const limits: Playable = {
       /out of memory, then exit 3/.test(parent),
       parent,
     );
-    // The weight counts among the groups of system.slice, where the containers are too.
+    // The weight is relative to the other cgroups in system.slice, which include the containers.
     for (const name of ['skep.mjs agent', 'etcd --', 'dnsmasq']) {
       const weight =
         await must(`group=$(cut -d / -f 2,3 /proc/$(pgrep -of '[${name[0]}]${name.slice(1)}')/cgroup)
@@ -162,7 +165,7 @@ export const networkd: Playable = {
   async play(notes) {
     const ours = 'ip rule show to 198.19.0.0/16';
     await must(until(60, `[ "$(${ours} | wc -l)" = 2 ]`));
-    // The agent is paused, so that it mends nothing. Rule 95 shows when networkd has cleared away what is foreign.
+    // Suspend the agent so that it cannot repair anything. Rule 95 disappears once networkd has removed foreign rules.
     const [before, after] = (
       await must(`agent=$(systemctl show -P MainPID skep); kill -s STOP $agent; trap 'kill -s CONT $agent' EXIT
         ${ours}; echo; ip rule add pref 95 to 192.0.2.0/24 lookup main; systemctl restart systemd-networkd
@@ -174,4 +177,4 @@ export const networkd: Playable = {
   },
 };
 
-/** All need `installed` first. */
+/** All of these rows require `installed` to run first. */

@@ -5,7 +5,7 @@ import { installed } from './rows.ts';
 
 let isInstalled = false;
 
-/** Row 55 makes the host and installs Skep, so the first row of a process plays it too. */
+/** Row 55 creates the host and installs Skep, so it also runs before the first row in each process. */
 export const withInstalledVm = (row: Playable): Playable => ({
   ...row,
   async play(notes, seed) {

@@ -1,4 +1,4 @@
-/** A migration that has run is known to have run. */
+/** Tests that Skep remembers which migrations have run. */
 import { expect, test } from 'vitest';
 import { Shop } from './shop.ts';
 
@@ -6,7 +6,7 @@ const eachOnce = ['migrate:1', 'migrate:2'];
 const headOf = (shop: Shop) => shop.state.follows.get('shop')?.value.head;
 const applicationOf = (shop: Shop) => shop.state.applications.get('shop')?.value;
 
-test('a new secret repeats none, and its next run gets the value', async () => {
+test('a new secret does not rerun a migration, but its next run gets the value', async () => {
   const shop = await Shop.open();
   await shop.setSecret();
   await shop.settle();
@@ -25,7 +25,7 @@ test('a new secret repeats none, and its next run gets the value', async () => {
   });
 });
 
-test('a new secret waits for one that runs', async () => {
+test('a new secret waits for a running migration', async () => {
   const shop = await Shop.open();
   await shop.down();
   await shop.up();
@@ -48,7 +48,7 @@ async function migrateAndSave(shop: Shop, state: string): Promise<Uint8Array> {
 }
 
 test.each(['COMPLETED', 'UNCLAIMED', 'CLAIMED', 'RUNNING'])(
-  'an apply stops at a restore, and the next one repeats nothing (the backup has it %s)',
+  'a restore fails the running apply, and the next apply repeats no migration (%s in the backup)',
   async (state) => {
     const shop = await Shop.open();
     const backup = await migrateAndSave(shop, state);
@@ -67,7 +67,7 @@ test.each(['COMPLETED', 'UNCLAIMED', 'CLAIMED', 'RUNNING'])(
   },
 );
 
-test('the plan says that it has completed, a commit repeats nothing, and a restart does', async () => {
+test('after a restore, the plan reports the migration as completed, and a restart reruns it but a commit does not', async () => {
   const shop = await Shop.open();
   await shop.push();
   await shop.restore(await migrateAndSave(shop, 'COMPLETED'));
@@ -86,7 +86,7 @@ test('the plan says that it has completed, a commit repeats nothing, and a resta
 test.each([
   ['the backup knows of it', false],
   ['a cell has reported it since the restore', true],
-])('the advice for a missed rename repeats none when %s', async (_when, isForgotten) => {
+])('repeating a missed rename does not rerun a migration when %s', async (_when, isForgotten) => {
   const shop = await Shop.open();
   await shop.stage.advance(isForgotten ? 0 : 6 * 60_000);
   await shop.restore(isForgotten ? await migrateAndSave(shop, 'COMPLETED') : await shop.save());
@@ -101,7 +101,7 @@ test.each([
   expect([shop.instance('migrate')?.state, shop.writes.migrations]).toEqual(['COMPLETED', before]);
 });
 
-test('after a run on an empty volume, the plan warns before it runs on the real one', async () => {
+test('after a migration ran on an empty volume, the plan warns before running it on the real one', async () => {
   const shop = await Shop.open();
   await shop.restore(await shop.save());
   for (const volume of ['empty', 'data']) {
@@ -114,7 +114,7 @@ test('after a run on an empty volume, the plan warns before it runs on the real 
 });
 
 test.each(['has failed', 'ran on a cell that is away', 'has another secret'])(
-  'a commit waits for a person when the forgotten run %s',
+  'a commit waits for approval when a run missing from the backup %s',
   async (doubt) => {
     const shop = await Shop.open();
     const { world, hosts } = shop.stage.cluster;
@@ -134,7 +134,7 @@ test.each(['has failed', 'ran on a cell that is away', 'has another secret'])(
   },
 );
 
-test('a run that the backup had ordered, and that has failed since, is held', async () => {
+test('does not retry a run that was pending in the backup and has since failed', async () => {
   const shop = await Shop.open();
   shop.stage.cluster.world.images['migrate:2'] = { exits: { afterMs: 1_000, code: 1 } };
   const backup = await migrateAndSave(shop, 'CLAIMED');
@@ -147,7 +147,7 @@ test('a run that the backup had ordered, and that has failed since, is held', as
   });
 });
 
-test('the plan warns while the data is older than the run', async () => {
+test("the plan warns while the volume's data predates the migration", async () => {
   const shop = await Shop.open();
   const warnings = async () => (await shop.plan()).warnings.join();
   const older = shop.volume('shop/data')?.data;
@@ -167,7 +167,7 @@ test('the plan warns while the data is older than the run', async () => {
   expect(await warnings()).not.toContain('was reverted');
 });
 
-test('no client gets the hashes of definitions', async () => {
+test('does not expose definition hashes to clients', async () => {
   const shop = await Shop.open();
   const [run] = [...shop.state.cells.values()].flatMap(({ value }) => value.runs ?? []);
   expect(JSON.stringify(await shop.ask('listCells', {}))).not.toContain(run?.hash ?? '');

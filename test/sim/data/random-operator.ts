@@ -1,4 +1,4 @@
-/** Types ordinary commands in a random order. After a restore it follows Skep's advice, but not always at once. */
+/** Runs ordinary commands in random order. After a restore it follows Skep's advice, though not always immediately. */
 
 import { SkepError } from '../../../src/base/core/errors.ts';
 import { intBetween, type Rng, seededRng } from '../../../src/base/core/rng.ts';
@@ -40,7 +40,7 @@ export class RandomOperator {
     };
   }
 
-  /** Some commands, a restore to a backup from their time, and the way back to the newest state. */
+  /** Runs a few commands, restores a backup from that period, and then recovers the latest state. */
   async playRound(): Promise<void> {
     await this.#save();
     if (this.#shop.file.failover) await this.#type('lose a host', () => this.#failHost(this.#isTrue(0.5)));
@@ -58,7 +58,7 @@ export class RandomOperator {
     await this.#bringAllUp();
   }
 
-  /** Rows count as readable only if the advice leads to services that run. */
+  /** Rows are considered readable only if following the advice gets the services running. */
   async #bringAllUp(): Promise<void> {
     const shop = this.#shop;
     const isUp = (service: Database) => shop.instance(service)?.state === 'RUNNING';
@@ -66,7 +66,7 @@ export class RandomOperator {
     await shop.settle();
   }
 
-  /** For longer than a failover takes. */
+  /** Takes a host down for longer than a failover takes. */
   async #failHost(isPartition: boolean): Promise<void> {
     const shop = this.#shop;
     await shop.stage.advance(intBetween(this.#rng, 0, 40_000));
@@ -117,7 +117,7 @@ export class RandomOperator {
     this.#backup = await this.#shop.save();
   }
 
-  /** Backups come by the clock, so also in the middle of a command. */
+  /** Backups are scheduled, so they can also happen in the middle of a command. */
   async #maySave(chance: number): Promise<void> {
     if (!this.#isTrue(chance)) return;
     await this.#shop.stage.advance(intBetween(this.#rng, 0, 1_500));

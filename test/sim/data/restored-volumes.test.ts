@@ -1,4 +1,4 @@
-/** The disks are ahead of a restored store. The checker of writes watches each case, too. */
+/** Tests disks that are newer than a restored store. The write checker also monitors each case. */
 
 import { describe, expect, test } from 'vitest';
 import type { ProcessGuid } from '../../../src/model/ids.ts';
@@ -10,7 +10,7 @@ import { Shop } from './shop.ts';
 const data = { domain: 'shop', name: 'data' };
 const problemsOf = (shop: Shop) => allVolumeProblems(shop.state, shop.stage.now);
 
-test('the older image of a sidecar waits until its update is repeated', async () => {
+test('a sidecar with an outdated image waits until its update is repeated', async () => {
   const shop = await Shop.open();
   const backup = await shop.save();
   shop.file.versions.vpn = 2;
@@ -28,7 +28,7 @@ test('the older image of a sidecar waits until its update is repeated', async ()
   await shop.stage.until(() => shop.instance('vpn')?.state === 'RUNNING', 90_000);
 });
 
-test('the end of an old rehearsal keeps a volume that has become a real one', async () => {
+test('cleaning up an old rehearsal keeps a volume that was promoted from it', async () => {
   const shop = await Shop.open();
   await shop.rehearse(60_000);
   await shop.settle();
@@ -71,7 +71,7 @@ test('the newest data is not offered or deleted as an old copy', async () => {
   await shop.stage.until(() => shop.instance('db')?.state === 'RUNNING', 90_000);
 });
 
-test('a cell that was away keeps a set that was used after the state which the order knew', async () => {
+test('a returning cell ignores a stale request to delete a copy that has been used since', async () => {
   const { shop, backup, set = '', remove, host } = await usedOldCopy();
   const { hosts } = shop.stage.cluster;
   for (const one of hosts) one.lose();
@@ -116,7 +116,7 @@ test('a service waits on a volume that was renamed, and gets its newer data when
   expect([shop.instance('db')?.state, problemsOf(shop)]).toEqual(['RUNNING', []]);
 });
 
-test('a person may choose the data from before the rename', async () => {
+test('an operator can choose the data from before the rename', async () => {
   const { shop, old } = await renamedAndRestored();
   shop.writes.agreeToLeave('db');
   await shop.use('shop/data', old);
@@ -149,7 +149,7 @@ describe.each([
     return shop;
   }
 
-  test('waits, also without its newer container and after a restart, until the change is repeated', async () => {
+  test('waits until the change is repeated, even after a restart without its newer container', async () => {
     const shop = await restored();
     for (const { engine } of shop.stage.cluster.hosts)
       for (const { id, spec } of engine.running())
@@ -165,7 +165,7 @@ describe.each([
     expect(missed(shop)).toEqual([]);
   });
 
-  test('lends its restored definition to no job and no command before an update', async () => {
+  test('rejects jobs and pre-update commands based on its restored definition', async () => {
     const shop = await restored();
     await shop.stage.advance(10_000);
     const params = { guid: `shop_${service}` };
@@ -186,7 +186,7 @@ describe.each([
   });
 });
 
-test('a service that the backup lacks takes its data over from its unknown container', async () => {
+test('a service missing from the backup takes over the data of its unknown container', async () => {
   const shop = await Shop.open();
   await shop.down();
   const backup = await shop.save();
@@ -200,7 +200,7 @@ test('a service that the backup lacks takes its data over from its unknown conta
   );
 });
 
-test('an update pauses, and the commit that continues it names the data which it leaves', async () => {
+test('a restore pauses an update, and the next commit names the data it would leave behind', async () => {
   const shop = await Shop.open();
   await shop.push();
   shop.file.places.db = 'other';
@@ -228,7 +228,7 @@ test('the older image waits when a restart has pulled a newer one since the back
   expect(problemsOf(shop).map(({ code }) => code)).toEqual(['volume.newer', 'volume.newer']);
 });
 
-test('an apply says that it waits for the unknown writer of a host directory', async () => {
+test('an apply reports that it is waiting for an unknown container that writes to a bind mount', async () => {
   const shop = await Shop.open();
   await shop.down();
   const backup = await shop.save();

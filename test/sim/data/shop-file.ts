@@ -1,19 +1,19 @@
-/** The application `shop`: three databases with their data in different places, a migration, and perhaps a cache. */
+/** The application `shop`: three databases with different kinds of storage, a migration and an optional cache. */
 import type { ApplicationInput } from '../../../src/model/application.ts';
 import type { Images } from '../images.ts';
 
-/** `db` has a volume, `vpn` a sidecar with a volume, and `files` a directory of the host. */
+/** `db` has a volume, `vpn` a sidecar with a volume, and `files` a bind mount. */
 export const databases = ['db', 'vpn', 'files'] as const;
 export type Database = (typeof databases)[number];
 
-/** What people edit. */
+/** The settings that the operator edits. */
 export interface ShopFile {
   failover?: ApplicationInput['failover'];
   /** The name of the volume, or of the directory in `/srv`. */
   readonly places: Record<Database, string>;
   readonly versions: Record<Database | 'migrate', number>;
   pull?: 'always';
-  /** The version of `cache`, which has its data in a `VOLUME` of its image. Absent: there is no such service. */
+  /** The version of `cache`, which stores its data in an image `VOLUME`. Omit to leave the service out. */
   cache?: number;
 }
 
@@ -24,7 +24,7 @@ export const firstFile = (): ShopFile => ({
 
 const versionsMax = 64;
 
-/** An only instance is updated only to an image that a registry has. */
+/** A single-instance service can only be updated to an image that is in a registry. */
 const pinned = (version: number) => ({ digest: `sha256:${`${version}`.padStart(64, 'a')}` });
 
 export function shopImages(): Images {

@@ -1,4 +1,7 @@
-/** A simulated cluster that runs `shop`, and the commands of its operator. Each agrees only to what Skep has said. */
+/**
+ * A simulated cluster that runs `shop`, with operator commands. Each command consents only to what Skep has warned
+ * about.
+ */
 
 import type { ApplicationPlan } from '../../../src/api/applications/application-shapes.ts';
 import { type RouteOutput, routes } from '../../../src/api/endpoints.ts';
@@ -155,16 +158,16 @@ export class Shop {
     }
   }
 
-  /** As with Compose, the next `up` runs every service anew. After a restore, its plan must say so. */
+  /** As with Compose, the next `up` reruns every service. After a restore, its plan must warn about that. */
   async down(): Promise<void> {
     await this.ask('removeApplication', { params });
-    // The command asks before it gives up the data in a `VOLUME`.
+    // The command asks for confirmation before it discards the data in a `VOLUME`.
     this.writes.agreeToLeave('cache');
     await this.settle();
     if (this.state.restored === undefined) this.writes.agreeToRepeat();
   }
 
-  /** Commits the file, and lets Skep follow the repository or resume that. */
+  /** Commits the file, and enables or resumes Git deployments. */
   async push(): Promise<void> {
     this.#git.push(specOf(this.file));
     if (!this.state.follows.has('shop')) {
@@ -196,7 +199,7 @@ export class Shop {
 
   async rehearse(keepMs?: number): Promise<void> {
     const spec = specOf(this.file);
-    // A rehearsal cannot copy a directory of the host.
+    // A rehearsal cannot copy a bind mount.
     const services = spec.services.filter(({ name }) => name !== 'files');
     await this.ask('startRehearsal', { params, body: { spec: { ...spec, services }, keepMs } });
   }

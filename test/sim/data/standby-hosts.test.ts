@@ -9,7 +9,7 @@ import { Shop } from './shop.ts';
 
 const standbyOf = (shop: Shop, text: string) => standbyCopyOf(shop.volume(text) ?? { sets: [] })?.cellId;
 
-/** Returns the host that runs it. */
+/** Starts an LRP and returns its host. */
 async function run(shop: Shop, guid: string, memoryMb: number, more: object = {}) {
   await shop.ask('desireLrp', { body: { guid, image: 'web', instances: 1, memoryMb, diskMb: 1, ...more } });
   await shop.stage.advance(5_000);
@@ -57,7 +57,7 @@ test('two manual standbys cannot count on the same capacity', async () => {
   ]);
 });
 
-/** Returns the function that fixes them. */
+/** Makes pulls of `db:6` fail. Returns a function that undoes this. */
 function breakPulls({ engine }: SimHost): () => void {
   const ensureImage = engine.ensureImage.bind(engine);
   engine.ensureImage = (image, options) =>

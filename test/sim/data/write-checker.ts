@@ -1,6 +1,6 @@
 /**
- * Plays the programs of `shop`. Each database writes rows into what its container has mounted, and the next container
- * must find them. It reads only containers and disks, and the periods that failovers report as lost.
+ * Simulates the programs of `shop`. Each database writes rows to its mounts, and its next container must find them. The
+ * checker reads only containers, disks and the periods that failovers report as lost.
  */
 
 import { type DataSet } from '../../../src/model/volume.ts';
@@ -30,13 +30,13 @@ const isFenced = ({ engine, failover }: SimHost, { spec }: FakeContainer): boole
 export class WriteChecker {
   /** The image of each migration that has started. */
   readonly migrations: string[] = [];
-  /** How often a new container has found rows of an earlier one. */
+  /** How many times a new container has found an earlier one's rows. */
   reads = 0;
   readonly #cluster: Cluster;
   readonly #oldCopies: () => readonly DataSet[];
   readonly #hostDirectories = new Map<string, Directory>();
   readonly #wroteAt = new WeakMap<FakeContainer, number>();
-  /** By service: the container that gets the clients. */
+  /** The container that serves clients, by service. */
   readonly #newest = new Map<string, FakeContainer>();
   /** The rows that their service must find. */
   readonly #readable = new Set<string>();
@@ -57,12 +57,12 @@ export class WriteChecker {
     tick();
   }
 
-  /** A person has read that the service gets other data, and has agreed. */
+  /** Records that the operator agreed to switch the service to different data. */
   agreeToLeave(service: string): void {
     this.#mayLeave.add(service);
   }
 
-  /** A person has agreed to delete a set "with the writes until" this time. */
+  /** Records that the operator agreed to delete a data set, including its writes up to `until`. */
   agreeToDelete(setId: string, until: number): void {
     for (const { disk } of this.#cluster.hosts)
       for (const row of disk?.folders.sets.get(setId)?.files.keys() ?? [])

@@ -1,6 +1,6 @@
 /**
- * Whatever ordinary commands follow each other, every write is still readable by its service, or a person has agreed to
- * its loss. `DATA_SEEDS=7` plays one seed, and `DATA_SEEDS=100-199` many.
+ * After any sequence of ordinary commands, every write must still be readable unless the operator agreed to lose it.
+ * `DATA_SEEDS=7` runs one seed, and `DATA_SEEDS=100-199` a range.
  */
 import { afterAll, expect, test } from 'vitest';
 import { messageOf } from '../../../src/base/core/errors.ts';

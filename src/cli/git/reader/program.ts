@@ -1,13 +1,13 @@
 /**
- * The program that reads the Compose files of a checkout for a server. It runs only where it is loaded with
- * `await import()`: the build then makes it a file of its own, which Node can start.
+ * The subprocess that reads a checkout's Compose files for the server. Load it only with `await import()`, so the build
+ * emits a separate file that Node can run.
  */
 import { dirname, join } from 'node:path';
 
 const file = import.meta.filename;
 const top = join(file, '../../../../..');
 
-/** `code`: what it must read to start. */
+/** `code` lists the paths the program needs read access to in order to start. */
 export const readerProgram = {
   file,
   code: file.endsWith('.ts')

@@ -42,7 +42,7 @@ test.each([
   ['a file below a link', web('volumes: [./above/private:/a:ro]')],
   ['a link in a mounted directory', web('volumes: [./www:/a:ro]')],
   ['a config', web('configs: [a]', 'configs: { a: { file: out } }')],
-])('%s cannot lead outside', async (_what, text) => {
+])('%s cannot point outside the repository', async (_what, text) => {
   const links = { out: { link: '../private' }, above: { link: '..' }, 'www/a': { link: '../out' } };
   const answer = await read({ 'compose.yaml': text, ...links });
   expect(answer.refused).toContain('outside the repository');
@@ -61,14 +61,14 @@ test.each([
   [web('secrets: [a]', 'secrets: { a: { file: compose.yaml } }'), 'Secrets must be stored in the cluster'],
   [web('hostname: "${STORED}"'), 'comes from the secret shop_STORED'],
   [web('configs: [a]', 'configs: { a: { content: "x ${STORED}" } }'), 'comes from the secret shop_STORED'],
-])('refuses %j', async (text, reason) => {
+])('rejects %j', async (text, reason) => {
   const { spec, refused } = await read({ 'compose.yaml': text }, { stored: ['STORED'] });
   expect(refused).toContain(reason);
   expect(refused).not.toContain('hunter2x');
   expect(spec).toBeUndefined();
 });
 
-test('a password comes from the cluster, also if git has one, and other values come from git', async () => {
+test("prefers the cluster's password over the one in Git, but takes other values from Git", async () => {
   const env =
     'environment: { DB_PASSWORD: "${DB_PASSWORD:?}", URL: "pg://a:${DB_PASSWORD}@db", TZ: "${TZ}", SORT_KEY: name }';
   const files = {
@@ -83,7 +83,7 @@ test('a password comes from the cluster, also if git has one, and other values c
   ]);
 });
 
-test('finds the files of a directory, or takes those that are named, under the name of the application', async () => {
+test("reads discovered or explicit Compose files using the application's name", async () => {
   const files = {
     'a/compose.yaml': `name: other\n${web('volumes: [../shared.conf:/a:ro]')}`,
     'a/compose.override.yaml': 'services: { web: { image: "web:${TAG}" } }',
@@ -100,7 +100,7 @@ test('finds the files of a directory, or takes those that are named, under the n
   expect((await read(files, { paths: ['gone'] })).refused).toContain('does not exist');
 });
 
-test('a refusal names the env file of a directory by its path in the repository', async () => {
+test('reports an env file error with its repository path', async () => {
   const files = { 'a/compose.yaml': web(), 'a/.env': { link: '../../private' } };
   expect((await read(files, { paths: ['a'] })).findings).toMatchObject([{ file: 'a/.env' }]);
 });
@@ -108,7 +108,7 @@ test('a refusal names the env file of a directory by its path in the repository'
 test.each([
   ['is required', 'environment: { A: "${DB_PASSWORD:?}" }'],
   ['stands beside another mistake', 'environment: { A: "${DB_PASSWORD}" }\n    env_file: gone'],
-])('a variable that %s points to its secret, and not to a shell', async (_what, service) => {
+])('suggests a secret instead of the shell for an unset variable that %s', async (_what, service) => {
   const { refused, findings } = await read({ 'compose.yaml': web(service) });
   expect(refused).toContain('skep secret set shop_DB_PASSWORD');
   expect(JSON.stringify(findings)).not.toContain('shell');

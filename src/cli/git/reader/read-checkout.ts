@@ -1,4 +1,4 @@
-/** Reads the application of a checkout as `skep up` does. It builds nothing, runs nothing, and has no variables. */
+/** Reads an application from a checkout like `skep up`, but without builds, commands or shell variables. */
 import { statSync } from 'node:fs';
 import { basename, join } from 'node:path';
 import { json } from 'node:stream/consumers';
@@ -26,10 +26,10 @@ import { textAt } from '../../applications/project-files.ts';
 
 const outside = 'the path is outside the repository';
 
-/** Git keeps no empty directory, so people put one of these into it. */
+/** Files commonly added to otherwise empty directories, which Git does not track. */
 const placeholders = ['.gitkeep', '.keep', '.gitignore'];
 
-/** The only way to the disk. */
+/** All file system access goes through this class. */
 class Checkout {
   readonly #root: string;
   readonly #links: ReadonlyMap<string, string>;
@@ -43,7 +43,7 @@ class Checkout {
     this.#links = new Map(links);
   }
 
-  /** Why the content at this path is not whole. */
+  /** Explains why the content at this path is encrypted or missing, if it is. */
   #lackAt(inside: string): string | undefined {
     const isBelow = (path: string, top: string): boolean => top === '.' || `${path}/`.startsWith(`${top}/`);
     const encrypted = this.#encrypted.find((one) => isBelow(one, inside));
@@ -67,7 +67,7 @@ class Checkout {
     }
   };
 
-  /** What leads outside counts as a file, so that reading it gives the reason. */
+  /** Treats a path outside the repository as a file, so reading it reports the error. */
   kindOf(path: string): 'file' | 'folder' | undefined {
     const inside = pathInCheckout(this.#links, path);
     if (inside === undefined) return 'file';
@@ -107,7 +107,7 @@ const refusal = (file: string, text: string): Finding => ({
 function filesOf(checkout: Checkout, { name, paths, envFiles }: CheckoutJob) {
   const [folder = '.'] = paths;
   if (paths.length > 1 || checkout.kindOf(folder) !== 'folder') return { files: paths, refusals: [] };
-  // As if somebody typed `skep up` in that directory.
+  // Select the files that `skep up` would use in that directory.
   const { files, refusals } = chooseFiles({
     read: (path) => (envFiles.length > 0 ? undefined : checkout.read(joinPath(folder, path))),
     exists: (path) => checkout.kindOf(joinPath(folder, path)) === 'file',
@@ -145,7 +145,7 @@ function projectOf(checkout: Checkout, job: CheckoutJob, files: readonly string[
       folderName: name,
       shell: { ...marksFor(stored, texts), PWD: '/' },
     });
-  // Only a reading finds the env files of what is included.
+  // The first pass discovers the env files of included Compose files.
   readWith([]);
   return readWith([...envTexts]);
 }
@@ -156,7 +156,7 @@ async function diskOf(checkout: Checkout, reading: Reading): Promise<Disk> {
   return disk;
 }
 
-/** What only `skep up` does, on somebody's machine. */
+/** Reports features that only work with `skep up` on a user's machine. */
 function clientFindings({ project, sources }: Reading, { builds, backups = [] }: Translation): Finding[] {
   const findings: Finding[] = [];
   const top = new Location(sources, findings);
@@ -175,7 +175,10 @@ function clientFindings({ project, sources }: Reading, { builds, backups = [] }:
   return findings;
 }
 
-/** Nobody watches this apply, so an empty password or tag must not pass as a warning. */
+/**
+ * Turns unset variables into errors. Git deployments are unattended, so a warning about an empty password or tag would
+ * be missed.
+ */
 function strictly({ name, stored }: CheckoutJob, finding: Finding): Finding {
   if (finding.severity === 'refused' && /^services\..+\.env_file\[\d+\]$/.test(finding.key))
     return { ...finding, text: `${finding.text.replace(/\.$/, '')}. ${ignoredFilesText(name, stored)}` };
@@ -203,7 +206,7 @@ export async function readCheckout(job: CheckoutJob): Promise<CheckoutAnswer> {
   if (isRefused(sorted.findings)) return { findings: [...sorted.findings] };
   const { reading, findings: read } = projectOf(checkout, job, sorted.compose);
   if (reading === undefined) return { findings: read.map((one) => strictly(job, one)) };
-  // A user for one application does not see the middlewares of others.
+  // A user scoped to one application cannot see other applications' middlewares.
   const routing = routingOf(reading, { files: sorted.settings, applications: new Map() });
   const translation = translate(routing.reading, await diskOf(checkout, routing.reading), job.earlier);
   const decode = (base64: string): string => Buffer.from(base64, 'base64').toString();
@@ -225,7 +228,7 @@ export async function readCheckout(job: CheckoutJob): Promise<CheckoutAnswer> {
   return { findings, imageDefaults: imageDefaultsOf(reading), ...(!isRefused(findings) && { spec }) };
 }
 
-/** Reads a job from standard input, and writes the answer to standard output. */
+/** Reads a job from stdin and writes the result to stdout. */
 export async function readerMain(): Promise<void> {
   const job = (await json(process.stdin)) as CheckoutJob;
   const { findings, ...answer } = await readCheckout(job);

@@ -50,7 +50,7 @@ test.each([
   expect(`${action} ${revokes}`.trim()).toBe(expected);
 });
 
-test('it never takes the name of a host that runs', () => {
+test('never takes over the name of a running host', () => {
   expect(() => mendingOf(host, expired, cluster({ seen: ['b'] }))).toThrow(
     'the name b is in use by another host',
   );
@@ -59,7 +59,7 @@ test('it never takes the name of a host that runs', () => {
 test.each([
   ['', 'cell'],
   ['cell=no', 'server'],
-])('with the facts %j it joins again as a %s', (text, role) => {
+])('a host with facts %j rejoins as a %s', (text, role) => {
   const plan = mendingOf({ ...host, facts: parseFacts(text) }, expired, cluster({}));
   expect(installWords(plan, {} as AddPlan, 'a:1').join(' ')).toBe(`${role} --rejoin --join a:1 --token -`);
 });

@@ -1,4 +1,4 @@
-/** Decides how `skep host add` mends a host that has joined once, and that the cluster does not see now. */
+/** Decides how `skep host add` fixes a host that joined earlier but is no longer connected. */
 import { SkepError } from '../../../base/core/errors.ts';
 import type { HostPlan } from './plan.ts';
 
@@ -12,7 +12,7 @@ export interface ListedCertificate {
 }
 
 export interface ClusterHosts {
-  /** Cells that are present, and servers that vote. */
+  /** Connected cells and voting servers. */
   readonly seen: readonly string[];
   readonly servers: readonly string[];
   readonly certificates: readonly ListedCertificate[];
@@ -20,9 +20,9 @@ export interface ClusterHosts {
 }
 
 /**
- * `rejoin`: the cluster refuses its certificate, so it gets new keys with a token. `reconnect`: its certificate is good,
- * but it may know only servers that are gone.
- * @param own the certificate on its disk. Undefined: an earlier run was cut after it had removed that
+ * Chooses `rejoin` if the cluster rejects the host's certificate, so it needs a token to get new keys. Chooses
+ * `reconnect` if the certificate is valid but the host may know only removed servers.
+ * @param own the certificate on the host, or undefined if an interrupted run already removed it
  */
 export function mendingOf(
   host: HostPlan,

@@ -1,24 +1,24 @@
-/** Which etcd a release for hosts may have, and where to look for it. */
+/** Decides which etcd binary a host release can bundle and where to find it. */
 import { isGoodEtcd, minorOf, missingCorruptionFix } from '../../../model/etcd-version.ts';
 import type { Arch, Facts } from './facts.ts';
 
 export interface EtcdNeeds {
   readonly arch: Arch;
-  /** The cluster's; undefined: any from 3.4 on. */
+  /** The cluster's minor version. If undefined, 3.4 or later is accepted. */
   readonly minor: string | undefined;
   /** The cluster's current version stays allowed, so that Skep can still be upgraded and hosts added. */
   readonly running: string;
-  /** The minor version of the oldest glibc on which it must run; 0: not known. */
+  /** Minor version of the oldest glibc that etcd must run on, or 0 if unknown. */
   readonly libc: number;
 }
 
 export interface EtcdFacts {
   readonly version: string;
-  /** The minor version of the glibc that it needs; 0: none. */
+  /** The required glibc minor version, or 0 if there is no requirement. */
   readonly libc: number;
 }
 
-/** Undefined: it fits. */
+/** Explains why this etcd is incompatible, or returns undefined if it is usable. */
 export function whyUnfit({ version, libc }: EtcdFacts, needs: EtcdNeeds): string | undefined {
   if (!isGoodEtcd(version)) return `etcd ${version || '(unknown version)'}, but Skep requires 3.4 or later`;
   if (needs.minor !== undefined && minorOf(version) !== needs.minor)
@@ -32,17 +32,26 @@ export function whyUnfit({ version, libc }: EtcdFacts, needs: EtcdNeeds): string
 
 const machines: Readonly<Record<number, Arch>> = { 62: 'x64', 183: 'arm64' };
 
-/** What a program for Linux says about itself. @param text its bytes, as latin1 */
+/**
+ * Reads the architecture and required glibc version from a Linux binary.
+ * @param text the binary, decoded as latin1
+ */
 export function programFacts(text: string): { arch: Arch | undefined; libc: number } {
   const needed = [...text.matchAll(/GLIBC_2\.(\d+)/g)].map(([, minor]) => Number(minor));
   const arch = text.startsWith('\x7fELF') ? machines[text.charCodeAt(18)] : undefined;
   return { arch, libc: needed.reduce((a, b) => Math.max(a, b), 0) };
 }
 
-/** `own`: the etcd that the host has. `package`: that of its distribution. `newest`: the same, from fresh lists. */
+/**
+ * `own`: the etcd installed on the host. `package`: the distribution's package. `newest`: the package after refreshing
+ * the package lists.
+ */
 export type EtcdPlace = 'own' | 'package' | 'newest';
 
-/** The hosts with that CPU, for each place in turn. A program from the oldest system runs on most others. */
+/**
+ * Lists the hosts of this architecture for each source in turn. Older systems are preferred, since their binaries run
+ * on most others.
+ */
 export function placesToLook<T extends { readonly facts: Facts }>(
   hosts: readonly T[],
   places: readonly EtcdPlace[],

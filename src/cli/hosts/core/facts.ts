@@ -1,4 +1,4 @@
-/** What a host says about itself, and what a server says about its cluster. */
+/** Parses the system information a host reports and the cluster status a server reports. */
 import { z } from 'zod';
 import { addressFrom } from '../../../api/mesh/server-addresses.ts';
 import { etcdVersionIn } from '../../../model/etcd-version.ts';
@@ -11,46 +11,49 @@ export interface Facts {
   readonly hostname: string;
   /** `uname -sm`. */
   readonly machine: string;
-  /** Undefined: Skep does not run on it. */
+  /** Undefined if the platform is unsupported. */
   readonly arch: Arch | undefined;
-  /** The same for two names of one machine. */
+  /** The boot ID, used to detect two destinations that are the same machine. */
   readonly boot: string;
   /** The minor version of glibc. */
   readonly libc: number;
-  /** Its addresses, those of IPv4 first. Of each kind first that which ssh reached, then that of the default route. */
+  /**
+   * IPv4 addresses first. Within each family, the address SSH connected to comes first, then the default route's
+   * address.
+   */
   readonly addresses: readonly string[];
-  /** Where its sshd listens. */
+  /** The port sshd listens on. */
   readonly sshPort: number;
-  /** The one that is active. */
+  /** The active firewall, if any. */
   readonly firewall: 'ufw' | 'firewalld' | undefined;
-  /** Its release can keep rules there. */
+  /** The installed release supports managing firewall rules. */
   readonly knowsFirewall: boolean;
-  /** Its agent does so. */
+  /** The agent is configured to manage firewall rules. */
   readonly keepsFirewall: boolean;
   readonly ports: HostPorts;
   readonly hasEngine: boolean;
-  /** The version of the etcd that it runs, or has on its PATH; '': none. */
+  /** The version of etcd in use or on the PATH, or '' if there is none. */
   readonly etcd: string;
-  /** The setting of that name; '' if unset. */
+  /** The `etcdBinary` setting, or '' if unset. */
   readonly etcdBinary: string;
-  /** The cluster whose certificate it has; '': none. So with the next four. */
+  /** The cluster that issued the host's certificate. This and the next four fields are '' if absent. */
   readonly cluster: string;
   readonly name: string;
   readonly address: string;
   readonly release: string;
   /** The public key that its upgrades must be signed with. */
   readonly pinned: string;
-  /** Its certificate, as PEM; '': none. */
+  /** The host's PEM certificate, or '' if it has none. */
   readonly certificate: string;
-  /** Its settings turn the cell off. */
+  /** The cell role is disabled in the host's settings. */
   readonly isOnlyServer: boolean;
   readonly hasMesh: boolean;
-  /** As its settings have it; '': none. */
+  /** The configured mesh endpoint, or '' if unset. */
   readonly endpoint: string;
   readonly meshRange: string;
-  /** It keeps the private key that signs upgrades. */
+  /** The host stores the private upgrade signing key. */
   readonly hasKey: boolean;
-  /** An install.sh of an earlier `skep host add` is still at work. */
+  /** install.sh from an earlier `skep host add` is still running. */
   readonly isRunning: boolean;
   readonly isFinished: boolean;
 }
@@ -118,10 +121,10 @@ export type ClusterStatus = z.infer<typeof clusterStatusSchema>;
 
 type Addresses = Pick<ClusterStatus['servers'][number], 'apiAddress' | 'outerAddress'>;
 
-/** `HOST:PORT` of a server, for those outside of the cluster. Behind NAT it is of no use to them. */
+/** A server's `HOST:PORT` for clients outside the cluster. Unreachable if the server is behind NAT. */
 export const doorOf = (server: Addresses): string => server.outerAddress ?? server.apiAddress;
 
-/** Those of the servers that a new host or a laptop can reach. */
+/** Returns the server addresses that a new host or a laptop can reach. */
 export const doorsOf = (servers: readonly Addresses[]): string[] =>
   servers.flatMap((one) => addressFrom(one, servers, false) ?? []);
 

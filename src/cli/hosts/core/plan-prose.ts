@@ -1,4 +1,4 @@
-/** The plan of `skep host add`, for people. */
+/** Formats the plan of `skep host add`. */
 import { plural, someOf } from '../../../base/core/text.ts';
 import { isEndOfLife } from '../../../model/etcd-version.ts';
 import { isIpv6, isPublicIp } from '../../../model/ip.ts';
@@ -6,12 +6,12 @@ import { type Column, renderTable } from '../../core/table.ts';
 import { type AddPlan, type HostPlan, isNew } from './plan.ts';
 
 export interface PlanFacts {
-  /** Undefined: a new one. */
+  /** Undefined for a new cluster. */
   readonly cluster: string | undefined;
   readonly version: string;
   /** How many hosts the cluster has now. */
   readonly hostCount: number;
-  /** The public key of the cluster; undefined: a new one. */
+  /** The cluster's public signing key, or undefined if a new one will be generated. */
   readonly pinned: string | undefined;
   readonly isKeyKept: boolean;
   readonly allowsReboot: boolean;

@@ -38,14 +38,14 @@ test.each([
   [1, clusterOf(['a'], ['b']), 'join both key'],
   [2, clusterOf(['a'], ['b']), 'join both key, join cell'],
   [1, clusterOf(['a', 'b', 'c']), 'join cell'],
-])('%i hosts for %j: %s', (count, cluster, wanted) => {
+])('plans %i hosts for cluster %j as %s', (count, cluster, wanted) => {
   const { hosts } = planHosts(some(count), cluster, usual);
   expect(hosts.map((host) => `${host.action} ${host.role}${host.keepsKey ? ' key' : ''}`).join(', ')).toBe(
     wanted,
   );
 });
 
-test('a run that was cut continues with the roles of the first', () => {
+test('resumes an interrupted run with the original roles', () => {
   const member = (name: string, isFinished: boolean): Seen =>
     bare(name, '', { cluster: 'c1', name, isFinished });
   const { hosts } = planHosts(
@@ -65,11 +65,11 @@ test.each([
   ['reached=10.0.1.5\nrouted=10.0.2.5/24', '10.0.1.5'],
   ['reached=fd00::5\nrouted=10.0.2.5/24', '10.0.2.5'],
   ['reached=127.0.0.1', '10.0.0.5'],
-])('the address after %j is %s', (text, address) =>
+])('given %j, prefers the address %s', (text, address) =>
   expect(parseFacts(`${text}\naddresses=10.0.0.5 10.0.1.5 10.0.2.5`).addresses[0]).toBe(address),
 );
 
-test('a server behind NAT is no door for a new host or a laptop', () => {
+test('doorsOf omits servers behind NAT', () => {
   const servers = [
     { apiAddress: '198.18.0.3:7400' },
     { apiAddress: '198.18.0.1:7400', outerAddress: 'a:7400' },
@@ -78,13 +78,13 @@ test('a server behind NAT is no door for a new host or a laptop', () => {
   expect(doorsOf([{ apiAddress: '10.0.0.1:7400' }])).toEqual(['10.0.0.1:7400']);
 });
 
-test('only a host that stays alone may have a loopback address', () => {
+test('allows a loopback address only in a single-host cluster', () => {
   const options = { ...usual, addresses: new Map([['root@n0', '127.0.0.1']]) };
   const refused = (count: number, cluster?: string) => refusalsOf(some(count), cluster, options).length;
   expect([refused(1), refused(2), refused(1, 'c1')]).toEqual([0, 1, 1]);
 });
 
-test('hosts of one image get the names that were typed, and a name in use is refused', () => {
+test('names hosts with identical hostnames after their SSH destinations, and rejects a name in use', () => {
   const twins = some(2).map(({ destination, facts }) => ({
     destination,
     facts: { ...facts, hostname: 'debian' },
@@ -114,14 +114,14 @@ test.each([
   ['private addresses and --mesh', some(3), undefined, { ...usual, mesh: true }, true],
   ['a cluster without one', spread, clusterOf(['a']), usual, false],
   ['a cluster with one', some(1), { ...clusterOf(['a']), hasMesh: true }, usual, true],
-])('whether there is a mesh: %s', (_, hosts, cluster, options, hasMesh) =>
+])('decides whether to use a mesh: %s', (_, hosts, cluster, options, hasMesh) =>
   expect(planHosts(hosts, cluster, options).hasMesh).toBe(hasMesh),
 );
 
 const wordsOf = (plan: AddPlan, door: string | undefined): string[] =>
   plan.hosts.map((host) => installWords(host, plan, host.action === 'found' ? undefined : door).join(' '));
 
-test('a public host founds a mesh', () => {
+test('bootstraps a mesh from a host with a public IP', () => {
   const plan = planHosts(spread, undefined, usual);
   expect(wordsOf(plan, 'rented:7400')).toEqual([
     'both --name rented --install-docker --mesh --endpoint 93.184.216.1',
@@ -132,7 +132,7 @@ test('a public host founds a mesh', () => {
   expect(planLines(plan, told).join('\n')).toContain('instead of using a WireGuard mesh');
 });
 
-test('before the cluster exists, each host is checked as a founder, which needs an endpoint', () =>
+test('checks each host as the first server, with an endpoint, until the cluster exists', () =>
   expect(wordsOf(planHosts(spread, undefined, usual), undefined)[2]).toContain('--endpoint 192.168.1.5'));
 
 const inCloud = some(3).map((host, at) => ({ ...host, outer: `93.184.216.${at + 1}` }));
@@ -146,7 +146,7 @@ test.each([
   expect(wordsOf(planHosts(inCloud, undefined, options), 'door')[1]).toContain(`docker ${words} --join`),
 );
 
-test('the user can say that a host is behind NAT, but only in a mesh', () => {
+test('allows marking a host as behind NAT only in a mesh', () => {
   const options = { ...usual, addresses: new Map([['root@n0', 'none']]) };
   const { hosts } = planHosts(inCloud, undefined, options);
   expect(hosts.map(({ name, address }) => `${name} ${address}`)).toEqual([
@@ -159,14 +159,14 @@ test('the user can say that a host is behind NAT, but only in a mesh', () => {
   );
 });
 
-test('a context gets the outer address of a server that knows only its inner one', () => {
+test('uses the external address in the context for a server that knows only its internal one', () => {
   const { hosts } = planHosts(inCloud, undefined, { ...usual, shareNetwork: true });
   const server = (name: string, apiAddress: string) => ({ server: name, apiAddress, health: 'follower' });
   const servers = [server('n0', '10.0.0.1:7400'), server('old', '10.0.0.9:7400')];
   expect(outerDoorsOf({ clusterId: 'c1', servers }, hosts)).toEqual(['93.184.216.1:7400', '10.0.0.9:7400']);
 });
 
-test('a host with only IPv6 gets a mesh, whose endpoints it reaches', () => {
+test('uses a mesh with IPv6 endpoints when a host is IPv6-only', () => {
   const six = (name: string, text: string): Seen => ({
     destination: name,
     facts: parseFacts(`hostname=${name}\nmachine=Linux x86_64\n${text}`),
@@ -184,7 +184,7 @@ test('a host with only IPv6 gets a mesh, whose endpoints it reaches', () => {
 test.each([
   [usual, true],
   [{ ...usual, leavesFirewalls: true }, false],
-])('with %j the agent keeps rules in a firewall that is active: %s', (options, keeps) => {
+])('with %j, manages the rules of an active firewall: %s', (options, keeps) => {
   const hosts = [bare('a', '10.0.0.1', { firewall: 'ufw' }), bare('b', '10.0.0.2')];
   const words = wordsOf(planHosts(hosts, undefined, options), 'door');
   expect(words.map((one) => one.includes('--firewall'))).toEqual([keeps, false]);
@@ -201,27 +201,24 @@ test.each([
   ['after two public hosts', [...spread, ...offices], undefined, 'both both both cell cell'],
   ['after one public host', [...spread.slice(2), ...offices], undefined, 'both cell cell'],
   ['that join a server and a cell', offices, meshOf(['a'], ['b']), 'cell cell'],
-])(
-  'two servers behind NAT may need a relay, so the cluster chooses: hosts %s',
-  (_, hosts, cluster, roles) => {
-    const plan = planHosts(hosts, cluster, usual);
-    expect(plan.hosts.map(({ role }) => role).join(' ')).toBe(roles);
-    expect(planLines(plan, told).join('\n').includes('promoted to servers automatically')).toBe(
-      !roles.startsWith('both both both'),
-    );
-  },
-);
+])('lets the cluster choose servers if two would be behind NAT: hosts %s', (_, hosts, cluster, roles) => {
+  const plan = planHosts(hosts, cluster, usual);
+  expect(plan.hosts.map(({ role }) => role).join(' ')).toBe(roles);
+  expect(planLines(plan, told).join('\n').includes('promoted to servers automatically')).toBe(
+    !roles.startsWith('both both both'),
+  );
+});
 
 test.each([
   [spread, 'No public IP found on office'],
   [offices, 'The WireGuard endpoints of home, shop are only reachable from the same network'],
-])('the plan of a mesh says what private addresses mean: %#', (hosts, said) => {
+])('a mesh plan explains the effect of private addresses: %#', (hosts, said) => {
   const text = planLines(planHosts(hosts, undefined, { ...usual, mesh: true }), told).join('\n');
   expect(text).toContain('ENDPOINT');
   expect(text).toContain(said);
 });
 
-test('only the founder gets the range, and only a run that was cut may name it again', () => {
+test('passes --mesh-range only to the first server, and accepts it again only when resuming', () => {
   const options = { ...usual, meshRange: '10.213.0.0/16' };
   const words = wordsOf(planHosts(spread, undefined, options), 'rented:7400');
   expect(words.map((one) => one.includes('--mesh-range 10.213.0.0/16'))).toEqual([true, false, false]);
@@ -231,7 +228,7 @@ test('only the founder gets the range, and only a run that was cut may name it a
   expect(planHosts([founder, ...offices], cluster, options).hosts).toHaveLength(3);
 });
 
-test('without the mesh, the plan warns of public addresses and of a key that it replaces', () => {
+test('warns about public IPs without a mesh and about replacing a pinned key', () => {
   const hosts = [...spread, bare('used', '10.0.0.1', { pinned: 'old' })];
   const text = planLines(planHosts(hosts, undefined, { ...usual, mesh: false }), told).join('\n');
   expect(text).toContain('unencrypted to the public IPs of rented, other');
@@ -241,7 +238,7 @@ test('without the mesh, the plan warns of public addresses and of a key that it 
 test.each([
   [false, 'has no mesh'],
   [true, 'has a mesh'],
-])('a host cannot differ from a cluster with hasMesh %s', (hasMesh, said) =>
+])('rejects a mesh option that conflicts with a cluster with hasMesh %s', (hasMesh, said) =>
   expect(() => planHosts(some(1), { ...clusterOf(['a']), hasMesh }, { ...usual, mesh: !hasMesh })).toThrow(
     said,
   ),
@@ -253,17 +250,17 @@ test.each([
   [{ cluster: 'c1' }, 'still has data from cluster c1'],
   [{ cluster: 'c2', release: 'r' }, 'belongs to cluster c2'],
   [{ addresses: [] }, 'no IP address'],
-])('refuses %j', (facts, reason) => {
+])('rejects a host with %j', (facts, reason) => {
   const refusals = refusalsOf([...some(1), bare('x', '10.0.0.9', facts)], 'c1', usual);
   expect(refusals.map(({ error }) => error.message)).toEqual([expect.stringContaining(reason)]);
 });
 
-test('the plan does not say that only the new hosts have the key', () => {
+test('the plan lists the new hosts that will store the signing key', () => {
   const text = planLines(planHosts(some(2), clusterOf(['a']), usual), told).join('\n');
   expect(text).toContain('The upgrade signing key will be stored on n0, n1,');
 });
 
-test('the last line names the hosts, because their number is not that of the cluster', () => {
+test('the final message names the added hosts instead of counting them', () => {
   expect(endText([{ name: 'h4' }])).toMatch(/^h4 is in the cluster\./);
   expect(endText([{ name: 'h4' }, { name: 'h5' }])).toMatch(/^h4, h5 are in the cluster\./);
 });

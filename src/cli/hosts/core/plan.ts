@@ -1,4 +1,4 @@
-/** Decides what each host of `skep host add` becomes: its name, role and address. */
+/** Chooses the name, role and address of each host for `skep host add`. */
 import { SkepError } from '../../../base/core/errors.ts';
 import { shellWord } from '../../../base/core/text.ts';
 import { isLoopback, splitPort, withPort } from '../../../model/address.ts';
@@ -12,16 +12,16 @@ export const behindNat = 'none';
 export interface Seen {
   readonly destination: string;
   readonly facts: Facts;
-  /** The address that a provider translates to that of the host (1:1 NAT). */
+  /** The external address that the provider maps to the host (1:1 NAT). */
   readonly outer?: string | undefined;
-  /** Where this machine reaches it without a jump host. */
+  /** The address at which this machine reaches the host directly, without a jump host. */
   readonly dialled?: string | undefined;
 }
 
 export interface ClusterNow {
   readonly id: string;
   readonly servers: readonly string[];
-  /** The names of all its hosts, also of lost ones. */
+  /** All host names, including lost hosts. */
   readonly hosts: readonly string[];
   readonly hasMesh: boolean;
   /** The address of the server that new hosts join, without the port. */
@@ -29,42 +29,47 @@ export interface ClusterNow {
 }
 
 export interface HostPlanOptions {
-  /** Undefined: as the cluster has it. A new one gets it if its hosts have no private network. */
+  /** Defaults to the cluster's setting. A new cluster uses a mesh if its hosts share no private network. */
   readonly mesh: boolean | undefined;
   readonly meshRange?: string | undefined;
   readonly allowsSelinux?: boolean | undefined;
   readonly leavesFirewalls?: boolean | undefined;
   readonly ignoresClosedPorts?: boolean | undefined;
-  /** The hosts have outer addresses, but also reach each other at their own. */
+  /** The hosts have external addresses but can also reach each other at their internal ones. */
   readonly shareNetwork?: boolean | undefined;
-  /** By destination. `behindNat`: the others cannot reach it. */
+  /** Keyed by SSH destination. The value `behindNat` marks a host that others cannot connect to. */
   readonly addresses: ReadonlyMap<string, string>;
 }
 
 export interface HostPlan extends Seen {
-  /** `finish`: it has joined, but its installation was cut. `rejoin`, `reconnect`: see absent.ts. */
+  /**
+   * `finish`: the host has joined, but its installation was interrupted. For `rejoin` and `reconnect`, see absent.ts.
+   */
   readonly action: 'found' | 'join' | 'finish' | 'keep' | 'rejoin' | 'reconnect';
-  /** Before it joins again, its name is made free: its `certificates` are revoked, or it also leaves the `servers`. */
+  /**
+   * How to free the name before rejoining: `certificates` revokes the host's certificates, and `servers` also removes
+   * it as a server.
+   */
   readonly revokes?: 'certificates' | 'servers' | undefined;
   readonly name: string;
   readonly role: 'both' | 'cell';
-  /** With the mesh, its endpoint; undefined: it is behind NAT. */
+  /** In a mesh, this is the host's endpoint, or undefined if it is behind NAT. */
   readonly address: string | undefined;
-  /** It gets a copy of the key that signs upgrades. */
+  /** The host receives a copy of the upgrade signing key. */
   readonly keepsKey: boolean;
 }
 
 export interface AddPlan {
-  /** The host that founds the cluster is the first. */
+  /** The host that bootstraps the cluster comes first. */
   readonly hosts: readonly HostPlan[];
   readonly hasMesh: boolean;
-  /** Undefined: the usual one. */
+  /** Undefined for the default range. */
   readonly meshRange: string | undefined;
   readonly allowsSelinux: boolean;
   /** Skep may add rules to ufw and firewalld. */
   readonly opensFirewalls: boolean;
   readonly ignoresClosedPorts: boolean;
-  /** The cluster will lack servers, and chooses them among its cells. */
+  /** The cluster will have too few servers and will promote cells automatically. */
   readonly lacksServers: boolean;
 }
 
@@ -77,7 +82,7 @@ export const isNew = ({ action }: HostPlan): boolean => action === 'found' || ac
 
 export const getsRelease = (host: HostPlan): boolean => isNew(host) || host.action === 'rejoin';
 
-/** Why hosts cannot be in this cluster, whatever their roles are. */
+/** Returns the reasons why hosts cannot join this cluster in any role. */
 export function refusalsOf(
   all: readonly Seen[],
   clusterId: string | undefined,
@@ -130,7 +135,7 @@ function refusalOf(
   return undefined;
 }
 
-/** Whether a new cluster gets the mesh, unless the user says so. Without it, services need IPv4. */
+/** Whether a new cluster uses a mesh by default. Without one, services require IPv4. */
 function needsMesh(hosts: readonly Seen[], { addresses, shareNetwork }: HostPlanOptions): boolean {
   return hosts.some(({ destination, facts, outer }) => {
     const address = addresses.get(destination) ?? facts.addresses[0] ?? '';
@@ -139,14 +144,14 @@ function needsMesh(hosts: readonly Seen[], { addresses, shareNetwork }: HostPlan
   });
 }
 
-/** Where the others reach each new host. Undefined: the user says that they do not. */
+/** Returns a lookup for each new host's address, which is undefined if the user marked the host as behind NAT. */
 function addressesOf(
   fresh: readonly Seen[],
   { addresses }: HostPlanOptions,
   hasMesh: boolean,
   door = '',
 ): (host: Seen) => string | undefined {
-  // A host with only IPv6 reaches only such addresses.
+  // An IPv6-only host can reach only IPv6 addresses.
   const wantsIpv6 = isIpv6(door) || (door === '' && fresh.some(({ facts }) => !facts.addresses.some(isIpv4)));
   return ({ destination, facts, outer }) => {
     const given = addresses.get(destination);
@@ -178,7 +183,7 @@ function refuseMisfits({ mesh, addresses }: HostPlanOptions, hasMesh: boolean): 
   }
 }
 
-/** @throws SkepError when the requests do not fit the cluster, or a host can get no name */
+/** @throws SkepError if the options conflict with the cluster or no name is available for a host */
 export function planHosts(
   all: readonly Seen[],
   cluster: ClusterNow | undefined,
@@ -193,7 +198,7 @@ export function planHosts(
     return isPublicIp(address) || isIpv6(address) || address === host.outer;
   };
   const { meshRange } = options;
-  // A run that was cut names the range again, and with it the founder.
+  // Allow the range when resuming an interrupted run, whose host list includes the first server.
   if (meshRange !== undefined && cluster !== undefined && fresh.length === all.length) {
     throw new SkepError('InvalidRequest', "the mesh network's IP range cannot be changed", {
       hint: 'remove --mesh-range, or create another cluster with --new',
@@ -201,7 +206,7 @@ export function planHosts(
   }
   const first = fresh.find(isPublic) ?? fresh.find(addressOf);
   const door = cluster?.door ?? (first && addressOf(first)) ?? '';
-  // A private address helps the others only if it is in the network of the server that they join.
+  // A private address is usable only if it is on the same network as the server being joined.
   const isReached = (host: Seen): boolean =>
     addressOf(host) !== undefined &&
     (!hasMesh ||
@@ -211,8 +216,8 @@ export function planHosts(
   const reached = fresh.filter(isReached);
   const ordered = [...reached, ...fresh.filter((host) => !isReached(host))];
   const hosts = cluster?.hosts.length ?? 0;
-  // Two servers survive less than one does, so the second comes only with a third host.
-  // The cluster then promotes the cells that it has, so they count too.
+  // Two servers are less fault tolerant than one, so add more only once there are three hosts. Existing cells count
+  // too, since the cluster will promote them.
   const room = (hosts + fresh.length >= wantedServers ? wantedServers : 1) - hosts;
   // Two servers behind NAT may need a relay, which only the cluster can find out.
   const isSoleBehindNat = cluster === undefined && reached.length === wantedServers - 1;
@@ -251,7 +256,10 @@ function memberPlan(host: Seen, cluster: ClusterNow | undefined): HostPlan {
 
 const networkOf = (address: string): string => address.split('.', 2).join('.');
 
-/** Its host name, as install.sh takes it. Hosts from one image have the same, so then the name that the user typed. */
+/**
+ * Uses the hostname, sanitized for install.sh. Falls back to the SSH destination, since hosts cloned from one image
+ * share a hostname.
+ */
 function nameOf(host: Seen, fresh: readonly Seen[], taken: ReadonlySet<string>): string {
   const own = plainName(host.facts.hostname);
   const isShared =
@@ -270,7 +278,10 @@ const plainName = (text: string): string =>
     .replace(/^[^a-z\d]*/i, '')
     .slice(0, 60) || 'host';
 
-/** Where this machine should reach the servers. Without a mesh, one behind 1:1 NAT does not know that itself. */
+/**
+ * Returns the server addresses for this machine to use. Without a mesh, a server behind 1:1 NAT does not know its
+ * external address.
+ */
 export function outerDoorsOf({ servers }: ClusterStatus, hosts: readonly HostPlan[]): string[] {
   return doorsOf(servers).map((door) => {
     const name = servers.find(({ apiAddress }) => apiAddress === door)?.server;
@@ -280,8 +291,8 @@ export function outerDoorsOf({ servers }: ClusterStatus, hosts: readonly HostPla
 }
 
 /**
- * The arguments of install.sh for a new host, without its source and its token.
- * @param door undefined: as a founder. Before the cluster exists, every host is checked so.
+ * Builds the install.sh arguments for a new host, excluding the source and token.
+ * @param door the server to join, or undefined to bootstrap. Until the cluster exists, every host is checked that way.
  */
 export function installWords(host: HostPlan, plan: AddPlan, door: string | undefined): string[] {
   if (host.action === 'rejoin')

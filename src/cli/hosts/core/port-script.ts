@@ -1,21 +1,20 @@
 /**
- * The program with which hosts try each other's ports. It is in Perl, which every Debian and Ubuntu has before Skep
- * brings Node. It changes nothing. It also watches the wire, and so tells a provider's firewall from the host's own.
+ * The script hosts use to probe each other's ports. It is written in Perl, which Debian and Ubuntu ship before Skep
+ * installs Node, and it changes nothing. It also captures packets to distinguish a provider's firewall from the host's.
  */
 import { shellWord } from '../../../base/core/text.ts';
 
 /**
- * Its arguments: a word for this run, the name of this host in it, and what it listens to, as `tcp,4,7400`.
- * It prints `ready`, and reads one line: what to dial, as `ID,tcp,ADDRESS,7400`. It ends with its input.
- *
- * | it prints             | when                                                         |
- * | `busy PORT`           | another program listens at this TCP port                     |
- * | `blind`               | it may not watch the wire                                    |
- * | `syn PORT SOURCE`     | a connection has reached this host, before its firewall      |
- * | `seen ID`, `got ID`   | a datagram has reached this host; it has passed its firewall |
- * | `connected ID`        | something has taken the connection                           |
- * | `greeted ID NAME`     | it was this program, on the host NAME                        |
- * | `done`                | each try has had its time                                    |
+ * Arguments: a run ID, this host's name in the run, and the ports to listen on, such as `tcp,4,7400`. Prints `ready`,
+ * then reads one line of targets, such as `ID,tcp,ADDRESS,7400`. Exits when stdin closes. Output:
+ * - `busy PORT`: another program is listening on this TCP port
+ * - `blind`: packet capture is not permitted
+ * - `syn PORT SOURCE`: a connection attempt reached this host, ahead of its firewall
+ * - `seen ID`: a datagram reached this host
+ * - `got ID`: the datagram passed the firewall
+ * - `connected ID`: the connection was accepted
+ * - `greeted ID NAME`: the peer was this script on host NAME
+ * - `done`: the time for all probes has elapsed
  */
 const program = String.raw`
 use strict; use Socket qw(:DEFAULT inet_pton inet_ntop pack_sockaddr_in6); use Fcntl; use IO::Select;

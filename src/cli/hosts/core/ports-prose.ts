@@ -1,4 +1,4 @@
-/** What `skep host add` says about ports and firewalls. */
+/** Formats the port and firewall messages of `skep host add`. */
 
 import { plural, someOf } from '../../../base/core/text.ts';
 import { anywhere, firewallRules, portRanges, sourcesOf } from '../../../model/firewall.ts';
@@ -6,22 +6,22 @@ import { alivePort, chosenPorts, copyPort, isChosen, mirrorPort } from '../../..
 import { renderTable } from '../../core/table.ts';
 import { isClosed, needsOf, type Peer, type Tried } from './ports.ts';
 
-/** The hosts and their ports, as they are before the plan. */
+/** The state of the hosts and their ports before the plan is applied. */
 export interface Network {
   readonly peers: readonly Peer[];
-  /** Undefined: there is no mesh. */
+  /** The mesh IP range, or undefined without a mesh. */
   readonly range: string | undefined;
   readonly tried: readonly Tried[];
-  /** Hosts of the cluster that took no part, and why. */
+  /** Cluster hosts that did not take part in the port test. */
   readonly absent: readonly string[];
-  /** Ports that this machine does not reach. */
+  /** Ports that this machine cannot reach. */
   readonly closedHere: readonly { readonly host: Peer; readonly port: number }[];
 }
 
 const listOf = (items: readonly string[]): string => [...new Set(items)].join(', ');
 const namesOf = (peers: readonly Peer[]): string => someOf([...new Set(peers.map(({ name }) => name))], 8);
 const chosen = `${chosenPorts.from}-${chosenPorts.to}`;
-/** A few of the ports of containers stand for all. */
+/** A few sample ports represent the whole container port range. */
 const portOf = ({ protocol, port, outerPort = port, isForwarded }: Tried): string =>
   `${isForwarded && isChosen(port) ? chosen : outerPort}/${protocol}`;
 
@@ -35,7 +35,7 @@ function groups<T>(items: readonly T[], keyOf: (item: T) => string): [T, ...T[]]
   return [...all.values()];
 }
 
-/** One line for the ports of a host that the same others miss for the same reason. */
+/** Groups a host's ports into one line if they are unreachable from the same hosts for the same reason. */
 export function closedLines(closed: readonly Tried[]): string[] {
   const kindOf = ({ to, result, loss }: Tried): string => `${to.name} ${result} ${loss}`;
   const ports = groups(closed, (one) => `${kindOf(one)} ${portOf(one)}`).map((group) => ({
@@ -63,7 +63,7 @@ const table = (titles: readonly string[], rows: readonly (readonly string[])[]):
 
 const sourceText = (from: string): string => (from === anywhere ? 'anywhere' : from);
 
-/** The rules that this run adds, and those that routes will. */
+/** Lists the firewall rules added by this run and, later, by routes. */
 function ruleLines({ peers, range }: Network): string[] {
   const before = peers.filter(({ isArriving }) => !isArriving);
   const rows = peers
@@ -96,7 +96,7 @@ function ruleLines({ peers, range }: Network): string[] {
 
 const ofCluster = 'cluster hosts';
 
-/** What a firewall that Skep does not change must let in. */
+/** Lists the ports to allow in firewalls that Skep does not manage. */
 export function providerLines({ peers, range, absent }: Network): string[] {
   const addresses = peers.map(({ address }) => address);
   const rowsOf = ({ facts: { ports }, address }: Peer): string[][] => {

@@ -25,7 +25,7 @@ const needed = (tries: readonly Try[], from: Peer, to: Peer): string =>
     .map(({ port, outerPort = port, protocol }) => `${outerPort}/${protocol}`)
     .join(' ');
 
-test('servers need etcd from each other, all hosts the ports of services, and two members nothing new', () => {
+test('requires etcd ports between servers and service ports on all hosts, and skips pairs of existing members', () => {
   const [cell, member] = [peer('cell', '10.0.0.3', { isServer: false }), { ...b, isArriving: false }];
   const other = peer('other', '10.0.0.4', { isArriving: false });
   const tries = triesOf([a, member, cell, other], false);
@@ -36,7 +36,7 @@ test('servers need etcd from each other, all hosts the ports of services, and tw
   expect(needed(tries, member, other)).toBe('');
 });
 
-test('a mesh needs its endpoints, at the port that a router forwards', () => {
+test("probes mesh endpoints on the router's forwarded port", () => {
   const open = peer('open', '93.184.216.1', {}, { endpoint: '93.184.216.1:51820' });
   const [hidden, near] = [peer('hidden', undefined), peer('near', '192.168.1.6')];
   const tries = triesOf([open, hidden, near], true);
@@ -49,7 +49,7 @@ const tcp: Try = { protocol: 'tcp', port: 7400, from: a, to: b, address: '10.0.0
 test.each([
   [tcp, ['greeted 0 1'], [], 'open'],
   [tcp, ['connected 0'], ['busy 7400'], 'open'],
-  // Another machine has that address, or the sender itself.
+  // The address belongs to another machine, or to the sender itself.
   [tcp, ['connected 0', 'greeted 0 0'], [], 'blocked'],
   [tcp, [], ['syn 7400 10.0.0.1'], 'filtered'],
   [tcp, [], ['syn 7400 10.0.0.9'], 'blocked'],
@@ -58,7 +58,7 @@ test.each([
   [{ ...tcp, protocol: 'udp' }, [], ['seen 0'], 'filtered'],
   [{ ...tcp, protocol: 'udp' }, [], ['got 0'], 'open'],
   [{ ...tcp, protocol: 'udp' }, [], ['got 1'], 'blocked'],
-] as const)('try %#, where the hosts say %j and %j, is %s', (one, here, there, result) => {
+] as const)('probe %#: sender output %j and receiver output %j mean %s', (one, here, there, result) => {
   const heard = new Map([
     [a, new Set(['ready', ...here])],
     [b, new Set(['ready', ...there])],
@@ -66,12 +66,12 @@ test.each([
   expect(resultOf(one, 0, heard)).toBe(result);
 });
 
-test('a host without Perl is not called ok', () => {
+test('reports a port as untried if the host has no Perl', () => {
   const heard = new Map([a, b].map((host) => [host, new Set([host === a ? 'ready' : 'lacking'])]));
   expect(resultOf(tcp, 0, heard)).toBe('untried');
 });
 
-test("a host's own firewall is an excuse only until Skep has added its rules", () => {
+test("tolerates a port filtered by the host's firewall only until Skep adds its rules", () => {
   const filtered = { ...tcp, result: 'filtered' } as const;
   const alone = { ...filtered, to: { ...b, getsRules: false } };
   expect([isClosed(filtered, false), isClosed(filtered, true), isClosed(alone, false)]).toEqual([
@@ -88,13 +88,11 @@ test.each([
   ['10.0.0.1', ['93.184.216.1'], 2222, undefined],
   ['10.0.0.1', ['127.0.0.1'], 22, undefined],
   ['93.184.216.7', ['93.184.216.1'], 22, undefined],
-])(
-  'the host %s, for which ssh dials %j at port %i, has the outer address %s',
-  (own, addresses, port, outer) =>
-    expect(outerAddressOf(parseFacts(`addresses=${own}`), { addresses, port })).toBe(outer),
+])('host %s, reached over SSH at %j port %i, has external address %s', (own, addresses, port, outer) =>
+  expect(outerAddressOf(parseFacts(`addresses=${own}`), { addresses, port })).toBe(outer),
 );
 
-test('the plan lists the new rules of each firewall, and warns of a port that may stay closed', () => {
+test('the plan lists new firewall rules and warns about a blocked optional port', () => {
   const member = peer('member', '10.0.0.3', { isArriving: false }, { firewall: 'firewalld' });
   const peers = [member, { ...a, isArriving: false }, b];
   const tried = triesOf(peers, false).map((one) => ({

@@ -1,4 +1,4 @@
-/** Which ports the hosts of a plan need from each other, and what the tries of port-script.ts say about them. */
+/** Determines which ports must be open between hosts and interprets the probe results from port-script.ts. */
 import { isLoopback, splitPort } from '../../../model/address.ts';
 import { type FirewallNeeds } from '../../../model/firewall.ts';
 import { ipAddress, isPublicIp } from '../../../model/ip.ts';
@@ -6,15 +6,15 @@ import { alivePort, copyPort, triedPorts } from '../../../model/reserved-ports.t
 import type { Facts } from './facts.ts';
 import type { HostPlan, Seen } from './plan.ts';
 
-/** A host of the plan, or one that the cluster has already. */
+/** A host in the plan or an existing cluster member. */
 export interface Peer extends Seen {
   readonly name: string;
   readonly isServer: boolean;
-  /** This run brings it into the cluster. */
+  /** This run adds the host to the cluster. */
   readonly isArriving: boolean;
-  /** With the mesh, its endpoint; undefined: it is behind NAT. */
+  /** In a mesh, this is the host's endpoint, or undefined if it is behind NAT. */
   readonly address: string | undefined;
-  /** Skep keeps rules in its firewall. */
+  /** Skep manages rules in the host's firewall. */
   readonly getsRules: boolean;
 }
 
@@ -37,7 +37,10 @@ export function plannedPeer(host: HostPlan, mayOpen: boolean): Peer {
   return { ...memberPeer(host, isServer), isArriving: host.action !== 'keep' };
 }
 
-/** What its firewall must let in before the hosts join. @param range of the mesh */
+/**
+ * The traffic a host's firewall must allow before the hosts join.
+ * @param range the mesh IP range
+ */
 export const needsOf = (host: Peer, all: readonly Peer[], range: string | undefined): FirewallNeeds => ({
   ports: host.facts.ports,
   peers: all.filter((other) => other !== host).map(({ address }) => address),
@@ -48,11 +51,11 @@ export const needsOf = (host: Peer, all: readonly Peer[], range: string | undefi
 export interface Port {
   readonly protocol: 'tcp' | 'udp';
   readonly port: number;
-  /** Where a router forwards it from. */
+  /** The external port that a router forwards to `port`. */
   readonly outerPort?: number | undefined;
-  /** What does not work without it, if the cluster does. Undefined: it is needed. */
+  /** What stops working if this optional port is blocked. Undefined for a required port. */
   readonly loss?: string | undefined;
-  /** The kernel takes it before ufw and firewalld look, so it only has to arrive. */
+  /** The kernel forwards this port before ufw or firewalld filters it, so packets only need to reach the host. */
   readonly isForwarded?: boolean;
 }
 
@@ -98,7 +101,7 @@ function plainPorts(from: Peer, to: Peer): Port[] {
 }
 
 function meshPorts(from: Peer, to: Peer): Port[] {
-  // Only hosts of the same network use a private endpoint.
+  // Only hosts on the same network use a private endpoint.
   const isNear = from.address !== undefined && !isPublicIp(from.address);
   if (!isPublicIp(to.address ?? '') && !isNear && !to.isServer) return [];
   const { ports, endpoint } = to.facts;
@@ -109,7 +112,7 @@ function meshPorts(from: Peer, to: Peer): Port[] {
   ];
 }
 
-/** Tries that show whether the hosts share a network. A provider lets in little else than ssh at first. */
+/** Probes that detect whether the hosts share a network. Includes SSH, since providers allow little else by default. */
 export function innerTriesOf(peers: readonly Peer[]): Try[] {
   return pairsOf(peers).flatMap(([from, to]) => {
     const { addresses, sshPort, ports } = to.facts;
@@ -121,13 +124,16 @@ export function innerTriesOf(peers: readonly Peer[]): Try[] {
 /** The lines that each host has printed. */
 export type Heard = ReadonlyMap<Peer, ReadonlySet<string>>;
 
-/** `filtered`: it reaches the host, which does not take it. `blocked`: nothing arrives. */
+/** `filtered`: packets reach the host but are not accepted. `blocked`: no packets arrive. */
 export type TryResult = 'open' | 'filtered' | 'blocked' | 'untried';
 
 const addressesOf = ({ address, outer, facts }: Peer): string[] =>
   [address, outer, ...facts.addresses].flatMap((one) => one ?? []);
 
-/** Whether the host itself has seen it. A neighbour with the same private address might answer in its place. */
+/**
+ * Whether the target host itself saw the probe. Another machine with the same private address could have responded
+ * instead.
+ */
 export function hasArrived({ protocol, port, from, to }: Try, id: number, heard: Heard): boolean {
   const there = heard.get(to) ?? new Set();
   if (protocol === 'udp') return there.has(`seen ${id}`) || there.has(`got ${id}`);
@@ -135,7 +141,7 @@ export function hasArrived({ protocol, port, from, to }: Try, id: number, heard:
   const syn = `syn ${port} `;
   if (addressesOf(from).some((source) => there.has(syn + source))) return true;
   if (from.address !== undefined && isPublicIp(from.address) === isPublicIp(to.address ?? '')) return false;
-  // NAT gives it an address that nobody knows.
+  // NAT rewrites the source to an unknown address.
   const known = [...heard.keys()].flatMap(addressesOf).map((source) => syn + source);
   return [...there].some((line) => line.startsWith(syn) && !known.includes(line));
 }
@@ -157,17 +163,17 @@ export interface Tried extends Try {
   readonly result: TryResult;
 }
 
-/** @param hasRules Skep has added its rules, so they are no excuse any more */
+/** @param hasRules Skep has already added its rules, so a filtered port counts as closed */
 export const isClosed = ({ result, to }: Tried, hasRules: boolean): boolean =>
   result === 'blocked' || (result === 'filtered' && (hasRules || !to.getsRules));
 
 export interface SshTarget {
-  /** What the name of the host resolves to here. */
+  /** The addresses the hostname resolves to on this machine. */
   readonly addresses: readonly string[];
   readonly port: number;
 }
 
-/** The address that a provider translates to that of the host. A router that forwards another port is no such NAT. */
+/** Returns the host's external address under 1:1 NAT. Forwarding from a different port does not qualify. */
 export function outerAddressOf(facts: Facts, { addresses, port }: SshTarget): string | undefined {
   if (port !== facts.sshPort || addresses.some((one) => facts.addresses.includes(one))) return undefined;
   if (facts.addresses.some((one) => !one.includes(':') && isPublicIp(one))) return undefined;

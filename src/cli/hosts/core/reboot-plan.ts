@@ -1,4 +1,4 @@
-/** The order of reboots, and their plan for people. */
+/** Orders reboots and formats the reboot plan. */
 import type { RebootPlan } from '../../../api/hosts/upkeep-routes.ts';
 import { plural } from '../../../base/core/text.ts';
 import { formatDuration } from '../../core/format.ts';
@@ -8,11 +8,14 @@ export interface Roles {
   readonly leader: string | undefined;
   /** The host that runs this command. */
   readonly own: string | undefined;
-  /** The host whose reboot has begun earlier. */
+  /** The host whose reboot is already in progress. */
   readonly begun: string | undefined;
 }
 
-/** Plain cells go first, because no state is in danger there. The command ends with its own host, so that is last. */
+/**
+ * Cells go before servers because they put no cluster state at risk. The local host goes last, since rebooting it ends
+ * the command.
+ */
 export function rebootOrder<T extends string>(
   hosts: readonly T[],
   { servers, leader, own, begun }: Roles,

@@ -1,8 +1,11 @@
-/** The shell scripts that `skep host add` runs on hosts. Only install.sh changes a host; these look, and carry files. */
+/**
+ * The shell scripts that `skep host add` runs on hosts. They gather information and transfer files, leaving the
+ * installation to install.sh.
+ */
 import { shellWord } from '../../../base/core/text.ts';
 import type { EtcdPlace } from './etcd-choice.ts';
 
-/** Where install.sh puts things. `work` holds a release file on its way, and the log of its installation. */
+/** Paths used by install.sh. `work` holds the uploaded release file and the installation log. */
 const places = `root=\${SKEP_INSTALL_ROOT:-}
 current=$root/opt/skep/current config=$root/etc/skep/agent.yaml key=$root/etc/skep/release-key.pem
 work=$root/var/cache/skep-host-add
@@ -14,14 +17,14 @@ umask 077`;
 export const script = (text: string): string => `${places}\n${text}`;
 const quoted = (words: readonly string[]): string => words.map(shellWord).join(' ');
 
-/** Prints the address at which ssh reached the host. sudo drops that variable, so this asks the parent processes. */
+/** Prints the address SSH connected to. sudo drops SSH_CONNECTION, so it is read from the parent processes. */
 const reachedScript = `pid=$$
 while [ "\${pid:-0}" -gt 1 ]; do
   tr '\\0' '\\n' <"/proc/$pid/environ" | awk '/^SSH_CONNECTION=/ { print "reached=" $3; print "sshPort=" $4; found = 1 } END { exit !found }' && break
   pid=$(awk '/^PPid:/ { print $2 }' "/proc/$pid/status")
 done`;
 
-/** Sets $etcd to the program that the host uses, in the order of daemon/etcd-program.ts. */
+/** Sets $etcd to the binary the host uses, with the same search order as daemon/etcd-program.ts. */
 const ownEtcd = `data=$(setting dataDir)
 for etcd in "$(setting etcdBinary)" "\${data:-$root/var/lib/skep}/etcd-program/etcd" "$current/etcd" "$(command -v etcd)"; do
   if [ -x "$etcd" ]; then break; fi
@@ -63,16 +66,19 @@ if [ -s "$key" ]; then echo key=yes; fi
 if is_running; then echo running=yes; fi
 if [ -e "$root/var/lib/skep-install/undo" ] || [ ! -e "$root/var/lib/skep-install/started" ]; then echo unfinished=yes; fi`);
 
-/** The input is install.sh. @param joinsLater the server does not let this host in yet */
+/**
+ * Runs the checks of install.sh, read from stdin.
+ * @param joinsLater the server does not accept connections from this host yet
+ */
 export const checkScript = (words: readonly string[], joinsLater: boolean): string =>
   `file=$(mktemp -p /run) && cat >"$file" && SKEP_INSTALL_BRINGS_ETCD=1 ${joinsLater ? 'SKEP_INSTALL_JOINS_LATER=1 ' : ''}sh "$file" --check ${quoted(words)}; status=$?; rm -f "$file"; exit $status`;
 
-/** The input is packaging/firewall.sh; empty: that of the installed release. */
+/** Runs packaging/firewall.sh from stdin, or the installed copy if stdin is empty. */
 export const firewallScript = (words: readonly string[]): string =>
   script(`text=$(cat); umask 022
 exec sh -c "\${text:-$(cat "$current/packaging/firewall.sh")}" firewall.sh ${quoted(words)}`);
 
-/** The command `skep` of a server, on its local socket. */
+/** Runs `skep` on a server through its local socket. */
 export const skepScript = (...words: string[]): string => script(`skep ${quoted(words)}`);
 
 /** Saves a backup of the store in the data directory, and prints its path. */
@@ -80,7 +86,7 @@ export const backupScript = (name: string): string =>
   script(`data=$(setting dataDir); file=\${data:-$root/var/lib/skep}/${shellWord(name)}
 skep backup save "$file" >&2 && echo "$file"`);
 
-/** Prints the context. Its key is on the host only for this moment, and in memory. */
+/** Creates an admin user and prints its context. The private key is on the host only briefly, in memory. */
 export const userScript = (name: string): string =>
   script(`at=$(mktemp -d -p /run) && trap 'rm -rf "$at"' EXIT
 skep user add ${shellWord(name)} --role admin --console --file "$at/context" && cat "$at/context"`);
@@ -90,7 +96,7 @@ export const programScript = script(
   'cd "$current/" && tar -czf - --exclude=./cache --exclude=./node --exclude=./etcd --exclude=./SHA256SUMS .',
 );
 
-/** Fresh lists of packages go into a directory of their own, so the host stays as it is. */
+/** Downloads fresh package lists to a temporary directory, leaving the host unchanged. */
 const fromPackage = (
   ways: string,
 ): string => `command -v apt-get >/dev/null || { echo 'apt-get is not available' >&2; exit 1; }
@@ -109,7 +115,10 @@ const etcdFrom: Readonly<Record<EtcdPlace, string>> = {
   newest: fromPackage('fresh'),
 };
 
-/** Prints a tar.gz with `etcd` and `version`. It installs nothing. Hardened hosts run no program in /var/tmp. */
+/**
+ * Prints a tar.gz containing `etcd` and `version`, without installing anything. Avoids /var/tmp, which is noexec on
+ * hardened hosts.
+ */
 export const etcdScript = (place: EtcdPlace): string =>
   script(`${ownEtcd}
 at=$(mktemp -d -p /var/cache) && trap 'rm -rf "$at"' EXIT && cd "$at" || exit
@@ -118,16 +127,19 @@ chmod 755 etcd && ./etcd --version >version && tar -czf - etcd version`);
 
 export const readKeyScript = script('cat "$key" 2>/dev/null || true');
 
-/** The input is the key. A cut input leaves the old file. */
+/** Writes the key from stdin. Truncated input leaves the old file intact. */
 export const writeKeyScript = script(`mkdir -p -m 755 "\${key%/*}" && cat >"$key.new" &&
 grep -q 'END PRIVATE KEY' "$key.new" && sync "$key.new" && mv "$key.new" "$key" && sync "\${key%/*}"`);
 
-/** Prints how many bytes of this release file have arrived, and removes the parts of others. */
+/** Prints how many bytes of this release have been uploaded, and removes partial uploads of other releases. */
 export const arrivedScript = (sha256: string): string =>
   script(`mkdir -p "$work" && cd "$work" && find . -name '*.run' ! -name ${sha256}.run -delete &&
 touch ${sha256}.run && wc -c <${sha256}.run`);
 
-/** The input is the file from `offset` on. A late writer of a broken connection writes the same bytes to the same place. */
+/**
+ * Writes stdin to the file at `offset`. A leftover writer from a dropped connection is harmless, since it writes
+ * identical bytes.
+ */
 export const receiveScript = (sha256: string, offset: number, bytes: number): string =>
   script(`cd "$work" && dd of=${sha256}.run bs=64K seek=${offset} oflag=seek_bytes conv=notrunc status=none || exit
 [ "$(wc -c <${sha256}.run)" -ge ${bytes} ] || { echo 'the release upload is incomplete' >&2; exit 1; }
@@ -135,9 +147,9 @@ export const receiveScript = (sha256: string, offset: number, bytes: number): st
 rm -f ${sha256}.run; echo 'the release file was corrupted in transit' >&2; exit 1`);
 
 /**
- * Starts install.sh in a session of its own, so that it survives the connection. The input is the token. `run` names
- * this attempt, so a second call with it starts nothing.
- * @param sha256 of the release file; undefined: the install.sh that is installed
+ * Starts install.sh in its own session so it survives a disconnect. Reads the token from stdin. `run` identifies the
+ * attempt and makes the call idempotent.
+ * @param sha256 the release file's checksum, or undefined to run the installed install.sh
  */
 export const startScript = (run: string, sha256: string | undefined, words: readonly string[]): string =>
   script(`mkdir -p "$work" && cd "$work" && token=$(cat) && exec 7>lock || exit
@@ -148,7 +160,7 @@ echo "$token" | setsid sh -c 'sh "$@" 7>&- >log 2>&1; status=$?
   if [ $status = 0 ]; then rm -f ./*.run; fi; echo $status >status' sh \\
   ${sha256 === undefined ? '"$current/install.sh"' : `"$work/${sha256}.run"`} ${quoted(words)} >/dev/null 2>&1 &`);
 
-/** Prints the step of install.sh every second until it has ended. Then exits as it did, with its last lines. */
+/** Prints the current install.sh step every second, then relays its final output and exit status. */
 export const followScript =
   script(`while is_running; do grep '^==> ' "$work/log" | tail -n 1 || exit; flock -w 1 "$work/lock" true; done
 [ -e "$work/status" ] || { echo 'install.sh was killed, or the host rebooted' >&2; exit 1; }

@@ -6,7 +6,7 @@ const closed = 'kex_exchange_identification: Connection closed by remote host';
 test.each([
   'ssh: connect to host jump port 2222: Connection refused',
   'channel 0: open failed: connect failed: No route to host',
-])('the reason of a jump host counts: %s', (reason) =>
+])("reports the jump host's error: %s", (reason) =>
   expect(sshFailure('far', `${reason}\r\n${closed}\r\n`, false).message).toBe(reason),
 );
 
@@ -33,7 +33,7 @@ test.each([
   ['skep-sudo-asksann is not in the sudoers file.', 1, true, 'noSudo', /root: ann is not in/],
   [`${rs}sudo: not allowed`, 1, true, 'noSudo', /root: sudo: not allowed$/],
   ['Timeout, server far not responding.', 255, false, 'unreachable', /^Timeout/],
-])('after sudo has started, %j with status %i', (words, code, hasPassword, kind, message) => {
+])('classifies %j with status %i after sudo starts', (words, code, hasPassword, kind, message) => {
   const said = `skep-sudo-begins\n${words}\n`;
   const error = scriptFailure('far', { code, said, hasBegun: false, hasPassword });
   expect([error.kind, error.message]).toEqual([kind, expect.stringMatching(message)]);

@@ -1,17 +1,20 @@
-/** What we tell `ssh`, and what its failures mean. */
+/** Builds `ssh` arguments and interprets SSH failures. */
 import { type ErrorCode, SkepError } from '../../../base/core/errors.ts';
 import { shellWord } from '../../../base/core/text.ts';
 
-/** The first line of a script's output. What stands before it is from the login, such as a talkative .bashrc. */
+/** Marks the start of a script's output. Anything earlier comes from the login, such as a noisy .bashrc. */
 export const beginMark = 'skep-script-begins';
-/** On stderr: sudo starts, and sudo asks for the password. Each sudo has its own words, so we read only ours. */
+/**
+ * Markers on stderr for sudo starting and prompting for a password. Messages vary between sudo implementations, so only
+ * these are parsed.
+ */
 const sudoMark = 'skep-sudo-begins';
 const promptMark = 'skep-sudo-asks';
 
 export const statusOfSsh = 255;
 const statusOfNoCommand = 127;
 
-/** @throws InvalidRequest for a word that ssh would take for an option, or pass to a shell as a part of a proxy */
+/** @throws InvalidRequest if ssh could treat the text as an option, or it is unsafe in a proxy's shell command */
 export function checkDestination(text: string): string {
   if (/^[\w[][\w.@:/%[\]+-]*$/.test(text) && !/@-|[@:]$/.test(text) && !/^[^:/]+:\d+$/.test(text))
     return text;
@@ -21,7 +24,10 @@ export function checkDestination(text: string): string {
   });
 }
 
-/** They override only what would break a script in the user's config. A silent line counts as broken after a minute. */
+/**
+ * Overrides only the user's SSH settings that would break a script. An unresponsive connection times out after a
+ * minute.
+ */
 export const sshOptions: readonly string[] = [
   '-T',
   ...[
@@ -35,8 +41,8 @@ export const sshOptions: readonly string[] = [
 ];
 
 /**
- * The same words for every script, which any login shell can read. The script is the first line of the input, in
- * base64. The password of sudo is the second, if there is one.
+ * A fixed remote command that any login shell can parse. The first line of stdin is the base64-encoded script, and the
+ * optional second line is the sudo password.
  */
 export function remoteCommand(hasPassword: boolean): string {
   const sudo = hasPassword ? `sudo -k -S -p ${promptMark}` : 'sudo -n';
@@ -63,7 +69,7 @@ export class SshError extends SkepError {
   }
 }
 
-/** ssh could log in if it might ask the user something. */
+/** Whether the login might succeed if ssh could prompt the user. */
 export const isMendedByAsking = ({ kind }: SshError): boolean =>
   kind === 'unknownKey' || kind === 'password' || kind === 'refusedKey';
 
@@ -77,14 +83,14 @@ export const lastLine = (said: string): string => said.trim().split(/\r?\n/).at(
 
 export interface FailedScript {
   readonly code: number;
-  /** Its stderr. */
+  /** The script's stderr. */
   readonly said: string;
   readonly hasBegun: boolean;
-  /** sudo got a password. */
+  /** A password was passed to sudo. */
   readonly hasPassword: boolean;
 }
 
-/** Why a script did not begin, or did not end. The message does not name the host. */
+/** Explains why a script failed to start or finish. The message does not name the host. */
 export function scriptFailure(destination: string, failed: FailedScript): SshError {
   const { code, said, hasBegun, hasPassword } = failed;
   const afterMarks =

@@ -1,10 +1,10 @@
-/** What we tell `ssh` to reach the API of a server through a host, and what its failures mean. */
+/** Builds the `ssh` arguments for tunnelling to a server's API and interprets failures. */
 import { SkepError } from '../../../base/core/errors.ts';
 import { shellWord } from '../../../base/core/text.ts';
 import { splitPort } from '../../../model/address.ts';
 import { beginMark, isMendedByAsking, lastLine, type SshError, sshOptions } from './ssh-words.ts';
 
-/** How long a connection waits for the next command. */
+/** How long an idle connection stays open for the next command. */
 const persistSeconds = 60;
 
 const options = (...all: string[]): string[] => all.flatMap((option) => ['-o', option]);
@@ -15,7 +15,10 @@ export interface LoginOptions {
   readonly connectSeconds: number;
 }
 
-/** ssh ends when it has logged in, and leaves the connection in the background. Of two equal options the first counts. */
+/**
+ * ssh exits after login and keeps the connection open in the background. If an option is repeated, the first value
+ * wins.
+ */
 export const loginWords = (login: string, { socket, mayAsk, connectSeconds }: LoginOptions): string[] => [
   ...options(`ConnectTimeout=${connectSeconds}`, 'ServerAliveInterval=5', 'ServerAliveCountMax=4'),
   ...options('ControlMaster=auto', `ControlPersist=${persistSeconds}`, ...(mayAsk ? [] : ['BatchMode=yes'])),
@@ -27,13 +30,14 @@ export const loginWords = (login: string, { socket, mayAsk, connectSeconds }: Lo
   'true',
 ];
 
-/** The ssh of a jump host is silent when the connection is to persist. It may have wanted a password too. */
+/** With a persistent connection, the jump host's ssh prints no errors, so it may also have needed a password. */
 export const mayNeedAnswer = (error: SshError): boolean =>
   isMendedByAsking(error) || /kex_exchange_identification|UNKNOWN port/.test(error.message);
 
 /**
- * Options that use an open connection. With ours, ssh must not make a new one in its place: firewalls count them.
- * @param socket undefined: the one that the user's config shares
+ * Options for reusing an open connection. With Skep's socket, ssh must not fall back to a new one, because firewalls
+ * rate-limit connections.
+ * @param socket undefined to use the control socket from the user's SSH config
  */
 export const sharingWords = (socket: string | undefined): string[] => [
   ...(socket === undefined ? [] : ['-F', '/dev/null', '-S', socket, ...options('ProxyCommand=false')]),
@@ -42,8 +46,8 @@ export const sharingWords = (socket: string | undefined): string[] => [
 ];
 
 /**
- * For an sshd that forbids TCP forwarding: a command that passes the bytes, after the line `beginMark`.
- * @throws InvalidRequest for an address that a shell could read as more than that
+ * Builds a command that prints `beginMark` and then relays bytes, for an sshd that forbids TCP forwarding.
+ * @throws InvalidRequest if the address is not shell-safe
  */
 export function relayCommand(address: string): string {
   const { host = '', port } = splitPort(address) ?? {};
@@ -53,7 +57,7 @@ export function relayCommand(address: string): string {
   return `bash -c 'exec 3<>/dev/tcp/${host}/${port} || exit; echo ${beginMark}; ${pass}'`;
 }
 
-/** @param said by the relay, after the forwarding has failed too */
+/** @param said error output of the relay, which runs after TCP forwarding has failed */
 export function noWayThrough(login: string, address: string, said: string): SkepError {
   const refuse = (why: string, hint: string): SkepError =>
     new SkepError('Unavailable', `${login} cannot reach ${address}: ${why}`, { hint });
@@ -71,7 +75,7 @@ export function noWayThrough(login: string, address: string, said: string): Skep
   );
 }
 
-/** It is no `Unauthenticated`, because that would be about the certificate. */
+/** Avoids `Unauthenticated`, which would imply a certificate problem. */
 export function noLogin(failures: ReadonlyMap<string, SkepError>): SkepError {
   const reasons = [...failures].map(([login, { message }]) => `${login}: ${message}`);
   const first = [...failures.values()][0]?.hint;

@@ -17,6 +17,6 @@ test.each([
     expect.stringContaining('a former host named a'),
   ],
   ['one without its certificate', { name: 'a' }, 'root@x', expect.stringContaining('a former host named a')],
-])('a login that reaches %s', (_, found, given, wrong) => {
+])('checks a login that reaches %s', (_, found, given, wrong) => {
   expect(wrongHost({ cluster: 'ours', serial: undefined, ...found }, given, known)).toEqual(wrong);
 });

@@ -2,21 +2,21 @@
 
 export interface ExpectedHost {
   readonly clusterId: string;
-  /** Of the cluster's hosts. */
+  /** The names of the cluster's hosts. */
   readonly names: readonly string[];
-  /** The certificates of hosts that are not revoked. */
+  /** Host certificates that have not been revoked. */
   readonly trusted: readonly { readonly name: string; readonly serial: string }[];
 }
 
-/** What a host says about itself. '': it has none. */
+/** The identity a host reports. Missing values are ''. */
 interface Found {
   readonly name: string;
   readonly cluster: string;
-  /** Of its certificate. */
+  /** The serial number of the host's certificate. */
   readonly serial: string | undefined;
 }
 
-/** What the login has reached instead. Undefined: it is the right host. */
+/** Describes the host that the login reached instead, or returns undefined if it is the right one. */
 export function wrongHost(
   { name, cluster, serial }: Found,
   given: string,

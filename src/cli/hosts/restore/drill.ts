@@ -1,4 +1,6 @@
-/** The end of `skep host add --restore --drill`: a context of its own, the report, and the offer to wipe. */
+/**
+ * Finishes `skep host add --restore --drill`: saves a separate context, prints the report and offers to wipe the hosts.
+ */
 
 import { type Cli, isData, printData } from '../../cli.ts';
 import { exitCodes } from '../../core/exit-codes.ts';
@@ -12,7 +14,7 @@ import type { Outcome } from './core/prose.ts';
 import { type Prepared, planData } from './prepare.ts';
 import { offerWipe } from './wipe.ts';
 
-/** Returns its name. It does not become the current one, so the next command still goes to the living cluster. */
+/** Returns the context's name. Does not switch to it, so later commands still target the live cluster. */
 export async function saveDrillContext(
   cli: Cli,
   server: Remote,

@@ -84,7 +84,7 @@ function sourceOf(cli: Cli, typed: string, flags: KeyFlags): Source {
 }
 
 function momentOf({ io }: Cli, text: string): Moment {
-  // Nine to eleven digits are seconds since 1970.
+  // Nine to eleven digits are a Unix timestamp, not a backup ID.
   if (backupIdSchema.safeParse(text).success && !/^\d{9,11}$/.test(text)) return { id: text.slice(0, 8) };
   return { until: parseTime('--at', text, { now: io.clock.now(), offsetMinutes: io.offsetMinutes }) };
 }

@@ -1,4 +1,4 @@
-/** Runs the steps of a restore on the hosts. Each may be repeated. */
+/** Runs restore steps on the hosts. Each step is safe to repeat. */
 import { createReadStream } from 'node:fs';
 import { Writable } from 'node:stream';
 import { type RecoveryView, recoveryViewSchema } from '../../../api/recovery/recovery-routes.ts';
@@ -12,12 +12,12 @@ import { receiveStoreScript, startStoreScript, stepScript } from './core/scripts
 import { refuseLiving, type Step } from './core/steps.ts';
 import type { OldCluster, OpenedBackup } from './ports.ts';
 
-/** restic and the engine have deadlines of their own for silence. */
+/** restic and the engine have their own idle timeouts. */
 const dataDeadlineMs = 48 * 60 * 60_000;
-/** The step gives up earlier. */
+/** Longer than the step's own timeout. */
 const showDeadlineMs = 5 * 60_000;
 
-/** @throws SkepError with what the step has said */
+/** @throws SkepError with the step's error output */
 export async function runStep(cli: Cli, remote: Remote, step: Step): Promise<string> {
   const { code, stdout, stderr } = await patiently(cli, cli.note, () =>
     remote.run(stepScript, { input: JSON.stringify(step), deadlineMs: dataDeadlineMs }),
@@ -34,7 +34,7 @@ function failureOf(code: number, stderr: string, start = ''): SkepError {
   return new SkepError('Internal', start + (message || `a step exited with status ${code}`), { hint });
 }
 
-/** Undefined: no server of this release answers there. */
+/** Returns undefined if no server of this release responds on the host. */
 export async function viewOn(
   cli: Cli,
   remote: Remote,
@@ -47,13 +47,13 @@ export async function viewOn(
   return readJson(recoveryViewSchema, stdout.trim().split('\n').at(-1) ?? '');
 }
 
-/** Throws when an old server answers this host. It may reach a network that the user's machine does not. */
+/** Throws if an old server responds to this host, which may reach networks that the user's machine cannot. */
 export async function probeFrom(cli: Cli, remote: Remote, { clusterId, servers }: OldCluster): Promise<void> {
   const said = await runStep(cli, remote, { step: 'probe', clusterId, servers: [...servers] });
   refuseLiving(said.split('\n').filter(Boolean));
 }
 
-/** Resolves when the host leads the restored cluster, and is its cell. */
+/** Resolves once the host leads the restored cluster and has registered as a cell. */
 export async function replaceStore(
   cli: Cli,
   remote: Remote,
@@ -85,7 +85,7 @@ export async function awaitAgent(cli: Cli, remote: Remote): Promise<RecoveryView
   });
 }
 
-/** Returns when no volume and no instance is on its way any more. */
+/** Waits until no volumes are restoring and no instances are starting. */
 export async function followRecovery(
   cli: Cli,
   server: Remote,

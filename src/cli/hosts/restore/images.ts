@@ -1,4 +1,7 @@
-/** Gives the new hosts the images of the backup. That needs no cluster, so a host may begin while it gets the store. */
+/**
+ * Loads the backup's images onto the new hosts. This needs no cluster, so it can start while the store is being
+ * restored.
+ */
 
 import { messageOf } from '../../../base/core/errors.ts';
 import { isExact } from '../../../model/image-name.ts';
@@ -12,30 +15,30 @@ type Image = RestorePlan['images'][number]['image'];
 const nameOf = ({ names }: Image): string | undefined => names[0]?.replace(/@.*/, '');
 
 export interface ImageLoads {
-  /** The host has Skep and its engine. */
+  /** Starts loading on a host once Skep and the engine are installed. */
   begin(destination: string): void;
-  /** Begins on the other hosts, and waits for all. One that fails holds up no other. Returns what has failed. */
+  /** Starts the remaining hosts, waits for all loads and returns the failures. A failure does not block other loads. */
   finish(): Promise<string[]>;
-  /** Begins no more, and waits for those that run. */
+  /** Skips pending loads and waits for those in progress. */
   giveUp(): Promise<void>;
 }
 
 export function imageLoads(cli: Cli, visits: Visits, { images, move }: RestorePlan): ImageLoads {
-  /** By host and image. Each resolves with why it has failed. */
+  /** Keyed by host, then image. Each promise resolves to an error message if the load failed. */
   const loads = new Map<string, Map<Image, Promise<string | undefined>>>();
   let isGivenUp = false;
 
   async function load(destination: string, image: Image): Promise<undefined> {
     if (isGivenUp) return;
     const { from, snapshot, id } = image;
-    // An exact name gives it a tag of Skep, by which the wipe knows it.
+    // A digest-pinned name gives the image a Skep tag, which the wipe uses to find it.
     const exact = move.drillOf === undefined ? [] : [`${nameOf(image)}@${id}`];
     const names = [...new Set([...image.names, ...exact])];
     const { remote } = await visits.visit(destination);
     await runStep(cli, remote, { step: 'image', from, snapshot, id, names });
   }
 
-  /** A host loads one image after the other. */
+  /** Each host loads its images sequentially. */
   function begin(destination: string): void {
     if (loads.has(destination)) return;
     const own = new Map<Image, Promise<string | undefined>>();

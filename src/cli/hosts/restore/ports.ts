@@ -1,8 +1,8 @@
-/** The port to backups. The adapter is run/restore/read-backup.ts. */
+/** The interface for reading backups, implemented by run/restore/read-backup.ts. */
 import type { Writable } from 'node:stream';
 import type { Moment, Saved, Source } from './core/saved.ts';
 
-/** Root's shell on a host. */
+/** A root shell on a host. */
 export interface HostShell {
   readonly destination: string;
   run(
@@ -15,34 +15,34 @@ export type OldCluster = Pick<Saved, 'clusterId' | 'servers'>;
 
 export interface Reading {
   readonly source: Source;
-  /** Undefined: the newest. */
+  /** Defaults to the latest backup. */
   readonly moment: Moment | undefined;
-  /** It runs restic. Nothing stays there. */
+  /** The host that runs restic. Nothing is left behind on it. */
   readonly host: HostShell;
-  /** An empty directory of this machine. The caller removes it. */
+  /** An empty local directory, which the caller removes. */
   readonly scratch: string;
-  /** Undefined: nobody gives one. */
+  /** Resolves to undefined if no passphrase is provided. */
   passphrase(): Promise<string | undefined>;
-  /** For secrets that were encrypted with another passphrase than the target's. */
+  /** For secrets encrypted with a passphrase that differs from the target's. */
   readonly oldPassphrase?: string | undefined;
-  /** Called as soon as the store is read. The other parts are looked for afterwards. */
+  /** Called as soon as the store is read, before the rest of the backup is located. */
   readonly onStore: (cluster: OldCluster) => void;
   readonly signal: AbortSignal;
 }
 
 export interface OpenedBackup {
   readonly saved: Saved;
-  /** The backup of the store, on this machine. */
+  /** The local path of the store backup. */
   readonly file: string;
-  /** They open its secrets. */
+  /** Keys that decrypt the backup's secrets. */
   readonly keys: readonly string[];
 }
 
 export interface Backups {
   /** Writes nothing to the target. @throws SkepError when the backup cannot be restored */
   open(reading: Reading): Promise<OpenedBackup>;
-  /** Those of the addresses at which a server of this cluster answers. */
+  /** Returns the addresses at which a server of this cluster responds. */
   answering(clusterId: string, addresses: readonly string[]): Promise<string[]>;
-  /** Those of the addresses that accept a TCP connection. */
+  /** Returns the addresses that accept a TCP connection. */
   listening(addresses: readonly string[]): Promise<string[]>;
 }

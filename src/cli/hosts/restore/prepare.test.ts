@@ -1,4 +1,4 @@
-/** A restore that was cut just after it had replaced the store finds an agent that still starts. */
+/** Resuming a restore that was interrupted just after replacing the store, while the agent is still starting. */
 import { expect, test } from 'vitest';
 import { holderOf, testCaSet } from '../../../../test/kit/tls-server.ts';
 import type { RecoveryView } from '../../../api/recovery/recovery-routes.ts';
@@ -22,7 +22,7 @@ const view = (...cells: string[]): RecoveryView => ({
   lrps: [],
 });
 
-/** @param later what its agent says to a step that waits. It is silent to any other */
+/** @param later the agent's responses to a step that waits for the cell. Other steps get no output. */
 async function begin(recoveredAt: number | undefined, later: readonly RecoveryView[]) {
   const now = Date.now();
   const holder = await holderOf({ ...(await testCaSet('c', now)), recoveredAt }, now, 'a', [
@@ -41,19 +41,22 @@ async function begin(recoveredAt: number | undefined, later: readonly RecoveryVi
   return { said, progress: () => progressOn({ note: say, warn: say } as unknown as Cli, [host]) };
 }
 
-test('it waits for the agent of a restored server, and continues', async () => {
+test("waits for a restored server's agent, then resumes", async () => {
   const { progress, said } = await begin(recovery.at, [view(), view('a')]);
   expect(await progress()).toEqual(view('a'));
   expect(said).toEqual(['root@a: waiting for its agent']);
 });
 
-test.each([[[]], [[view()]]])('it says so when that agent brings no cell: %#', async (later) => {
+test.each([[[]], [[view()]]])('fails if the agent does not register a cell: %#', async (later) => {
   const { progress } = await begin(recovery.at, later);
   await expect(progress()).rejects.toThrow('the cluster state was restored, but the agent is not responding');
 });
 
-test.each([undefined, 3])('a silent server of another cluster or restore is refused: %s', async (at) => {
-  const { progress, said } = await begin(at, [view('a')]);
-  await expect(progress()).rejects.toThrow('nothing was changed');
-  expect(said.join()).toContain('a restore requires new hosts');
-});
+test.each([undefined, 3])(
+  'rejects an unresponsive server from another cluster or restore: %s',
+  async (at) => {
+    const { progress, said } = await begin(at, [view('a')]);
+    await expect(progress()).rejects.toThrow('nothing was changed');
+    expect(said.join()).toContain('a restore requires new hosts');
+  },
+);

@@ -1,4 +1,4 @@
-/** The first half of `skep host add --restore`: reads the backup, looks at the hosts, and makes the plan. It changes nothing. */
+/** The read-only first half of `skep host add --restore`: reads the backup, inspects the hosts and builds the plan. */
 
 import { X509Certificate } from 'node:crypto';
 import type { RecoveryView } from '../../../api/recovery/recovery-routes.ts';
@@ -30,7 +30,7 @@ export interface RestoreOptions extends AddOptions, Pick<PlanInput, 'maps' | 'is
   readonly withoutSecrets: boolean;
   readonly oldHostsGone?: boolean | undefined;
   readonly oldPassphrase?: string | undefined;
-  /** It asks only once. */
+  /** Prompts at most once. */
   passphrase(): Promise<string | undefined>;
 }
 
@@ -38,7 +38,7 @@ export interface Prepared {
   readonly backup: OpenedBackup;
   readonly found: Survey;
   readonly plan: RestorePlan;
-  /** How far a run that was cut has come. Undefined: the store is not restored yet. */
+  /** The progress of an interrupted run, or undefined if the store has not been restored yet. */
   readonly begun: RecoveryView | undefined;
 }
 
@@ -58,7 +58,7 @@ export async function prepare(
   const earlier = begun?.recovery?.snapshot;
   const moment = options.moment ?? (earlier === undefined ? undefined : { id: earlier, isResumed: true });
   const { remote } = hosts[0] as Visited;
-  // A host that is off stays silent for seconds. So the reading and the survey go on meanwhile.
+  // Probing a powered-off host takes seconds, so do it while reading the backup and inspecting the hosts.
   let isOff: Promise<unknown> | undefined;
   const backup = await backups.open({
     source,
@@ -82,7 +82,7 @@ export async function prepare(
   const { saved } = backup;
   if (begun === undefined) refuseClosedSecrets(saved, options);
   else refuseOtherBackup(begun, saved);
-  // If an old server has answered already, the survey is of no use.
+  // Fail early if an old server has already responded.
   await Promise.race([isOff, Promise.resolve()]);
   const makePlan = async (): Promise<Prepared> => {
     const found = await survey(cli, visits, { ...options, ...meshOf(saved, options, hosts), isNew: true });
@@ -113,7 +113,7 @@ export async function progressOn(cli: Cli, hosts: readonly Visited[]): Promise<R
   const members = hosts.filter(isMember);
   let view: RecoveryView | undefined;
   for (const { remote } of members) view ??= await viewOn(cli, remote);
-  // An earlier run may have started its agent a moment ago.
+  // An earlier run may have only just restarted the agent.
   const starting = members.find(({ facts }) => view === undefined && isRestoredServer(facts));
   if (starting !== undefined) {
     cli.note(`${starting.destination}: waiting for its agent`);
@@ -143,7 +143,7 @@ function isRestoredServer({ certificate }: Facts): boolean {
   return hasRecoveryMark(names) && identityOfNames(names)?.roles.includes('server') === true;
 }
 
-/** An old host has the id of the restored cluster too, and perhaps the name of a new host. */
+/** An old host has the same cluster ID and may share a new host's name, so check its certificate too. */
 function belongsTo({ clusterId, recovery, isEmpty, hosts }: RecoveryView, facts: Facts): boolean {
   if (recovery === undefined) return isEmpty && hosts.join() === facts.name;
   if (facts.cluster !== clusterId || facts.certificate === '') return false;
@@ -161,12 +161,12 @@ function refuseClosedSecrets({ closedSecrets }: Saved, { withoutSecrets }: Resto
   );
 }
 
-/** A context may know servers that came after the backup. */
+/** The context may list servers added after the backup. */
 const oldServersOf = ({ context }: Cli, { clusterId, servers }: OldCluster): string[] => [
   ...new Set([...servers, ...(context?.context.clusterId === clusterId ? context.context.servers : [])]),
 ];
 
-/** The wipe deletes all volumes of a host, so those must be the drill's. */
+/** Rejects hosts with existing volumes, because wiping the drill deletes all of a host's volumes. */
 async function refuseVolumes(cli: Cli, hosts: readonly Visited[], begun: RecoveryView | undefined) {
   const spare = hosts.filter(({ facts }) => facts.cluster !== begun?.clusterId);
   const refusals = await forHosts(cli, spare, async ({ remote }) => {
@@ -194,7 +194,7 @@ function refuseOtherBackup({ clusterId: own, recovery }: RecoveryView, saved: Sa
   );
 }
 
-/** Traffic that was encrypted stays so, unless the user says otherwise. */
+/** Keeps the mesh by default, so traffic that was encrypted stays encrypted. */
 function meshOf(
   { meshRange }: Saved,
   options: RestoreOptions,

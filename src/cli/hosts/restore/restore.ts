@@ -1,4 +1,7 @@
-/** `skep host add --restore`: brings a cluster back on new hosts. The cluster keeps the progress, so a second run continues. */
+/**
+ * `skep host add --restore`: restores a cluster on new hosts. Progress is stored in the cluster, so a second run
+ * resumes.
+ */
 
 import type { RecoveryView } from '../../../api/recovery/recovery-routes.ts';
 import { allEnded } from '../../../base/all-ended.ts';
@@ -27,11 +30,11 @@ import { followRecovery, probeFrom, replaceStore, runStep } from './host-steps.t
 import { type ImageLoads, imageLoads } from './images.ts';
 import { type Prepared, planData, prepare, type RestoreOptions } from './prepare.ts';
 
-/** One request takes so many. */
+/** The maximum number of volumes per request. */
 const ordersAtOnce = 20;
 
 interface Ends {
-  /** Of the context. */
+  /** The context name. */
   readonly name?: string | undefined;
   readonly plan?: boolean | undefined;
 }
@@ -93,7 +96,7 @@ async function bringBack(
   return isWhole && isUsable ? exitCodes.done : exitCodes.partial;
 }
 
-/** The same without a write to the target. */
+/** Runs a restore without writing to the backup target. */
 async function drill(
   cli: Cli,
   visits: Visits,
@@ -110,7 +113,7 @@ async function drill(
   return await endDrill(cli, visits, prepared, { ...started, tookMs, context });
 }
 
-/** The cells fetch the volumes while the images load. Returns when nothing is on its way any more. */
+/** Restores volumes and loads images in parallel, then starts the services and waits for them to settle. */
 async function startServices(
   cli: Cli,
   server: Remote,
@@ -132,7 +135,7 @@ function showRestorePlan(cli: Cli, { backup: { saved }, found, plan, begun }: Pr
   for (const line of isDrill ? drillConsequenceLines(saved) : consequenceLines(saved)) print(line);
 }
 
-/** The first host founds an empty cluster, and gets the store of the backup before any other joins. */
+/** The first host bootstraps an empty cluster and restores the store before any other host joins. */
 async function setUpHosts(
   cli: Cli,
   visits: Visits,
@@ -145,7 +148,7 @@ async function setUpHosts(
   };
   const empty = begun === undefined ? found.cluster?.server : undefined;
   if (empty !== undefined) {
-    // A cut installation would undo itself later, and the store with it.
+    // Finish an interrupted installation first, or its later rollback would remove the restored store.
     if (!empty.facts.isFinished)
       await install(cli, empty.remote, { release: undefined, words: [] }, cli.note);
     await restoreOn(empty.remote, (step) => cli.note(`${empty.facts.name}  ${step}`));
@@ -156,7 +159,7 @@ async function setUpHosts(
     await (await visits.visit(founder.destination)).remote.must(forgetClusterScript);
 
   const { server, failures, notes } = await setUp(cli, visits, found, async (remote, tell) => {
-    // A host that had Skep already has asked before the plan.
+    // Hosts that already had Skep ran this probe before the plan.
     if (plan.move.drillOf === undefined) await probeFrom(cli, remote, backup.saved);
     await restoreOn(remote, tell);
   });
@@ -172,7 +175,7 @@ async function setUpHosts(
   );
 }
 
-/** A target that takes no writes still gives its data. Returns what has failed. */
+/** Returns failures instead of throwing, since a read-only target can still be restored from. */
 async function claimTarget(
   cli: Cli,
   server: Remote,
@@ -213,7 +216,7 @@ function progressTeller(cli: Cli): (view: RecoveryView) => void {
   };
 }
 
-/** Returns whether all is back. */
+/** Returns whether everything was restored. */
 async function report(cli: Cli, prepared: Prepared, outcome: Outcome): Promise<boolean> {
   const { backup, plan } = prepared;
   const faults = faultLines(backup.saved, plan, outcome);

@@ -1,4 +1,4 @@
-/** `skep host wipe`: removes a drill from its hosts. It touches no host of a real cluster. */
+/** `skep host wipe`: removes a restore drill from its hosts. Never touches a host of a real cluster. */
 
 import { SkepError } from '../../../base/core/errors.ts';
 import { plural, shellWord, someOf } from '../../../base/core/text.ts';
@@ -54,7 +54,7 @@ const questionOf = (hosts: readonly Visited[]): string =>
     10,
   )}? This removes Skep and all data from the drill.`;
 
-/** Asks each host anew. One without a cluster is wiped already. */
+/** Rechecks each host. A host without a cluster has already been wiped. */
 async function drilledHosts(cli: Cli, visits: Visits, destinations: readonly string[]): Promise<Visited[]> {
   const drilled: Visited[] = [];
   const named = destinations.map((destination) => ({ destination }));
@@ -104,7 +104,7 @@ async function wipe(cli: Cli, hosts: readonly Visited[]): Promise<number> {
 const commandOf = (hosts: readonly { readonly destination: string }[]): string =>
   `skep host wipe ${hosts.map(({ destination }) => shellWord(destination)).join(' ')}`;
 
-/** At the end of a drill. `--yes` has agreed only to the drill, so that a script can look at the data. */
+/** Offers to wipe the hosts after a drill. `--yes` confirms only the drill, so a script can inspect the data. */
 export async function offerWipe(cli: Cli, visits: Visits, destinations: readonly string[]): Promise<number> {
   if (cli.flags.yes !== true && mayAsk(cli)) {
     const hosts = await drilledHosts(cli, visits, destinations);

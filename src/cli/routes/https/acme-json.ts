@@ -1,4 +1,4 @@
-/** Reads Traefik's acme.json. No message repeats what the file holds, because it is full of keys. */
+/** Reads Traefik's acme.json. Errors never quote the file, because it contains private keys. */
 import { createReadStream } from 'node:fs';
 import { buffer } from 'node:stream/consumers';
 import { messageOf, SkepError } from '../../../base/core/errors.ts';
@@ -7,7 +7,7 @@ import { decodeText } from '../../../base/read-text.ts';
 const maxMb = 32;
 
 export interface StoredCertificate {
-  /** Its main domain, and its resolver if the file has such. */
+  /** The certificate's main domain and, if present, its resolver. */
   readonly label: string;
   readonly certificate: string;
   readonly key: string;
@@ -41,7 +41,7 @@ function parsed(text: string, path: string): unknown {
   }
 }
 
-/** The versions differ in their capitals. */
+/** Case-insensitive lookup, since capitalization differs between Traefik versions. */
 function field(data: unknown, name: string): unknown {
   if (typeof data !== 'object' || data === null) return undefined;
   return Object.entries(data).find(([key]) => key.toLowerCase() === name)?.[1];
@@ -51,7 +51,7 @@ const pemOf = (base64: unknown): string =>
   typeof base64 === 'string' ? Buffer.from(base64, 'base64').toString('latin1') : '';
 
 function storedIn(store: unknown, resolver: string): StoredCertificate[] {
-  // Before version 1.6, list and pair lay one level deeper.
+  // Before Traefik 1.6, the list and the key pair were nested one level deeper.
   const list = field(store, 'certificates') ?? field(field(store, 'domainscertificate'), 'certs');
   return (Array.isArray(list) ? list : []).map((entry: unknown, at) => {
     const main = field(field(entry, 'domain') ?? field(entry, 'domains'), 'main');

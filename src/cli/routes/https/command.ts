@@ -1,4 +1,4 @@
-/** `skep https`: the certificates that clients of routes see. */
+/** `skep https`: manages TLS certificates for routes. */
 
 import { certificateText, type RouteCertificateView } from '../../../api/routes/certificate-view.ts';
 import { SkepError } from '../../../base/core/errors.ts';
@@ -105,7 +105,7 @@ async function list(cli: Cli): Promise<undefined> {
     none: 'No certificates. Skep obtains one when you add a route: skep route add HOST SERVICE',
   });
   const told = isData(cli) ? [] : rows.filter(({ reason }) => reason !== undefined);
-  // Hundreds may be on their way to the edge hosts at once.
+  // Limit the warnings, since hundreds of certificates may be pending at once.
   const untold = new Set(told.filter(({ state }) => state === 'pending').slice(pendingToldMax));
   for (const row of told)
     if (!untold.has(row)) cli.warn(`The certificate for ${row.name} ${certificateText(row, now)}`);
@@ -134,7 +134,7 @@ async function save(cli: Cli, paths: readonly string[], force: boolean): Promise
   const row = (await rowsOf(cli)).find(({ name }) => name === saved.name);
   if (row?.state === 'unused')
     cli.note('No route currently uses this certificate. For details: skep https ls -o wide');
-  // An edge host knows a certificate by the hosts of the routes that it serves.
+  // Edge hosts identify a certificate by the route hostnames it serves.
   return await edgeInForce(cli, { certificates: row?.hosts ?? [] });
 }
 

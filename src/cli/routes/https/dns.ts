@@ -1,4 +1,4 @@
-/** `skep https dns`: the DNS provider that proves wildcards. */
+/** `skep https dns`: configures the DNS provider for wildcard certificate challenges. */
 
 import type { DnsProvider } from '../../../api/routes/dns-provider.ts';
 import { SkepError } from '../../../base/core/errors.ts';
@@ -19,7 +19,7 @@ Examples:
   $ skep https dns --off`;
 
 const usage = 'skep https dns PROVIDER < FILE, with one NAME=VALUE per line';
-/** The server lets lego try the provider first. */
+/** Allows time for the server to check the provider with lego. */
 const deadlineMs = 60_000;
 
 interface Flags {
@@ -41,7 +41,7 @@ export function dnsCommand(host: Host): Command {
     )
     .option('--off', 'delete the DNS provider and its stored environment variables')
     .details(manual)
-    // The usual refusal would repeat a token.
+    // The default error for extra arguments could echo a token.
     .allowExcessArguments()
     .plannable()
     .action((name: string | undefined, flags: Flags) =>
@@ -78,7 +78,7 @@ function variablesIn(lines: readonly string[]): DnsProvider['variables'] {
       throw new SkepError('InvalidRequest', `invalid input on line ${at + 1}: expected NAME=VALUE`, {
         hint: usage,
       });
-    // As in .env: quotes keep a value as it is, and a comment may follow.
+    // As in .env files, quoted values are literal and may be followed by a comment.
     return {
       name,
       value: /^(["'])(.*?)\1(\s+#.*)?$/.exec(written)?.[2] ?? written.replace(/\s#.*/, '').trim(),

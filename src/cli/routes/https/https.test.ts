@@ -41,7 +41,7 @@ function add(...contents: (string | Buffer)[]) {
 const isSignedByRoot = async (name: string) =>
   new X509Certificate(await pem(name)).verify(new X509Certificate((await skep('https root')).out).publicKey);
 
-test('an internal name gets a certificate and the next one in time, and only edge hosts get its key', async () => {
+test('issues and renews a certificate for an internal name, and gives its key only to edge hosts', async () => {
   await route('wiki.internal');
   const first = await issued('wiki.internal');
   expect(await isSignedByRoot('wiki.internal')).toBe(true);
@@ -52,7 +52,7 @@ test('an internal name gets a certificate and the next one in time, and only edg
   await issued('wiki.internal', first);
 });
 
-test('a lost key and a new root each lead to a new certificate', async () => {
+test('reissues a certificate after its key is lost or the root is replaced', async () => {
   await route('wiki.internal');
   const first = await issued('wiki.internal');
   await scene.api.seed({ puts: [{ key: sealedKey('certificate', 'wiki.internal'), value: 'lost' }] });
@@ -63,7 +63,7 @@ test('a lost key and a new root each lead to a new certificate', async () => {
   expect(await isSignedByRoot('wiki.internal')).toBe(true);
 });
 
-test('edge hosts answer the challenges only of names that Skep orders by ACME', async () => {
+test('edge hosts serve challenges only for names that use ACME', async () => {
   await add(key, authority.certificate, leaf);
   for (const host of ['www.shop.test', 'wiki.internal', 'site.pub.test']) await route(host);
   const settings = { ...defaultHttpsSettings, directory: 'https://ca.test/dir', acmeFor: ['test'] };
@@ -71,7 +71,7 @@ test('edge hosts answer the challenges only of names that Skep orders by ACME', 
   expect(edgeCertificates({ ...state(), edge }).acmeHosts).toEqual(['site.pub.test']);
 });
 
-test('an own certificate serves the hosts that it names, until it is deleted', async () => {
+test('a custom certificate serves its hostnames until it is deleted', async () => {
   expect((await add(key, authority.certificate, leaf)).err).toContain('No route currently uses');
   await expect(pem('shop.test')).rejects.toThrow('has no private key');
   expect(edgeCertificates(state()).certificates).toEqual([]);
@@ -120,7 +120,7 @@ test.each([
   ['UTF-16', [Buffer.from(windows(leaf), 'utf16le'), Buffer.from(windows(key), 'utf16le').swap16()]],
   ['DER', [new X509Certificate(leaf).raw, createPrivateKey(key).export({ type: 'sec1', format: 'der' })]],
   ['text from a mail', [`Grüße\n${(leaf.trim() + key).replaceAll('\n', ' \n\n  ')}`]],
-])('it reads %s', async (_, contents) => {
+])('add reads %s', async (_, contents) => {
   expect((await add(...contents)).err).toContain("The issuer's certificate is missing");
   await route('shop.test');
   expect(await pem('shop.test')).toBe(leaf + key);
@@ -144,7 +144,7 @@ test.each([
   ['has no hostname', [authority.certificate, authority.key]],
   ['openssl pkcs12', [Buffer.from('3082040c020103308203c206092a864886f70d010701a08203b3', 'hex')]],
   ['openssl pkcs7', [Buffer.from('308201b006092a864886f70d010702a08201a1', 'hex')]],
-])('it refuses: %s', async (words, contents) => {
+])('add fails with "%s"', async (words, contents) => {
   expect((await add(...contents)).err).toContain(words);
   expect(state().edge.certificates.size).toBe(0);
 });
@@ -154,12 +154,12 @@ test.each([
   ['--email ann', 'email address'],
   ['--acme-for test', 'does not issue certificates for names under test'],
   ['--nat-address router', 'IPv4 or IPv6'],
-])('it refuses the setting %s', async (flags, words) => {
+])('set rejects %s', async (flags, words) => {
   expect((await skep(`https set ${flags}`)).err).toContain(words);
   expect(state().edge.https).toBeUndefined();
 });
 
-test('the certificates of routes that came together are stored together', async () => {
+test('stores certificates in one write for routes added together', async () => {
   const hosts = ['a.test', 'b.test', 'c.test'];
   await route(...hosts);
   for (const host of hosts) await issued(host);

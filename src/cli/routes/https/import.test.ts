@@ -68,7 +68,7 @@ test.each([
   ],
   ['CRLF and a byte-order mark', windows],
   ['UTF-16', Buffer.from(windows, 'utf16le')],
-])('it reads %s, before the routes exist', async (_, content) => {
+])('imports %s before the routes exist', async (_, content) => {
   expect((await importing(content)).err).toContain('Imported skep.org, www.skep.org: valid until');
   expect((await skep('https ls')).out).toMatch(/www.skep.org +unused .* imported/);
   await route('www.skep.org');
@@ -77,7 +77,7 @@ test.each([
   expect(JSON.stringify(await scene.api.bbs.list(root, scene.api))).not.toContain('PRIVATE KEY');
 });
 
-test('a wildcard serves the routes below it, and each is renewed by ACME when it is due', async () => {
+test('an imported wildcard serves matching routes, which are renewed individually through ACME', async () => {
   const wildcard = await signed(['*.skep.org']);
   await route('a.skep.org');
   await until(() => record('a.skep.org')?.attempt);
@@ -94,7 +94,7 @@ test('a wildcard serves the routes below it, and each is renewed by ACME when it
   await until(() => record('*.skep.org') === undefined);
 });
 
-test('a newer certificate and an own one stay, whatever the order of the resolvers', async () => {
+test('keeps newer and custom certificates regardless of resolver order', async () => {
   const newer = await signed(['www.skep.org'], days(-1, 89));
   const file = { a: { Certificates: [entry(leaf), entry(newer)] }, b: { Certificates: [entry(leaf)] } };
   expect((await importing(JSON.stringify(file))).err).toContain('Skipped skep.org, www.skep.org');
@@ -114,7 +114,7 @@ test.each([
   ['the key does not match', entry(leaf, staging.key)],
   ['the key is corrupt', entry(leaf, key.slice(0, 90))],
   ['the certificate is corrupt', { ...entry(leaf), certificate: null }],
-])('it names a certificate and does not use it: %s', async (words, bad) => {
+])('skips and reports an unusable certificate: %s', async (words, bad) => {
   const { err } = await importing(fileOf(bad));
   expect(err).toContain(`Skipped skep.org (le): ${words}`);
   expect(err).toContain('no usable certificates');
@@ -128,12 +128,12 @@ test.each([
   ['is not valid JSON', key.slice(40)],
   ['no Traefik certificates', fileOf()],
   ['no Traefik certificates', 'null'],
-])('it refuses a file that %s', async (words, content) => {
+])('rejects an invalid file with "%s"', async (words, content) => {
   expect((await importing(content)).err).toContain(words);
   expect(state().edge.certificates.size).toBe(0);
 });
 
-test('past the limit a certificate can be replaced, and no other is added', async () => {
+test('allows replacing but not adding certificates at the limit', async () => {
   const add = async (host: string, imported = false) => {
     const body = { certificate: await signed([host]), key, imported };
     return await scene.api.client.call('addRouteCertificate', { body }, scene.api);

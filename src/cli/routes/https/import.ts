@@ -1,4 +1,4 @@
-/** `skep https import`: takes over the certificates of Traefik. */
+/** `skep https import`: imports certificates from Traefik. */
 
 import { SkepError } from '../../../base/core/errors.ts';
 import { type Cli, isData, printData, runCli } from '../../cli.ts';
@@ -24,7 +24,7 @@ interface Outcome {
   readonly entry: string;
   readonly imported: string[];
   readonly kept: string[];
-  /** Why it is not used. */
+  /** Why the certificate was skipped. */
   readonly reason?: string;
 }
 

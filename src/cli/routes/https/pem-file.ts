@@ -1,11 +1,11 @@
-/** Reads certificates and keys as CAs and Windows hand them out. */
+/** Reads certificates and keys in the formats that CAs and Windows produce. */
 import { createPrivateKey, X509Certificate } from 'node:crypto';
 import { createReadStream } from 'node:fs';
 import { buffer } from 'node:stream/consumers';
 import { messageOf, SkepError } from '../../../base/core/errors.ts';
 
 const maxBytes = 131_072;
-/** The beginning of the object ids of PKCS #7. The next byte tells a PFX (1) from a list of certificates (2). */
+/** The PKCS #7 OID prefix. The next byte distinguishes a PFX (1) from a certificate list (2). */
 const pkcs7 = '06092a864886f70d0107';
 
 export interface PemBlocks {
@@ -21,7 +21,7 @@ export async function readPemFile(path: string, signal: AbortSignal): Promise<Pe
     throw refusal(`cannot read ${path}: ${messageOf(error)}`);
   });
   if (bytes.length > maxBytes) throw refusal(`${path} is too large to be a certificate or key`);
-  // PEM is ASCII. Without the other bytes, UTF-16 and byte-order marks are gone, also in files that were joined.
+  // PEM is ASCII, so dropping other bytes handles UTF-16 and byte order marks, even in concatenated files.
   const ascii = bytes.toString('latin1').replace(/[^ -~\r\n]/g, '');
   const text = (ascii.includes('-----BEGIN ') ? ascii : fromDer(bytes, path)).replace(/\s+/g, (gap) =>
     /[\r\n]/.test(gap) ? '\n' : ' ',
@@ -57,7 +57,7 @@ function fromDer(key: Buffer, path: string): string {
       if (type === 'x509') return String(new X509Certificate(key));
       return String(createPrivateKey({ key, format: 'der', type }).export({ type: 'pkcs8', format: 'pem' }));
     } catch {
-      // DER does not say what it holds, so the next type gets its turn.
+      // DER has no type label, so try the next type.
     }
   }
   return '';

@@ -1,4 +1,4 @@
-/** `skep https set` and `skep https root`: where the certificates of routes come from. */
+/** `skep https set` and `skep https root`: configure the certificate issuers for routes. */
 import { domainToASCII } from 'node:url';
 import { SkepError } from '../../../base/core/errors.ts';
 import type { HttpsSettings } from '../../../model/route-certificate.ts';

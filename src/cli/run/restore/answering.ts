@@ -1,20 +1,20 @@
-/** Finds out whether servers of a cluster are alive. It shows no certificate, and sends no request. */
+/** Checks whether a cluster's servers are alive, without presenting a certificate or sending a request. */
 import { createConnection } from 'node:net';
 import { connect } from 'node:tls';
 import { splitPort } from '../../../model/address.ts';
 import { identityOfNames } from '../../../model/identity.ts';
 
 const connectDeadlineMs = 3_000;
-/** Something listens there, and it may be busy. */
+/** Longer, because something is listening and may just be busy. */
 const handshakeDeadlineMs = 10_000;
 
-/** A server whose certificate has expired is alive too, so only the name in it counts. */
+/** Reads the cluster ID without validating the certificate, since a server with an expired one is still alive. */
 function clusterAt(address: string): Promise<string | undefined> {
   const place = splitPort(address);
   if (place === undefined) return Promise.resolve(undefined);
   return new Promise((resolve) => {
     const socket = connect({ ...place, rejectUnauthorized: false });
-    // After other work has held this process up, timers come before what has arrived meanwhile.
+    // After the event loop stalls, timers fire before pending I/O, so let the I/O run first.
     const silent = setTimeout(
       () => setImmediate(() => socket.connecting && socket.destroy()),
       connectDeadlineMs,
@@ -38,7 +38,7 @@ export async function answering(clusterId: string, addresses: readonly string[])
   return addresses.filter((_, place) => found[place] === clusterId);
 }
 
-/** Those of the addresses that accept a TCP connection. */
+/** Returns the addresses that accept a TCP connection. */
 export async function listening(addresses: readonly string[]): Promise<string[]> {
   const accepts = (address: string) =>
     new Promise<string[]>((resolve) => {

@@ -1,4 +1,4 @@
-/** The step of a restore that gives the engine of this host an image. */
+/** The restore step that loads an image into this host's engine. */
 
 import { connectEngine, findEngine } from '../../../agent/docker/engine.ts';
 import { restoreImage } from '../../../agent/docker/image-restoring.ts';

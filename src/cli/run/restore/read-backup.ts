@@ -1,4 +1,4 @@
-/** Opens a backup for `skep host add --restore`, and checks that each part which it names is there. */
+/** Opens a backup for `skep host add --restore` and checks that every part it references exists. */
 
 import { createWriteStream, readFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -41,11 +41,11 @@ import { factsIn, lostImagesOf, SavedRecords, serversIn, volumesIn } from './sav
 
 /** The only directory in which a new host reads backups. */
 const backupFolder = '/var/backups/skep';
-/** sshd drops logins when more than ten wait. */
+/** sshd drops connections when more than ten logins are pending. */
 const listingsAtOnce = 4;
 
 type Target = Extract<Source, { target: string }>;
-/** By id. */
+/** Encryption keys by ID. */
 type Keys = ReadonlyMap<string, string>;
 
 interface Contents {
@@ -100,7 +100,7 @@ async function readStore(path: string, { onStore, signal }: Reading): Promise<Sa
 
 const isOutside = (target: string): boolean => target.startsWith('/') && !isWithin(target, backupFolder);
 
-/** By the same keys: the backups in each repository, or why they cannot be listed. */
+/** Maps each key to its repository's backups, or to an error message. */
 async function listAll(
   repositories: readonly (readonly [string, Repository])[],
   restic: RemoteRestic,
@@ -127,7 +127,7 @@ const dataIn = (from: Repository, backup: Backup, skipped: readonly Backup[]): S
   ...(skipped.length > 0 && { skipped }),
 });
 
-/** @throws SkepError when the backup has another passphrase */
+/** @throws SkepError if the passphrase is incorrect */
 function keysIn(secrets: BackupSecrets | undefined, passphrase: string | undefined): Keys {
   if (secrets?.ring.passphrase === undefined || passphrase === undefined) return new Map();
   const own = unlock(secrets, passphrase);
@@ -135,7 +135,7 @@ function keysIn(secrets: BackupSecrets | undefined, passphrase: string | undefin
   return new Map(keys.map((key) => [idOfKey(key), key]));
 }
 
-/** A text says why the volume has none. */
+/** Returns the volume's own repository, or a message explaining why it is unavailable. */
 function ownRepository(records: SavedRecords, keys: Keys, volume: Volume): Repository | string {
   if (volume.backup === undefined) return 'it has no backup';
   const key = backupKeysKey('backup', volume);
@@ -213,7 +213,7 @@ async function ofTarget(source: Target, reading: Reading, restic: RemoteRestic):
     throw new SkepError('InvalidRequest', `backup ${snapshot} contains parts from different clusters`, {
       hint: choices(all),
     });
-  // The passphrase may have changed since. The newest backup has the older keys too.
+  // The passphrase may have changed since this backup. The newest backup also contains the older keys.
   const newest = all[0]?.id ?? snapshot;
   const rings = [await secretsIn(records.file)];
   if (newest !== snapshot) rings.push(await secretsIn(await inspectBackup(await fetch(newest, storeFile))));
@@ -268,12 +268,12 @@ async function findInTarget(
 /** The time of the newest volume backup that the restore may use. */
 function cutoffOf(moment: Moment | undefined, isNewest: boolean): number {
   if (moment === undefined) return Infinity;
-  // --at has whole seconds.
+  // --at has one-second resolution.
   if ('until' in moment) return moment.until + 999;
   return moment.isResumed === true && isNewest ? Infinity : -Infinity;
 }
 
-/** The passphrase has opened the target, so a keyring with another one is no reason to stop. */
+/** The passphrase already unlocked the target, so a keyring with a different one is not fatal. */
 function keysIfUnlocked(ring: BackupSecrets | undefined, passphrase: string | undefined): Keys {
   try {
     return keysIn(ring, passphrase);
@@ -299,7 +299,7 @@ async function storeOf({ target, login }: Target, reading: Reading): Promise<Rep
   });
 }
 
-/** The newest first. */
+/** Lists the target's backups, newest first. */
 async function backupsAt(target: string, store: Repository, restic: RemoteRestic) {
   const listed = await restic.snapshots(store).catch((error: unknown) => {
     const code = error instanceof SkepError ? error.code : undefined;
@@ -328,7 +328,7 @@ const choices = (all: readonly Tagged[]): string =>
   )}`;
 
 function chosen(all: readonly Tagged[], moment: Moment | undefined): Tagged {
-  // People see and type whole seconds.
+  // Compare whole seconds, since that is what users see and type.
   const found = all.find(
     ({ id, at }) => !moment || ('id' in moment ? id === moment.id : at - (at % 1_000) <= moment.until),
   );

@@ -1,4 +1,7 @@
-/** Reads repositories with restic on a host that may be bare. The keys go through the input, and lie only in memory. */
+/**
+ * Reads repositories with restic on a host that may have nothing installed. Keys are passed on stdin and kept only in
+ * memory.
+ */
 import { hash, randomUUID } from 'node:crypto';
 import type { Writable } from 'node:stream';
 import {
@@ -15,14 +18,16 @@ import type { Repository } from '../../../model/volume-backup.ts';
 import type { HostShell } from '../../hosts/restore/ports.ts';
 
 const fetchDeadlineMs = 10 * 60_000;
-/** restic would try again for a quarter of an hour. */
+/** Without this limit, restic would retry for 15 minutes. */
 const listSeconds = 90;
 const dumpSeconds = 3_600;
 const statusOfTimeout = 124;
 const socketSalt = randomUUID();
 const sshMark = 'ssh said:';
 
-/** Prints the path of restic. Without one, it unpacks that of the distribution, and leaves apt's own files alone. */
+/**
+ * Prints the path of restic. If it is not installed, unpacks the distribution's package without touching apt's state.
+ */
 const findScript = `command -v restic && exit
 at=$(mktemp -d -p /var/tmp skep-restic.XXXXXX) && cd "$at" && mkdir -p lists/partial cache || exit
 apt() { apt-get -q -o APT::Sandbox::User=root "$@" >&2; }
@@ -37,7 +42,7 @@ export interface RemoteRestic {
   dump(repository: Repository, snapshot: string, file: string, output: Writable): Promise<void>;
 }
 
-/** It fetches restic only if `work` needs it. */
+/** Downloads restic only if `work` needs it. */
 export async function withRemoteRestic<T>(
   host: HostShell,
   work: (restic: RemoteRestic) => Promise<T>,

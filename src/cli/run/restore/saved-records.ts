@@ -1,4 +1,4 @@
-/** Reads from a backup of the store what the plan of a restore tells. */
+/** Extracts the information for a restore plan from a store backup. */
 import { z } from 'zod';
 import { revertedSettings } from '../../../api/volumes/backup-text.ts';
 import { SkepError } from '../../../base/core/errors.ts';
@@ -114,7 +114,7 @@ async function refuseUnreadable(file: VerifiedBackup): Promise<void> {
 const liveLrps = (records: SavedRecords): DesiredLrp[] =>
   records.all('desired').filter(({ removedAt, rehearsal }) => (removedAt ?? rehearsal) === undefined);
 
-/** Those that had data, without the copies of rehearsals. */
+/** Returns volumes that contained data, excluding rehearsal copies. */
 export function volumesIn(records: SavedRecords): (Volume & { readonly isOfHost: boolean })[] {
   const rehearsals = records.all('rehearsal').map(({ name }) => name);
   const ofHosts = new Set(
@@ -165,7 +165,7 @@ function hostsIn(records: SavedRecords): Saved['hosts'] {
   });
 }
 
-/** The address in a mesh may be that of a new host. */
+/** Uses mesh endpoints, since an old server's mesh address may now belong to a new host. */
 export function serversIn(records: SavedRecords): string[] {
   const mesh = records.all('meshHost');
   return records.all('server').flatMap(({ server, apiAddress }) => {
@@ -198,7 +198,7 @@ function uncoveredIn(records: SavedRecords, lrps: readonly DesiredLrp[]): string
   return [...new Set([...folders, ...bound, ...unmounted])];
 }
 
-/** The pushed images that this work runs, and that are not among those that come back. */
+/** Returns pushed images that the workloads need but the backup does not restore. */
 export function lostImagesOf(
   records: SavedRecords,
   work: readonly SavedWork[],

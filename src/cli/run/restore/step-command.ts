@@ -1,6 +1,6 @@
 /**
- * `skep backup step`: the part of `skep host add --restore` that runs on a host. People do not type it.
- * A restore starts it several times, so only the steps that need etcd or the engine load their code.
+ * `skep backup step`: the internal command that `skep host add --restore` runs on hosts. It runs several times per
+ * restore, so etcd and engine code is loaded only when needed.
  */
 import { text } from 'node:stream/consumers';
 import type { RecoveryView } from '../../../api/recovery/recovery-routes.ts';
@@ -16,7 +16,7 @@ import type { Host } from '../../io.ts';
 import { answering } from './answering.ts';
 
 const pollMs = 100;
-/** For instances that neither start nor fail. The restores of volumes have deadlines of their own. */
+/** The timeout for instances that neither start nor fail. Volume restores have their own deadlines. */
 const stillMaxMs = 15 * 60_000;
 const silenceMaxMs = 2 * 60_000;
 const targetDeadlineMs = 10 * 60_000;
@@ -78,7 +78,7 @@ async function show(
 ): Promise<undefined> {
   let [told, heardAt, movedAt] = ['', clock.monotonic(), clock.monotonic()];
   for (;;) {
-    // The agent may still start, and a leader may change.
+    // Tolerate errors while the agent is starting or the leader is changing.
     const view = await client.call('showRecovery', {}, { signal }).catch((error: unknown) => {
       if (until === 'now' || signal.aborted || clock.monotonic() - heardAt > silenceMaxMs) throw error;
     });
@@ -92,7 +92,7 @@ async function show(
       const isReached = { now: true, cell: view.cells.length > 0, end: !isRestoring(view) && !isStarting };
       if (isReached[until] || heardAt - movedAt > (until === 'end' ? stillMaxMs : silenceMaxMs)) return;
     }
-    // The answer about many services costs the server more.
+    // Poll less often with many services, since each response costs the server more.
     await clock.sleep(pollMs + (view?.lrps.length ?? 0), signal);
   }
 }
@@ -100,7 +100,7 @@ async function show(
 const isRestoring = ({ volumes }: RecoveryView): boolean =>
   volumes.some(({ state }) => state === 'restoring');
 
-/** The user has agreed to the plan, which names the secrets that stay closed. */
+/** No prompt is needed: the confirmed plan already listed the secrets that cannot be decrypted. */
 async function replaceStore(cli: Cli, { file, keys, move }: StepOf<'store'>): Promise<undefined> {
   const { restore } = await import('../../../daemon/restore.ts');
   await restore({

@@ -1,4 +1,4 @@
-/** The keys of the page of alerts: a part of the table in ../actions.ts. */
+/** The alerts page's actions, merged into the table in ../actions.ts. */
 import { change } from '../action.ts';
 
 export const alertActions = {

@@ -1,4 +1,4 @@
-/** The dialogs that test or remove a channel, and that begin or end a mute. */
+/** Dialogs for testing or removing a channel and for muting or unmuting alerts. */
 import type { ChannelView } from '../../../api/alerts/alert-routes.ts';
 import { mutedText, noChannelText, reachesNobody } from '../../../api/alerts/alert-text.ts';
 import { shellWord } from '../../../base/core/text.ts';
@@ -47,7 +47,7 @@ export function removeDialog({ name, shown, kind }: ChannelView, all: readonly C
 const words = (...all: (string | undefined)[]): string =>
   ['skep', 'alert', ...all.flatMap((word) => (word ? shellWord(word) : []))].join(' ');
 
-/** @param initial '' for everything */
+/** @param initial the initial target, or '' for all alerts */
 export const muteDialog = (initial: string): Page =>
   actionDialog({
     title: 'Mute alerts',

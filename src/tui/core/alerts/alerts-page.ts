@@ -1,4 +1,4 @@
-/** One list of the alerts that fire, the channels and the mutes. */
+/** A single list of firing alerts, channels and mute rules. */
 
 import type { AlertView, ChannelView } from '../../../api/alerts/alert-routes.ts';
 import {
@@ -92,7 +92,7 @@ const keys: Keys = {
   testChannel: 'select a channel to test it',
   delete: 'select a channel or mute rule to remove it',
   muteAlerts: asks(() => muteDialog('')),
-  // The command runs in a pane and asks for the URL there, so no page ever holds one.
+  // The command runs in a pane and prompts for the URL there, so no page ever holds the secret.
   newChannel: () => [{ do: 'prompt', text: 'alert add ' }],
 };
 

@@ -1,4 +1,4 @@
-/** Makes the table of pages. Each page gets the whole table, so any page can open any other. */
+/** Builds the page factories. Pages receive the whole table, so any page can open any other. */
 
 import type { CompileLinear } from '../../../base/core/expression.ts';
 import type { Yaml } from '../../../client/core/edit-text.ts';
@@ -40,9 +40,9 @@ import { historyPage } from '../updates/history-page.ts';
 import { updatePage } from '../updates/update-page.ts';
 
 export interface PageParts {
-  /** Reads and writes YAML. The shell provides this, because a core imports no package for it. */
+  /** Reads and writes YAML. Injected by the shell, because core code does not import the package. */
   readonly yaml: Yaml;
-  /** Returns the engine that cannot hang on any expression. Log filters use it. */
+  /** Returns the linear-time regular expression engine for log filters. */
   readonly linear?: (() => CompileLinear | undefined) | undefined;
 }
 

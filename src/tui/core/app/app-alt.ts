@@ -1,6 +1,6 @@
 /**
- * Terminals send the same bytes for Alt with a key and for Escape followed by that key. It counts as Alt if Alt with
- * that key does something now, otherwise as two keys.
+ * Terminals send the same bytes for Alt plus a key and for Escape followed by that key. It is treated as Alt if that
+ * combination is currently bound, and otherwise as two keys.
  */
 
 import { takesAlt } from '../consoles/workspace.ts';

@@ -1,6 +1,6 @@
 /**
- * Draws the whole screen: the verdict, the tabs, the page, and the line of keys. A question or a message replaces the
- * line of keys. These lines never move.
+ * Draws the whole screen in a fixed layout: status line, tabs, page and key hints. A prompt or message replaces the key
+ * hints.
  */
 
 import { drawWorkspace } from '../consoles/workspace.ts';

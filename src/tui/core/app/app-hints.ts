@@ -1,4 +1,4 @@
-/** The last line: which keys do what now. It begins the same at every width. A prompt or a message takes its place. */
+/** The bottom line of key hints, which starts the same at every width. A prompt or message replaces it. */
 
 import { type ActionId, actions, scrolling, sorting } from '../actions.ts';
 import type { Canvas } from '../screen/frame.ts';
@@ -10,7 +10,7 @@ import { problemText } from '../subject.ts';
 import { type AppModel, type Message, type Prompt, topOf } from './app-model.ts';
 import { hintWord, type Offers } from './offers.ts';
 
-/** Keys that everybody knows have no hint. Nor has the shell in a pane: `S` opens one on every row. */
+/** Familiar keys get no hint. Neither does the pane shell, since `S` opens a shell on every row. */
 const quiet: ReadonlySet<ActionId> = new Set<ActionId>([
   ...scrolling,
   ...sorting,
@@ -31,7 +31,7 @@ interface Hint {
 }
 
 const gap = 2;
-/** With its gap. */
+/** Includes the gap. */
 const shortestHint = 7;
 /** Hints that fit into this width come first on wider screens, too. */
 const usualColumns = 80;
@@ -56,10 +56,7 @@ const hintOf = ([key, text]: readonly [string, string]): Hint => ({
   width: widthOf(key) + 1 + widthOf(text),
 });
 
-/**
- * The keys of the page or dialog on top, most useful first. Keys that work everywhere follow the hints that fit into a
- * usual screen.
- */
+/** Hints for the top page or dialog, most useful first. Global keys come after the hints that fit in 80 columns. */
 function hintsOf(model: AppModel, columns: number, offers: Offers): readonly Hint[] {
   const { page } = topOf(model);
   const hint = (id: ActionId): readonly Hint[] => {
@@ -69,7 +66,7 @@ function hintsOf(model: AppModel, columns: number, offers: Offers): readonly Hin
   const filter: readonly ActionId[] = page.noFilter === undefined ? ['filter'] : [];
   const always: readonly ActionId[] = [...(page.resource ? ['menu' as const] : filter), 'command', 'help'];
   const common = model.dialogs.length > 0 ? [] : always.slice(columns < narrowColumns ? -1 : 0).flatMap(hint);
-  // The rows of help and of the menu show their keys.
+  // Help and menu rows already show their keys.
   const acting = offers.ids.filter((id) =>
     page.kind === 'help' ? id === 'enter' : actions[id].pages !== undefined && !page.quiet?.includes(id),
   );
@@ -108,10 +105,10 @@ function drawFlash({ level, text, hint }: Message, canvas: Canvas, theme: Theme)
 const filterHelp = '!not  -f fuzzy  -l label=value  column:>3';
 const timeHelp = '15m  03:12  2026-11-21T03:12  empty: now';
 const commandHelp = 'Tab complete  Up history';
-/** The typed text has at least this many cells. */
+/** The minimum width reserved for the typed text. */
 const leastTyped = 24;
 
-/** Draws the typed text. At its right stand the completions, or else what can be typed. */
+/** Draws the typed text, with completions or syntax help to its right. */
 function drawPrompt(prompt: Prompt, canvas: Canvas, theme: Theme): void {
   const { completions, completion, kind, editor, ghost } = prompt;
   const isCommand = kind === 'command';
@@ -128,7 +125,7 @@ function drawPrompt(prompt: Prompt, canvas: Canvas, theme: Theme): void {
   else drawChoices(completions, completion, aside, theme);
 }
 
-/** The list begins a little before the chosen line, so that this line is always seen. */
+/** Starts just before the selected completion, so it stays visible. */
 function drawChoices(lines: readonly string[], chosen: number, canvas: Canvas, theme: Theme): void {
   const first = Math.max(0, chosen - 2);
   let x = 0;

@@ -23,10 +23,10 @@ import type { LineEditor } from '../screen/line-editor.ts';
 import type { Mouse } from '../screen/mouse.ts';
 import type { EndedUpdate } from '../updates/running.ts';
 
-/** On a smaller terminal, the UI only says that it is too small. */
+/** Below this size, the UI shows only a message with the minimum size. */
 export const smallest: Size = { columns: 40, rows: 10 };
 
-/** The area of the page: below the verdict and the tabs, above the line of keys. */
+/** The page area, between the tabs and the key hints. */
 export function bodyOf(size: Size): Rect {
   return { x: 0, y: 2, columns: size.columns, rows: Math.max(1, size.rows - 3) };
 }
@@ -55,10 +55,10 @@ export interface Prompt {
   readonly editor: LineEditor;
   /** The filter before this prompt. Escape restores it. */
   readonly before: string;
-  /** The lines that Tab goes through, and the index of the one that is shown. */
+  /** The completions that Tab cycles through, and the current index. */
   readonly completions: readonly string[];
   readonly completion: number;
-  /** The rest of the first completion. The key Right takes it. */
+  /** The rest of the first completion, accepted with the Right key. */
   readonly ghost: string;
 }
 
@@ -70,7 +70,7 @@ export interface AppModel {
   readonly context: string;
   /** `context` is only the host or the address through which the UI reaches the cluster. */
   readonly isUnnamed?: boolean | undefined;
-  /** Those of the operator's certificate. Absent: there is none. */
+  /** The roles in the operator's certificate, if there is one. */
   readonly roles?: readonly Role[] | undefined;
   /** All contexts that the operator has. */
   readonly contexts: readonly string[];
@@ -78,11 +78,11 @@ export interface AppModel {
   readonly status?: Status | undefined;
   /** How many milliseconds the local clock is behind the cluster's clock. */
   readonly skewMs: number;
-  /** How updates have ended while the UI was open, the newest last. */
+  /** Outcomes of updates that ended while the UI was open, newest last. */
   readonly ended?: readonly EndedUpdate[] | undefined;
   /** The open pages. Never empty; the last one is visible. */
   readonly stack: readonly Entry[];
-  /** The pages that the operator has gone back from. The last one is the next to go forward to. */
+  /** The forward history. The last entry is the next page. */
   readonly forward: readonly Entry[];
   /** Dialogs over the page. The last one gets the keys. */
   readonly dialogs: readonly Entry[];
@@ -91,7 +91,7 @@ export interface AppModel {
   readonly flash?: Message | undefined;
   readonly messages: readonly Message[];
   readonly workspace: Workspace;
-  /** The form that waits for the end of the command in this pane. */
+  /** The form waiting for the command in this pane to finish. */
   readonly awaited?: { readonly page: PageKey; readonly id: string; readonly pane: PaneId } | undefined;
   /** The screen shows the console panes instead of the pages. */
   readonly inPanes: boolean;
@@ -161,14 +161,14 @@ export interface AppStep {
 export interface AppParts {
   readonly pages: PageFactories;
   keysOf(action: ActionId): readonly string[];
-  /** The effects of a command line. For a line that makes no sense, a message with the reason. */
+  /** Returns a command line's effects, or an error message effect if it is invalid. */
   runCommand(line: string, model: AppModel): readonly Effect[];
-  /** The whole lines to which the typed text can be completed. */
+  /** Returns full-line completions for the typed text. */
   completeCommand(line: string, model: AppModel): readonly string[];
-  /** Whether the `skep` command with these words only reads. */
+  /** Whether the given `skep` command is read-only. */
   readonly isReading: (words: readonly string[]) => boolean;
   helpPage(model: AppModel): Page;
-  /** Undefined: nothing with actions is selected. */
+  /** Returns undefined if the selection has no actions. */
   menuPage(model: AppModel): Page | undefined;
   messagesPage(model: AppModel): Page;
   readonly screens: PaneScreens;
@@ -196,7 +196,7 @@ export function pageOf(model: AppModel): Entry {
   return entry;
 }
 
-/** Shows a message in the last line, and keeps it for the page of messages. */
+/** Shows a message on the bottom line and adds it to the message history. */
 export function flashed(model: AppModel, level: FlashLevel, text: string, hint?: string): AppModel {
   const message = { at: model.now, level, text, hint };
   return { ...model, flash: message, messages: [...model.messages, message].slice(-messagesMax) };

@@ -1,4 +1,4 @@
-/** What the mouse does on pages and in consoles. It is off until the operator switches it on. */
+/** Mouse handling for pages and consoles. Disabled by default. */
 
 import { workspaceMouse } from '../consoles/workspace.ts';
 import type { PageContext, PageEvent } from '../page.ts';
@@ -24,7 +24,7 @@ export function clickAt(model: AppModel, { kind, x, y }: Mouse, parts: AppParts)
   return links.findLast((link) => link.y === y && x >= link.from && x < link.to)?.click;
 }
 
-/** The events that the page or dialog on top gets for the mouse. */
+/** Converts mouse input into events for the top page or dialog. */
 export function mouseEvents(
   model: AppModel,
   { mouse, at }: MouseMessage,

@@ -1,4 +1,4 @@
-/** Goes from the pages to the console panes, and back. */
+/** Switches between the pages and the console panes. */
 
 import { workspaceKey } from '../consoles/workspace.ts';
 import { focusedPane, paneOf } from '../consoles/workspace-model.ts';
@@ -34,7 +34,10 @@ export function openConsole(
   return { model: { ...model, workspace, awaited, inPanes: true }, effects: [] };
 }
 
-/** The answer for the form that waits for a command. Undefined: none waits, or the command still runs. */
+/**
+ * Returns the result for a form awaiting a command, or undefined if there is no such form or the command is still
+ * running.
+ */
 export function commandAnswer(
   { awaited, workspace }: AppModel,
   { screens }: AppParts,
@@ -61,7 +64,7 @@ export function paneKey(model: AppModel, key: Key, parts: AppParts): AppStep {
   return { model: turn.asks === true ? startPrompt(next, 'command') : next, effects };
 }
 
-/** When the pane of a command closes, the page returns. Otherwise the next keys would go to some other console. */
+/** Returns to the page when a command's pane closes, so the next keys do not go to another console. */
 export function afterClosedPane(before: AppModel, after: AppModel): AppModel {
   const pane = before.inPanes ? focusedPane(before.workspace) : undefined;
   const isClosed = pane?.request.kind === 'command' && paneOf(after.workspace, pane.id) === undefined;

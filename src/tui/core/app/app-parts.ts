@@ -1,4 +1,4 @@
-/** Makes the object with which app.ts reaches pages, keys and commands. */
+/** Builds the `AppParts` that give app.ts access to pages, keys and commands. */
 
 import type { Keymap } from '../keymap.ts';
 import type { PageFactories } from '../pages.ts';

@@ -50,7 +50,7 @@ export function promptPaste(model: AppModel, text: string, parts: AppParts): Pro
   return edited(model, prompt, typeText(prompt.editor, text), parts);
 }
 
-/** The page filters while the filter is being typed. */
+/** Filters apply live as the user types. */
 function edited(model: AppModel, prompt: Prompt, editor: LineEditor, parts: AppParts): PromptTurn {
   const ghost = prompt.kind === 'command' ? ghostOf(editor, model, parts) : '';
   const next = { ...model, prompt: { ...prompt, editor, completions: [], completion: -1, ghost } };
@@ -67,7 +67,7 @@ function ghostOf(editor: LineEditor, model: AppModel, parts: AppParts): string {
 
 const isAtEnd = (editor: LineEditor): boolean => editor.cursor === lineEditor(editor.text).cursor;
 
-/** The operator takes the ghost: it becomes typed text. */
+/** Accepts the inline suggestion as typed text. */
 function taken(model: AppModel, prompt: Prompt): AppModel {
   const { history } = prompt.editor;
   const editor = lineEditor(prompt.editor.text + prompt.ghost, history);
@@ -85,7 +85,7 @@ function entered(model: AppModel, prompt: Prompt): PromptTurn {
   const next = { ...model, prompt: undefined };
   if (prompt.kind === 'filter') return { model: next, filter: prompt.editor.text };
   if (text === '') return { model: next };
-  // The history goes to a file, and the URL of an alert channel is a secret.
+  // History is saved to a file, so skip lines containing an alert channel's secret URL.
   if (/\balert\s+add\b.*:\/\//.test(text)) return { model: next, command: text };
   const history = [...model.commandHistory.filter((line) => line !== text), text].slice(-historyMax);
   return { model: { ...next, commandHistory: history }, command: text };

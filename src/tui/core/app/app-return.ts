@@ -1,11 +1,11 @@
-/** Only the visible page gets data. So a page that returns must say that its data is old, until new data comes. */
+/** Only the visible page receives data, so a revisited page is marked stale until it refreshes. */
 
 import { askingAgain } from '../lists/local-source.ts';
 import { oldText } from '../lists/view-state.ts';
 import type { PageEvent } from '../page.ts';
 import { type AppModel, contextOf, type Entry, pageOf } from './app-model.ts';
 
-/** After a shorter time, the mark would only flicker. */
+/** For shorter absences, the stale marker would only flicker. */
 const oldAfterMs = 5_000;
 
 export function withLeftAt(before: AppModel, after: AppModel): AppModel {
@@ -15,7 +15,7 @@ export function withLeftAt(before: AppModel, after: AppModel): AppModel {
   return { ...after, stack: after.stack.map(noted), forward: after.forward.map(noted) };
 }
 
-/** What the visible page must learn after a step: that it has rested, or that the operator has set another time. */
+/** Events for the visible page after a step: it has been revisited, or the selected time has changed. */
 export function newsFor(before: AppModel, after: AppModel): readonly PageEvent[] {
   const { key, page, leftAt = after.now } = pageOf(after);
   if (after.settings.at !== before.settings.at) return [{ kind: 'shown' }];

@@ -18,7 +18,7 @@ export function switchReadOnly(model: AppModel): AppModel {
   return flashed({ ...model, settings: { ...model.settings, readOnly } }, 'info', text);
 }
 
-/** The mouse is off at first, because then the terminal can select text with it. */
+/** The mouse is off by default so that the terminal's text selection works. */
 export function switchMouse(model: AppModel): AppModel {
   const mouse = model.settings.mouse !== true;
   const next = { ...model, settings: { ...model.settings, mouse } };

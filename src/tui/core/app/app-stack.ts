@@ -1,4 +1,4 @@
-/** The stack of pages, for going back and forward, and the lists that have a tab. */
+/** The page stack for back and forward navigation, and the tabs. */
 
 import type { ActionId } from '../actions.ts';
 import type { Page } from '../page.ts';
@@ -7,9 +7,9 @@ import { isResult } from '../updates/running.ts';
 import { type AppModel, type AppParts, type Entry, flashed, pageOf, stackMax } from './app-model.ts';
 
 export interface Tab {
-  /** That of its page, and the command that opens it. */
+  /** The page's breadcrumb, which is also the command that opens it. */
   readonly crumb: string;
-  /** On a narrower screen, it is shown only while it is open. */
+  /** Below this screen width, the tab is shown only while it is open. */
   readonly from?: number;
   readonly title: string;
   readonly action: ActionId;
@@ -36,7 +36,7 @@ export const tabs: readonly Tab[] = [
 export const isChanging = ({ status }: AppModel): boolean =>
   status?.changes?.some((one) => !isResult(one)) === true;
 
-/** On a narrow screen, one of the last tabs is shown, and only where no other text needs the room. */
+/** On a narrow screen, shows at most one optional tab, and only if no other text needs the space. */
 export function shownTabs(model: AppModel): readonly Tab[] {
   const { page } = pageOf(model);
   const here = isTabPage(page) ? tabs.find(({ crumb }) => crumb === page.crumb) : undefined;
@@ -60,15 +60,15 @@ export function tabName({ title, action }: Tab, keysOf: AppParts['keysOf']): str
   return key === undefined ? title : `${keyName(key)}:${title}`;
 }
 
-/** True for the whole list of a tab. A part of it, such as the events of one LRP, is another page. */
+/** True for a tab's full list, but not a subset such as one LRP's events. */
 export const isTabPage = ({ kind, crumb }: Page): boolean =>
   kind !== 'routes' && kind !== 'text' && tabs.some((tab) => tab.crumb === crumb);
 
-/** The tab that is shown as open: the list from which the operator came to this page. */
+/** The active tab: the list from which the operator reached this page. */
 export const openTab = ({ stack }: AppModel): string | undefined =>
   stack.findLast(({ page }) => isTabPage(page))?.page.crumb;
 
-/** A menu acts on the row below it, so it must never return over another one. */
+/** A menu acts on the row beneath it, so history must never restore it over another row. */
 const isMenu = ({ page }: Entry): boolean => page.kind === 'help' && page.crumb === 'menu';
 
 /** Returns to the list of a tab as it was left; undefined when it is not open yet. */

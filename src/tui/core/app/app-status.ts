@@ -1,4 +1,4 @@
-/** Takes the newest status of the cluster, and remembers how updates have ended. */
+/** Applies the latest cluster status and records the outcomes of finished updates. */
 
 import { endedAfter, seenAt } from '../updates/running.ts';
 import { type AppMessage, type AppModel, type AppParts, pageOf } from './app-model.ts';
@@ -15,7 +15,7 @@ export function withStatus(
   return { ...(isFirst ? atApplications(model, parts) : model), status, skewMs, ended: seenAt(ended, name) };
 }
 
-/** Applications become the first page, unless the operator has done something already. */
+/** Makes the applications list the home page, unless the operator has already interacted. */
 function atApplications(model: AppModel, parts: AppParts): AppModel {
   const { page } = pageOf(model);
   const isUntouched =

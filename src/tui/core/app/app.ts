@@ -1,6 +1,6 @@
 /**
- * How the terminal UI reacts: a message comes in, and the next state and the effects go out. A key goes to the prompt
- * if it is open, else to the consoles if they have the screen, else through the keymap to the page or dialog on top.
+ * The terminal UI's update function: maps a message to the next state and effects. Keys go to the prompt if it is open,
+ * then to the consoles if they are showing, and otherwise through the keymap to the top page or dialog.
  */
 
 import type { ActionId } from '../actions.ts';
@@ -40,7 +40,7 @@ const flashMs = 6_000;
 
 const only = (model: AppModel): AppStep => ({ model, effects: [] });
 
-/** @param prefix the key that must be pressed before each key of the panes */
+/** @param prefix the prefix key for pane commands */
 export function startApp(
   start: Pick<AppModel, 'now' | 'size' | 'settings' | 'context' | 'connection' | 'commandHistory'> &
     Partial<Pick<AppModel, 'contexts' | 'messages' | 'roles' | 'isUnnamed'>>,
@@ -61,14 +61,14 @@ export function startApp(
   };
 }
 
-/** The data that is needed now: by the visible page and by the dialogs over it. */
+/** The data currently needed by the visible page and its dialogs. */
 export function wantsOf(model: AppModel): readonly PageWant[] {
   return [pageOf(model), ...model.dialogs].flatMap(({ key, page }) =>
     page.wants.map((want) => ({ page: key, want })),
   );
 }
 
-/** The next state. A pure function: it depends only on its arguments. */
+/** A pure function that returns the next state and its effects. */
 export function updateApp(model: AppModel, message: AppMessage, parts: AppParts): AppStep {
   const step = guardConsoles(model, react(model, message, parts), parts);
   const next = afterClosedPane(model, step.model);
@@ -159,7 +159,7 @@ function keyPressed(model: AppModel, key: Key, parts: AppParts): AppStep {
   const moved = movedText(seen, key.name, parts);
   if (step === undefined)
     return only(moved ? flashed(seen, 'warn', moved) : refuseKey(seen, key.name, parts));
-  // Somebody who wants the new meaning needs to hear of the old one only once.
+  // Warn only once that a key's binding has changed.
   const isNews = moved && !seen.messages.some(({ text }) => text === moved);
   return isNews ? { ...step, model: flashed(step.model, 'warn', moved) } : step;
 }
@@ -169,7 +169,7 @@ function prompted({ model, filter, command }: PromptTurn, parts: AppParts): AppS
   if (filter !== undefined) return toEntry(model, key, { kind: 'filter', text: filter }, parts);
   if (command === undefined) return { model, effects: [] };
   const step = runEffects(model, key, parts.runCommand(command, model), parts);
-  // If a command opens a page, the page is shown, even if somebody typed the command in a console.
+  // Show a page opened by a command, even if the command was entered from a console.
   const isShown = step.model.stack !== model.stack || step.model.dialogs !== model.dialogs;
   return isShown ? { ...step, model: { ...step.model, inPanes: false } } : step;
 }
@@ -315,7 +315,7 @@ function runEffects(model: AppModel, key: PageKey, effects: readonly Effect[], p
   const out: ShellEffect[] = [];
   let next = model;
   for (const effect of effects) {
-    // What follows `back` is meant for the page below.
+    // Effects after `back` target the previous page, so skip them if there is none.
     const isLast = effect.do === 'back' && isAtHome(next);
     const step = runEffect(next, key, effect, parts);
     next = step.model;
@@ -335,7 +335,7 @@ function runEffect(model: AppModel, key: PageKey, effect: Effect, parts: AppPart
       return shown(gone(model, isAtHome(model)), parts);
     case 'dialog': {
       const entry = { key: `p${model.nextKey}`, page: effect.dialog };
-      // The last line must tell the keys of the dialog, and not what happened before it.
+      // Clear an earlier info message, so the bottom line shows the dialog's keys.
       const flash = model.flash?.level === 'info' ? undefined : model.flash;
       const next = { ...model, flash, dialogs: [...model.dialogs, entry], nextKey: model.nextKey + 1 };
       return toEntry(next, entry.key, { kind: 'shown' }, parts);

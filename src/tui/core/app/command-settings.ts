@@ -21,16 +21,16 @@ export interface CommandInput {
 }
 
 export interface Command {
-  /** Help shows the first name. The others are shorter. */
+  /** The first name is shown in help. The rest are aliases. */
   readonly names: readonly string[];
   /** What may follow the name: `[NAME] [/filter]`. */
   readonly takes: string;
   readonly help: string;
   /** The flags that the command takes here. With other flags, the real `skep` command runs in a pane. */
   readonly flags?: readonly string[];
-  /** With more words than it takes here, the real `skep` command runs in a pane. */
+  /** If given more arguments than the UI supports, the real `skep` command runs in a pane. */
   readonly passesOn?: true;
-  /** The possible first words, for completion. Absent: the names that the pages know. */
+  /** Completions for the first argument. Defaults to the names on the open pages. */
   readonly choices?: (model: AppModel) => readonly string[];
   run(input: CommandInput): readonly Effect[];
 }

@@ -26,7 +26,7 @@ import { withResources } from './named-resources.ts';
 import { resourceCommands } from './resource-commands.ts';
 
 const open = (page: Page): readonly Effect[] => [{ do: 'open', page }];
-/** The part of a list that is about the named thing. */
+/** Opens a list scoped to the named resource. */
 const listAbout = (
   name: string,
   request: ListRequest,
@@ -55,8 +55,8 @@ const aboutSubject = (name: string, model: AppModel, page: (subject: Subject) =>
   );
 
 /**
- * A command for a list, such as `:instances web /re domain=shop`. A name limits the list if that is possible.
- * Otherwise, the cursor begins on the row with this name.
+ * Builds a list command such as `:instances web /re domain=shop`. A name scopes the list where possible, and otherwise
+ * selects that row.
  */
 function listCommand(
   kind: ViewKind,
@@ -167,7 +167,7 @@ const pageCommands: readonly Command[] = [
   },
 ];
 
-/** Makes a command from each action that has a word. `tree` has its own command above, because it takes a name. */
+/** Creates a command for each action that defines one. `tree` is defined above, because it takes a name. */
 const actionCommands: readonly Command[] = actionIds
   .filter((id) => actions[id].command !== undefined && id !== 'tree')
   .map((id) => ({

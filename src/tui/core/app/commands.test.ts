@@ -1,4 +1,4 @@
-/** The language after `:`: every word, short words, mistakes, and what a line could become. */
+/** Tests the `:` prompt: commands, abbreviations, errors and completion. */
 import { describe, expect, test } from 'vitest';
 import { driveTui, type TuiApp, testShell } from '../../../../test/kit/tui/tui-app.ts';
 import { now, viewData } from '../../../../test/kit/tui/tui-data.ts';
@@ -83,7 +83,7 @@ test.each([
   ['why web api', 'does not accept "api"', ':why [NAME]'],
   ['set wide on off', 'does not accept "off"', ':set'],
   ['pulses web', 'does not accept "web"', 'this command takes no arguments'],
-])(':%s is answered with what is wrong', (line, text, hint) => {
+])(':%s shows an error with a hint', (line, text, hint) => {
   const { flash, stack } = run(line).model;
   expect(flash?.text).toContain(text);
   expect(flash?.hint).toContain(hint);
@@ -101,7 +101,7 @@ test.each([
   ['exec web psql', ['exec', 'web', 'psql']],
   ['exec web /bin/ash', ['exec', 'web', '/bin/ash']],
   ['vers', ['version']],
-])(':%s runs the command of that name in a pane', (line, args) => {
+])(':%s runs the CLI command in a pane', (line, args) => {
   const { effects, model } = run(line);
   expect(model.flash).toBeUndefined();
   expect(effects).toEqual([]);
@@ -109,7 +109,7 @@ test.each([
   expect(focusedPane(model.workspace)?.request).toMatchObject({ kind: 'command', args });
 });
 
-test('commands that change nothing run in read-only mode, others are refused', () => {
+test('read-only mode runs only read-only commands', () => {
   const kindOf = (line: string) => focusedPane(run(line, 'cells', true).model.workspace)?.request.kind;
   expect(kindOf('backup ls')).toBe('command');
   expect(kindOf('backup restore x')).toBeUndefined();
@@ -125,7 +125,7 @@ test.each([
   ['logs web odd', 'logs', 'logs of web, odd'],
   ['cell ls', 'cells', 'cells'],
   ['cell show host-02', 'cell', 'host host-02'],
-])(':%s, a command of the shell, opens its page', (line, kind, title) => {
+])('the CLI command :%s opens the equivalent page', (line, kind, title) => {
   expect([top(run(line))?.kind, top(run(line))?.title]).toEqual([kind, title]);
 });
 
@@ -135,11 +135,11 @@ test.each([
   ['task rm nightly', 'cancel'],
   ['cell drain host-02', 'drain'],
   ['restart web', 'restart'],
-])(':%s opens the dialog of its key', (line, word) => {
+])(':%s opens the same dialog as its key', (line, word) => {
   expect(run(line).model.dialogs[0]?.page.title.toLowerCase()).toContain(word);
 });
 
-test('a name puts the cursor there, and one that is not there is told', () => {
+test('a name selects its row, and an unknown name shows a message', () => {
   const app = run('cells host-05');
   app.press('enter');
   expect(top(app)?.title).toBe('host host-05');
@@ -147,13 +147,13 @@ test('a name puts the cursor there, and one that is not there is told', () => {
   expect(top(run('inst web/2'))?.kind).toBe('instance');
 });
 
-test('read-only mode refuses what changes something', () => {
+test('read-only mode rejects changes', () => {
   const { model } = run('drain host-02', 'cells', true);
   expect(model.dialogs).toHaveLength(0);
   expect(model.flash?.text).toContain('read-only');
 });
 
-test('settings and actions by name', () => {
+test('commands change settings and run actions', () => {
   expect(run('theme mono').model.settings.theme).toBe('mono');
   expect(run('set times utc').model.settings.times).toBe('utc');
   expect(run('ro').model.settings.readOnly).toBe(true);
@@ -165,15 +165,15 @@ test('settings and actions by name', () => {
   });
 });
 
-describe('another context', () => {
+describe('switching contexts', () => {
   const asked = ({ effects }: TuiApp) => effects.flatMap((each) => ('effect' in each ? [each.effect] : []));
-  test('is gone to by its name; one that there is not, and this one, are told', () => {
+  test('switches by name, but not to an unknown or the current context', () => {
     expect(asked(run('ctx staging'))).toContainEqual({ do: 'context', name: 'staging' });
     expect(run('ctx stagin').model.flash).toMatchObject({ text: 'context "stagin" not found' });
     expect(asked(run('ctx prod'))).toEqual([]);
     expect(completions('ctx s', run('cells'))).toEqual(['ctx set', 'ctx show', 'ctx staging']);
   });
-  test('while consoles are open it asks first', () => {
+  test('prompts first if consoles are open', () => {
     const app = drive();
     const command = (line: string) => {
       app.press(':');
@@ -193,13 +193,13 @@ describe('another context', () => {
   });
 });
 
-test('a name without a kind is what the pages know it as', () => {
+test('resolves a host name without a kind prefix', () => {
   expect(top(run('cell host-02'))?.kind).toBe('cell');
   const { model } = run('drain host-02', 'cells');
   expect(model.dialogs[0]?.page.title).toContain('host-02');
 });
 
-test('every action that has a word can be typed, and no word means two things', () => {
+test("every action's command exists and command names are unique", () => {
   const words = commands.flatMap(({ names }) => names);
   expect(new Set(words).size).toBe(words.length);
   for (const id of actionIds) {
@@ -210,7 +210,7 @@ test('every action that has a word can be typed, and no word means two things', 
 
 describe('completion', () => {
   const complete = (line: string, kind: ListRequest['kind'] = 'cells') => completions(line, drive(kind));
-  test('of words, then of names that the page knows', () => {
+  test('completes commands, flags and names on the page', () => {
     expect(complete('ce')).toEqual(['cells', 'cell', 'cert']);
     expect(complete('cell d')).toEqual(['cell drain']);
     expect(complete('backup ')).toContain('backup restore');
@@ -221,7 +221,7 @@ describe('completion', () => {
     expect(complete('nothing-like-it')).toEqual([]);
     expect(complete('cells /ho')).toEqual([]);
   });
-  test('the ghost is taken with Right, Tab goes through all', () => {
+  test('Right accepts the suggestion and Tab cycles through completions', () => {
     const app = drive();
     app.press(':');
     app.type('drain host-0');
@@ -233,7 +233,7 @@ describe('completion', () => {
     app.press('shift-tab');
     expect(app.model.prompt?.editor.text).toBe('drain host-01');
   });
-  test('a line typed before comes after what there is', () => {
+  test('lists history entries after other completions', () => {
     const app = drive();
     app.press(':');
     app.type('inst web');
@@ -245,7 +245,7 @@ describe('completion', () => {
   });
 });
 
-test('what was wrong with a line is said until the next key', () => {
+test('shows a command error until the next key press', () => {
   const app = run('sclae web 3');
   const foot = (): string => frameText(app.draw()).split('\n').at(-1) ?? '';
   expect(foot()).toContain('unknown command "sclae"');
@@ -253,7 +253,7 @@ test('what was wrong with a line is said until the next key', () => {
   expect(foot()).not.toContain('sclae');
 });
 
-test('a number alone scales what the console is open in', () => {
+test(":scale with only a number targets the console's service", () => {
   const app = run('shell web/2');
   app.press('ctrl-]', ':');
   app.type('scale 4');
@@ -272,7 +272,7 @@ test(':logs and :shell reach a sidecar', () => {
 
 describe('consoles in read-only mode', () => {
   test.each(['sh web', 'sh web:proxy', 'sh cell:host-01', 'sh task:one', 'exec web -- true'])(
-    ':%s opens none',
+    ':%s does not open a console',
     (line) => {
       const { model } = run(line, 'cells', true);
       expect([model.workspace.panes, model.prompt]).toEqual([[], undefined]);
@@ -280,14 +280,14 @@ describe('consoles in read-only mode', () => {
     },
   );
 
-  test.each(['$', 'S'])('the key %s opens none', (key) => {
+  test.each(['$', 'S'])('the %s key does not open a console', (key) => {
     const app = drive('instances', true);
     app.press(key);
     expect([app.model.workspace.panes, app.effects]).toEqual([[], []]);
     expect(app.model.flash?.text).toContain('read-only');
   });
 
-  test('a shell from before gets no input, and is neither doubled nor ended', () => {
+  test('an existing shell cannot receive input, be duplicated or be closed', () => {
     const app = run('sh web/0');
     const switchMode = () => app.press('ctrl-]', ':', 'r', 'o', 'enter');
     switchMode();
@@ -299,7 +299,7 @@ describe('consoles in read-only mode', () => {
     expect(app.effects).toMatchObject([{ pane: { do: 'input' } }]);
   });
 
-  test('one may watch a process, and type into a command that only reads', () => {
+  test('allows attaching to a process and typing into a read-only command', () => {
     expect(run('attach web/0', 'cells', true).model.workspace.panes).toHaveLength(1);
     const app = run('doctor', 'cells', true);
     app.press('q');

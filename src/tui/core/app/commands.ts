@@ -1,6 +1,6 @@
 /**
- * Understands the text after `:`. The beginning of a command is enough if only one command fits. If the UI has no page
- * for a command, it runs the real `skep` command in a pane. It also completes lines.
+ * Parses and completes `:` commands, accepting unique prefixes. If the UI has no page for a command, it runs the real
+ * `skep` command in a pane.
  */
 
 import { didYouMean } from '../../../base/core/words.ts';
@@ -13,7 +13,7 @@ import { commands } from './command-table.ts';
 import { lockOf } from './read-only.ts';
 import { isReading, type ShellLanguage, verbWords, wordsOf } from './shell-language.ts';
 
-/** Nobody goes through more completions than this with Tab. */
+/** More completions than this are impractical to cycle through with Tab. */
 const completionsMax = 100;
 
 interface Line {
@@ -58,7 +58,7 @@ function meaningOf([first = '', second = '']: readonly string[], shell: ShellLan
   return { kind: 'unclear', names: [...new Set([...begun.map(nameOf), ...verbs])] };
 }
 
-/** Manuals show whole commands such as `skep why web`, and people type them here. `skep` is left out. */
+/** Strips a leading `skep`, since users type full commands such as `skep why web` from the docs. */
 const prefix = /^\s*:?\s*skep\s+/;
 
 export function commandLanguage(
@@ -112,7 +112,7 @@ function runCommand(
 const hasOtherFlags = ({ flags = [] }: Command, words: readonly string[]): boolean =>
   words.some((word) => word.startsWith('-') && !flags.includes(word));
 
-/** The words of the same command in a shell: the typed ones if they work there, or else another name of the command. */
+/** Returns the equivalent CLI command: the typed name if it is valid there, or else an alias. */
 function shellNameOf(
   { names }: Command,
   typed: readonly string[],
@@ -166,7 +166,7 @@ function surplus(
   return over === undefined ? undefined : warn(`":${name}" does not accept "${over}"`, usage);
 }
 
-/** Completes a line. First come commands, flags and names, then lines that were typed before. */
+/** Completes a line with commands, flags and names first, then history entries. */
 function completeCommand(text: string, model: AppModel, shell: ShellLanguage): readonly string[] {
   const typed = text.trimStart();
   const before = [...model.commandHistory].reverse().filter((line) => typed !== '' && line.startsWith(typed));
@@ -179,12 +179,12 @@ function completeWord(typed: string, shell: ShellLanguage): readonly string[] {
   const verbs = shell.verbs.filter(({ isProgram }) => isProgram !== true).map(({ name }) => name);
   const known = [...new Set([...commands.map(nameOf).filter((name) => !name.includes(' ')), ...verbs])];
   const begun = known.filter((name) => name.startsWith(word));
-  // Short names of commands are offered only when no long name fits.
+  // Offer aliases only if no full name matches.
   if (begun.length > 0 || word === '') return begun;
   return commands.flatMap(({ names }) => names.filter((name) => name.startsWith(word)));
 }
 
-/** Completes a later word: a command of a command, a flag, or a name. */
+/** Completes a subcommand, flag or name. */
 function completeNext(typed: string, model: AppModel, shell: ShellLanguage): readonly string[] {
   const at = typed.lastIndexOf(' ') + 1;
   const [head, last] = [typed.slice(0, at), typed.slice(at)];
@@ -194,7 +194,7 @@ function completeNext(typed: string, model: AppModel, shell: ShellLanguage): rea
   if (meaning.kind === 'unclear') return [];
   const command = meaning.kind === 'ui' ? meaning.command : undefined;
   const verb = meaning.kind === 'shell' ? meaning.verb : shellNameOf(meaning.command, words, shell);
-  // Asks for the flags now, so that they are known when somebody types the first hyphen.
+  // Start loading the flags now, so they are ready when the user types a hyphen.
   const flags = [...(command?.flags ?? []), ...(verb === undefined ? [] : (shell.flagsOf(verb) ?? []))];
   const isFirst = words.length === meaning.length;
   const subs = shell.verbs.find(({ name }) => words.length === 1 && name === words[0])?.commands ?? [];

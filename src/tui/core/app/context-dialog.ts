@@ -1,10 +1,10 @@
-/** When consoles are open here, asks before the UI goes to another cluster. */
+/** Prompts before switching clusters while consoles are open. */
 import { choiceDialog } from '../dialogs/choice.ts';
 import type { Page } from '../page.ts';
 
 export interface ContextQuestion {
   readonly name: string;
-  /** The context that the operator leaves. */
+  /** The current context. */
   readonly from: string;
   /** How many consoles are open here. */
   readonly consoles: number;

@@ -1,4 +1,4 @@
-/** The lines that stand on every page: the verdict, the tabs, and what is at their right. */
+/** Tests the lines shown on every page: the status line, the tabs and the notices beside them. */
 import { describe, expect, test } from 'vitest';
 import { driveTui, type TuiApp } from '../../../../test/kit/tui/tui-app.ts';
 import {
@@ -32,14 +32,14 @@ function open(situation: Situation, { change = {}, columns = 80, rows }: Options
 
 const line = (app: TuiApp, at: number): string => frameText(app.draw()).split('\n')[at - 1] ?? '';
 
-describe('the verdict', () => {
-  test('counts what does not fit, and keeps the worst', () => {
+describe('the status line', () => {
+  test('keeps the worst problem and counts those that do not fit', () => {
     expect(line(open('trouble', { columns: 54 }), 1)).toBe(
       ' prod  ✗ 3 services down   ✗ host-e down 2m   +1 more',
     );
     expect(line(open('trouble', { columns: 40 }), 1)).toBe(' prod  ✗ 3 services down   +2 more');
   });
-  test('of a server that gives none is made of its counts', () => {
+  test('is derived from counts if the server sends no verdict', () => {
     const old = { verdict: undefined, changes: undefined };
     expect(line(open('trouble', { change: old }), 1)).toMatch(/^ prod {2}✗ 1 host down +press !$/);
     expect(line(open('healthy', { change: old }), 1)).toBe(' prod  ✓ 36 of 36 instances running');
@@ -47,7 +47,7 @@ describe('the verdict', () => {
   });
 });
 
-describe('at the right of the tabs', () => {
+describe('the area beside the tabs', () => {
   const restart = { kind: 'restart', name: 'web', done: 2, of: 5, by: 'maria', at: clusterNow };
   const stale = (app: TuiApp): void =>
     app.send({
@@ -59,20 +59,20 @@ describe('at the right of the tabs', () => {
         reason: 'it is cut off',
       },
     });
-  test('stands what goes on, and how much more', () => {
+  test('shows a change in progress and the number of others', () => {
     expect(line(open('healthy', { change: { changes: [restart] } }), 2)).toMatch(/ restart web 2\/5$/);
     const stopped = { changes: [{ ...restart, problem: 'the replacement of web/2 crashed' }] };
     expect(line(open('healthy', { change: stopped }), 2)).toMatch(/ restart web stopped at 2\/5$/);
     const two = { changes: [restart, { ...restart, name: 'api' }] };
     expect(line(open('healthy', { change: two }), 2)).toMatch(/ restart web 2\/5 \+1$/);
   });
-  test('a long change leaves room for the filter', () => {
+  test('a long change leaves space for the filter', () => {
     const app = open('healthy', { change: { changes: [{ ...restart, name: 'shop_worker-of-the-night' }] } });
     app.press('/');
     app.type('shop');
     expect(line(app, 2)).toMatch(/ \/shop.* restart shop_w/);
   });
-  test('old data comes before changes, and these before the filter', () => {
+  test('prioritizes the stale warning, then changes, then the filter', () => {
     const app = open('healthy', { change: { changes: [restart] } });
     app.press('/');
     app.type('shop');
@@ -82,7 +82,7 @@ describe('at the right of the tabs', () => {
   });
 });
 
-test('the past says on a narrow screen too that lists show now', () => {
+test('the historical banner notes that lists are live, even on a narrow screen', () => {
   const app = open('healthy', { columns: 60 });
   app.press('@');
   app.type('5m');
@@ -90,7 +90,7 @@ test('the past says on a narrow screen too that lists show now', () => {
   expect(line(app, 1)).toMatch(/PAST .*, but lists are live\./);
 });
 
-test('an old message does not cover the keys of a dialog', () => {
+test("an earlier message does not hide a dialog's key hints", () => {
   const app = open('healthy');
   app.send({ kind: 'flash', level: 'info', text: 'db/0: exited 0' });
   app.press('s');
@@ -98,14 +98,14 @@ test('an old message does not cover the keys of a dialog', () => {
 });
 
 describe('a new cluster', () => {
-  test('teaches three commands, and Enter writes the marked one where it can be changed', () => {
+  test('suggests three commands, and Enter copies the selected one to the prompt', () => {
     const app = open('empty');
     app.press('down', 'down', 'up', 'enter');
     expect(app.model.prompt?.editor.text).toBe('logs hello');
     app.press('escape', '/');
     expect(app.model.flash?.text).toBe('this page cannot be filtered');
   });
-  test('goes on with them below the list until the third LRP', () => {
+  test('keeps the suggestions below the list until there are three LRPs', () => {
     const rows = clusterRows('healthy').lrps;
     const textOf = (count: number): string =>
       frameText(open('healthy', { rows: rows.slice(0, count) }).draw());

@@ -1,7 +1,4 @@
-/**
- * The first line: the name of the cluster, and its problems. The worst problem comes first. If some do not fit, a
- * number at the end says how many.
- */
+/** The status line: the cluster name and its problems, worst first, followed by a count of any that do not fit. */
 
 import { isFailingOver } from '../../../api/status/problem-groups.ts';
 import { roughSpan } from '../../../base/core/words.ts';
@@ -14,14 +11,14 @@ import type { AppModel, AppParts } from './app-model.ts';
 import { headlineOf, type Level } from './headline.ts';
 
 interface Fact {
-  /** Absent: the fact is neither good nor bad. */
+  /** Absent for neutral information. */
   readonly level?: Level | undefined;
   readonly text: string;
 }
 
 const gap = 3;
 
-/** The end matters most: without it, the lists would pass for the past. */
+/** Always keeps the note that lists are live, or they would be mistaken for historical data. */
 function pastText(time: string, columns: number): string {
   const whole = ` PAST ${time} in logs, charts and diagnostics. Lists are live.`;
   return widthOf(whole) <= columns ? whole : ` PAST ${time}, but lists are live.`;
@@ -56,9 +53,7 @@ export function drawHeader(model: AppModel, canvas: Canvas, theme: Theme, keysOf
 
 const moreText = (count: number): string => `+${count} more`;
 
-/**
- * How many facts fit, together with the number of the others. The first one is always shown, even if it must be cut.
- */
+/** Returns how many items fit alongside the "+N more" label. The first is always shown, even if truncated. */
 function fitting(facts: readonly Fact[], room: number): number {
   const widths = facts.map(({ level, text }) => widthOf(text) + (level === undefined ? 0 : 2));
   const takes = (count: number): number =>
@@ -74,13 +69,13 @@ function factsOf(model: AppModel): readonly Fact[] {
   const facts: Fact[] = [];
   if (connection.state === 'lost')
     facts.push({ level: 'bad', text: `NO SERVER since ${formatClock(connection.since, settings.times)}` });
-  // Without a server, old good news must not be shown as current.
+  // While disconnected, do not present a stale healthy status as current.
   if (status === undefined || (facts.length > 0 && headlineOf(status).level === 'ok'))
     return facts.length > 0 ? facts : [{ text: `connecting to ${connection.server}` }];
   for (const [at, { level, text, since }] of headlineOf(status).items.entries()) {
     const age = since === undefined ? '' : ` ${roughSpan(now + skewMs - since)}`;
 
-    // Only the first fact gets the sign for "all is well". The rest is advice.
+    // Only the first item gets the healthy icon. The rest are advice.
     facts.push({ level: level === 'ok' && at > 0 ? undefined : level, text: text + age });
   }
   return facts;

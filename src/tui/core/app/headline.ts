@@ -1,7 +1,4 @@
-/**
- * The most important fact about the cluster, in one line. An older server does not send this line, so it is made from
- * the counts.
- */
+/** The one-line cluster summary. For older servers that do not send it, it is derived from the counts. */
 import { sentLine } from '../../../api/status/first-line.ts';
 import type { Headline, Status } from '../../../api/status/status-shapes.ts';
 import { plural } from '../../../base/core/text.ts';

@@ -1,4 +1,4 @@
-/** Help lists what can be done here and does it; messages keep what was said; the brain page tells what presses. */
+/** Tests the help, messages and brain pages. */
 import { describe, expect, test } from 'vitest';
 import { driveTui, type TuiApp } from '../../../../test/kit/tui/tui-app.ts';
 import { clusterStatus, now, viewData } from '../../../../test/kit/tui/tui-data.ts';
@@ -13,13 +13,13 @@ const screen = (app: TuiApp): string => frameText(app.draw());
 const cells = (pages: PageFactories) => pages.list({ kind: 'cells' });
 
 describe('help', () => {
-  test('lists the keys of the page it was asked on, and only those', () => {
+  test('lists only the keys available on the current page', () => {
     const app = drive(cells);
     app.press('?');
     expect(screen(app)).toContain('Move all workloads off the host');
     expect(screen(app)).not.toContain('Open a shell in a pane');
   });
-  test('is searched with /, and Enter does what is chosen on the page below', () => {
+  test('supports search with /, and Enter runs the selected action on the previous page', () => {
     const app = drive(cells);
     app.press('?', '/');
     app.type('unschedulable');
@@ -36,7 +36,7 @@ describe('help', () => {
     app.press('escape');
     expect(app.model.stack.at(-1)?.page.kind).toBe('cells');
   });
-  test('says what read-only mode keeps from being done, and shows keys as they are bound', () => {
+  test('shows custom key bindings and marks actions disabled in read-only mode', () => {
     const app = driveTui({
       size: { columns: 160, rows: 40 },
       now,
@@ -57,7 +57,7 @@ test.each([
   ['shift-left', 'Shift-Left', 'Shift-Left'],
   ['pageup', 'PgUp', 'PgUp'],
   ['G', 'G', 'G'],
-])('%s is written %s, and %s in prose', (key, short, long) => {
+])('formats %s as %s in hints and %s in text', (key, short, long) => {
   expect([keyName(key), keyTitle(key)]).toEqual([short, long]);
 });
 
@@ -77,27 +77,27 @@ test('messages are kept, newest first, and can be copied', () => {
   });
 });
 
-describe('the brain', () => {
+describe('the brain page', () => {
   const shown = (change: Partial<Status>): string => {
     const app = drive((pages) => pages.brain());
     app.send({ kind: 'status', status: { ...clusterStatus, ...change }, skewMs: 0 });
     return screen(app);
   };
-  test('tells servers, leader, problems and what loss is survived', () => {
+  test('shows servers, the leader and fault tolerance', () => {
     const text = shown({});
     expect(text).toMatch(/✓ host-02 +leader/);
     expect(text).toMatch(/✗ host-03 +unknown/);
     expect(text).toContain('host-02 for 3d, Raft term 7');
     expect(text).toContain('losing rack-2 would leave 418 instances unschedulable');
   });
-  test('without a leader says what that means', () => {
+  test('explains the effect of having no leader', () => {
     expect(shown({ leader: undefined })).toContain('scheduling is paused until a leader is elected');
     expect(shown({ leader: undefined })).toContain('✗ no leader');
   });
-  test('before any answer says so', () => {
+  test('shows a placeholder until a server responds', () => {
     expect(screen(drive((pages) => pages.brain()))).toContain('no server has responded yet');
   });
-  test('shows an election once, however often the feed brings it', () => {
+  test('shows an election once even if the feed repeats it', () => {
     const app = drive((pages) => pages.brain());
     app.send({ kind: 'status', status: clusterStatus, skewMs: 0 });
     const event = {

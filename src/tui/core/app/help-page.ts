@@ -1,4 +1,4 @@
-/** Help, the menu of a row, and the list of pages. Enter does what is chosen, on the page below. */
+/** The help page, row menu and page list. Enter runs the selected action on the previous page. */
 
 import { someOf } from '../../../base/core/text.ts';
 import { type ActionId, actions, scrolling, tabling } from '../actions.ts';
@@ -14,7 +14,7 @@ import { hintWord, type Offers } from './offers.ts';
 export const actionGroups = ['this page', 'table', 'navigation', 'everywhere'] as const;
 export type ActionGroup = (typeof actionGroups)[number];
 
-/** The heading under which an action stands in help and in the documentation. */
+/** The heading an action appears under in help and the docs. */
 export function groupOf(action: ActionId): ActionGroup {
   if (scrolling.includes(action)) return 'navigation';
   if (tabling.includes(action)) return 'table';
@@ -105,7 +105,7 @@ const menuColumns = [
   localColumn('now', 'DOES', 1, [20, 200]),
 ];
 
-/** What is possible comes first. The key of an action works in the menu too. */
+/** Lists available actions first. Action keys also work inside the menu. */
 export function menuPage(page: Page, offers: Offers): Page | undefined {
   const ids = Object.keys(offers.row) as ActionId[];
   if (ids.length === 0 || page.kind === 'help') return undefined;

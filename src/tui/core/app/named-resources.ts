@@ -1,4 +1,4 @@
-/** Lets a command wait until the cluster has said what its names mean. */
+/** Defers a command until the cluster has resolved its names. */
 
 import { type NameQuestion, partsOfName } from '../../../api/names.ts';
 import { isEscape, notePage, waiting } from '../dialogs/ask-first.ts';
@@ -7,7 +7,7 @@ import type { Effect, Page, PageEvent } from '../page.ts';
 import { lrpsOf, type Resource, resourceNamed, sidecarResource } from '../resources/resource.ts';
 import { type AppModel, pageOf } from './app-model.ts';
 
-/** Its services, volumes and schedules need only their short names. */
+/** The current page's application, whose services, volumes and schedules can use short names. */
 function applicationHere(model: AppModel): string | undefined {
   const { resource, crumb } = pageOf(model).page;
   if (resource?.kind === 'application') return resource.name;
@@ -17,13 +17,15 @@ function applicationHere(model: AppModel): string | undefined {
   return typeof domain === 'string' ? domain : (/^app\((.+)\)$/.exec(crumb) ?? /^([^_]+)_/.exec(guid))?.[1];
 }
 
-/** Cuts `web:proxy` and `web/0:proxy`, but neither `task:night` nor the route `db.test:5432`. */
+/**
+ * Splits the sidecar from `web:proxy` and `web/0:proxy`, but leaves `task:night` and the route `db.test:5432` intact.
+ */
 function withoutSidecar(typed: string): readonly [name: string, sidecar?: string | undefined] {
   const [, name, sidecar] = partsOfName(typed).kind ? [] : (/^([\w/-]+):([a-z][\w.-]*)$/i.exec(typed) ?? []);
   return [name ?? typed, sidecar];
 }
 
-/** For what has been removed, but still has logs, metrics or events. */
+/** For removed resources that still have logs, metrics or events. */
 function asTyped(typed: string): Resource {
   const { kind = 'lrp', lrp, index } = partsOfName(typed);
   return resourceNamed({ kind, name: lrp, index });

@@ -1,4 +1,4 @@
-/** What can be done now, and with which key. Keys, hints, help and the menu all ask here. */
+/** The currently available actions and their keys, shared by key handling, hints, help and the menu. */
 import { type ActionId, actionIds, actions, moving, tabling } from '../actions.ts';
 import { bind, formerKeys, hasKeptKey } from '../keymap.ts';
 import type { Keys, Page } from '../page.ts';
@@ -12,18 +12,18 @@ import { refusalOf } from './read-only.ts';
 export interface Offers {
   /** In the order of the hints. */
   readonly ids: readonly ActionId[];
-  /** The actions of the selected row and its thing. */
+  /** The actions of the selected row and its resource. */
   readonly row: Keys;
   actionOf(key: string): ActionId | undefined;
-  /** Without the keys that mean something else here. */
+  /** Excludes keys bound to another action here. */
   keysOf(action: ActionId): readonly string[];
-  /** Why the action does nothing now. */
+  /** Why the action is currently unavailable. */
   obstacleOf(action: ActionId): string | undefined;
 }
 
 const everywhere = actionIds.filter((id) => actions[id].pages === undefined);
 
-/** These give way to an action of the row that has the same key. */
+/** A row action with the same key takes precedence over these. */
 const general: ReadonlySet<string> = new Set([...tabling, ...Object.keys(paneActions)]);
 
 export function offersOf(model: AppModel, { pages, keysOf }: Pick<AppParts, 'pages' | 'keysOf'>): Offers {
@@ -55,7 +55,7 @@ export function offersOf(model: AppModel, { pages, keysOf }: Pick<AppParts, 'pag
   };
 }
 
-/** The keys that move are pressed most. Unless another action shares them, they need no look at the row. */
+/** Fast path for navigation keys, the most frequent: the row is not inspected unless another action shares the key. */
 export function actionOfKey(model: AppModel, key: string, parts: AppParts): ActionId | undefined {
   const [only, other] = actionIds.filter((id) => parts.keysOf(id).includes(key));
   const isMove = only !== undefined && other === undefined && moving.includes(only);
@@ -65,7 +65,7 @@ export function actionOfKey(model: AppModel, key: string, parts: AppParts): Acti
 export const hintWord = ({ hintWords, resource }: Page, id: ActionId): string =>
   hintWords?.[id] ?? (resource && resourceHints[resource.kind]?.[id]) ?? actions[id].hint;
 
-/** What the key did here in an earlier release, and what does that now. Undefined: nothing has changed. */
+/** Explains that a key's former action has moved to another key. Returns undefined if the binding is unchanged. */
 export function movedText(model: AppModel, key: string, parts: AppParts): string | undefined {
   if (!Object.values(formerKeys).includes(key)) return undefined;
   const { ids, actionOf, keysOf } = offersOf(model, parts);
@@ -76,7 +76,7 @@ export function movedText(model: AppModel, key: string, parts: AppParts): string
   return `"${hintWord(topOf(model).page, moved)}" is now ${where}, not ${keyTitle(key)}`;
 }
 
-/** Says why a key does nothing here. */
+/** Explains why a key has no effect here. */
 export function refuseKey(model: AppModel, key: string, { keysOf }: AppParts): AppModel {
   const action = actionIds.find((id) => keysOf(id).includes(key) && kindsWith(id).length > 0);
   return action

@@ -1,4 +1,4 @@
-/** Keeps the UI from changing anything in read-only mode and at a past time, whichever key, page or command asks. */
+/** Blocks all changes in read-only mode and while viewing historical data, from any key, page or command. */
 
 import { mayDo } from '../../../model/identity.ts';
 import { type ActionId, actions } from '../actions.ts';
@@ -13,7 +13,7 @@ interface Refusal {
   readonly brief: string;
 }
 
-/** Undefined: changes are allowed. */
+/** Returns undefined if changes are allowed. */
 export function lockOf({ readOnly, at }: Settings): Refusal | undefined {
   if (readOnly)
     return {
@@ -29,7 +29,7 @@ export function lockOf({ readOnly, at }: Settings): Refusal | undefined {
   };
 }
 
-/** The server checks the roles too. Here the user learns of it before filling in a plan. */
+/** The server also checks roles. Checking here tells the user before they fill in a dialog. */
 export function refusalOf({ settings, roles }: AppModel, action: ActionId): Refusal | undefined {
   const { changes, right = changes && 'change' } = actions[action];
   if (right === undefined) return undefined;
@@ -38,7 +38,9 @@ export function refusalOf({ settings, roles }: AppModel, action: ActionId): Refu
   return { message: `permission denied for your role (${roles.join('+')})`, hint, brief: hint };
 }
 
-/** The step, or a refusal if it opens, feeds or ends a console that is not known only to read. */
+/**
+ * While changes are blocked, rejects steps that open, write to or close a console, unless it is known to be read-only.
+ */
 export function guardConsoles(before: AppModel, step: AppStep, { isReading }: AppParts): AppStep {
   const { settings } = step.model;
   const lock = lockOf(settings);

@@ -1,4 +1,4 @@
-/** The commands that do with a named thing what a key does with its row. */
+/** Commands that apply row actions to a named resource. */
 import { type ActionId, actions } from '../actions.ts';
 import { focusedPane } from '../consoles/workspace-model.ts';
 import { perform, warn } from '../keys.ts';
@@ -12,10 +12,7 @@ import type { Command, CommandInput } from './command-settings.ts';
 import { withResources } from './named-resources.ts';
 import { refusalOf } from './read-only.ts';
 
-/**
- * The subject of a command without a name. In a console, it is the cell or instance of this console. On a page it is
- * undefined, and the page uses its selected row.
- */
+/** The default subject in a console: its cell, task or instance. Undefined on a page, which uses its selected row. */
 function subjectHere(model: AppModel): Subject | undefined {
   const request = model.inPanes ? focusedPane(model.workspace)?.request : undefined;
   if (request === undefined || request.kind === 'command') return undefined;
@@ -39,19 +36,19 @@ const about = (kind: 'task' | 'cell', name: string, command: Command): Command =
   },
 });
 
-/** One word stands for the first of these actions that the thing has. */
+/** A command runs the first of these actions that the resource supports. */
 type Meant = readonly [ActionId, ...ActionId[]];
 
 const actionFor = (meant: Meant, resource: Resource | undefined): ActionId =>
   meant.find((id) => resource && id in resourceActions[resource.kind]) ?? meant[0];
 
-/** In a console, these mean its whole service. */
+/** In a console, these actions apply to the instance's whole service. */
 const ofService: readonly ActionId[] = ['scale', 'stop', 'edit'];
 
-/** These also work for what has been removed. */
+/** These actions also work on removed resources. */
 const ofPast: readonly ActionId[] = ['logs', 'previousLogs', 'why', 'metrics'];
 
-/** Without a name it takes the console or the selected rows. */
+/** Without a name, acts on the console's subject or the selected rows. */
 function act(
   meant: Meant,
   { words, model, pages }: CommandInput,

@@ -1,10 +1,10 @@
-/** What the UI knows about the commands of `skep` in a shell. It runs those for which it has no page. */
+/** Describes the `skep` CLI commands, which the UI runs when it has no equivalent page. */
 
 export interface ShellVerb {
   readonly name: string;
-  /** The commands of a command, if it has any. */
+  /** Its subcommands, if any. */
   readonly commands?: readonly string[] | undefined;
-  /** Which of them only read: all (true), or the listed ones. */
+  /** True if the whole command is read-only, or a list of its read-only subcommands. */
   readonly reads?: true | readonly string[] | undefined;
   /** The command is an interactive program and runs only in a shell. */
   readonly isProgram?: boolean | undefined;
@@ -12,16 +12,13 @@ export interface ShellVerb {
 
 export interface ShellLanguage {
   readonly verbs: readonly ShellVerb[];
-  /** Reads a time as `--at` does, and throws for any other text. */
+  /** Parses a time as `--at` does. Throws on invalid input. */
   parseTime(
     what: string,
     text: string,
     clock: { readonly now: number; offsetMinutes(at: number): number },
   ): number;
-  /**
-   * The flags of a command such as `cell drain`. The first call starts to read them from its help. Undefined until that
-   * is done.
-   */
+  /** Returns the flags of a command such as `cell drain`. They load on the first call and are undefined until ready. */
   flagsOf(words: readonly string[]): readonly string[] | undefined;
 }
 
@@ -33,7 +30,7 @@ export function verbWords({ verbs }: ShellLanguage, words: readonly string[]): r
   return verb.commands?.includes(second) === true ? [first, second] : [first];
 }
 
-/** Whether the command only reads. Read-only mode allows it then. */
+/** Whether the command is allowed in read-only mode. */
 export function isReading({ verbs }: ShellLanguage, [first = '', second = '']: readonly string[]): boolean {
   const reads = verbs.find(({ name }) => name === first)?.reads;
   return reads === true || reads?.includes(second) === true;

@@ -1,6 +1,6 @@
 /**
- * The second line: the lists that a digit opens, each with its worst state. At the right stand warnings about old data,
- * then changes that are going on, then the name of the page and its visible part, then the result of an update.
+ * The tab line: numbered lists, each with its worst status. The right side shows, by priority: stale data warnings,
+ * changes in progress, the page's title and position, and the latest update result.
  */
 
 import type { Headline } from '../../../api/status/status-shapes.ts';
@@ -14,7 +14,7 @@ import { type AppModel, type AppParts, contextOf, pageOf } from './app-model.ts'
 import { hasSign, isChanging, isTabPage, openTab, shownTabs, tabName } from './app-stack.ts';
 import { headlineOf } from './headline.ts';
 
-/** A text that is cut below this width is useless. */
+/** Text truncated below this width is unreadable. */
 const leastColumns = 8;
 const gap = 2;
 
@@ -38,7 +38,7 @@ export function drawTabs(
   drawAside(model, canvas.within({ x: x + 1, y: 0, columns: canvas.columns - x - 1, rows: 1 }), theme);
 }
 
-/** The sign has its place even before the state is known, so that tabs never move. */
+/** Reserves space for the icon even when the status is unknown, so the tabs never shift. */
 function drawSign(
   model: AppModel,
   canvas: Canvas,
@@ -49,7 +49,7 @@ function drawSign(
   const { status } = model;
   const { page } = pageOf(model);
   if (status === undefined || model.connection.state === 'lost') return x + 2;
-  // The verdict forgets a failed task once somebody has seen it, but its row stays.
+  // The status line drops a failed task once it has been seen, but its row remains.
   const level = page.crumb === kind && page.outline?.hasBroken ? 'bad' : headlineOf(status).lists[kind];
   return canvas.text(x + 1, 0, theme.glyphs.severity[level], theme.attr(level));
 }
@@ -57,13 +57,13 @@ function drawSign(
 interface Aside {
   readonly text: string;
   readonly role: Role;
-  /** How many columns it leaves to the next text, even if it is cut for that. */
+  /** Columns reserved for the next item, even if this one must be truncated. */
   readonly leaves?: number;
-  /** It is left out rather than cut. */
+  /** Omit the item instead of truncating it. */
   readonly isOptional?: boolean;
 }
 
-/** Draws from the right edge on, the most important text first. The last one that fits may be cut. */
+/** Draws from right to left, most important item first. The last one may be truncated. */
 function drawAside(model: AppModel, canvas: Canvas, theme: Theme): void {
   let end = canvas.columns;
   for (const { text, role, leaves = 0, isOptional } of asidesOf(model)) {
@@ -82,7 +82,7 @@ function asidesOf(model: AppModel): readonly Aside[] {
   if (connection.state === 'connected' && connection.reason !== '')
     asides.push({ text: `STALE since ${formatClock(connection.since, settings.times)}`, role: 'bad' });
 
-  // Without its filter in sight, a list seems to have lost rows.
+  // Keep the filter visible, or the list would appear to be missing rows.
   const leaves = page.filter !== '' && asides.length === 0 ? leastColumns + gap : 0;
   if (isChanging(model)) asides.push(...changes(model).map((change) => ({ ...change, leaves })));
   const place = page.place?.(contextOf(model)) ?? (page.filter === '' ? '' : `/${page.filter}`);

@@ -1,4 +1,4 @@
-/** The keys of the pages of applications: a part of the table in ../actions.ts. */
+/** The application pages' actions, merged into the table in ../actions.ts. */
 
 import type { Action } from '../action.ts';
 import { ofRows } from '../page-groups.ts';

@@ -1,4 +1,4 @@
-/** Changes an application: by its edited file, to an earlier revision, or down. */
+/** Dialogs for editing, rolling back or taking down an application. */
 
 import type { ApplicationPlan, ApplicationRow } from '../../../api/applications/application-shapes.ts';
 import { planEntries, planQuestion } from '../../../api/applications/application-text.ts';
@@ -53,7 +53,7 @@ interface Change {
   readonly title: string;
   readonly request: NonNullable<RouteInput<'planApplication'>['body']>;
   readonly command: string;
-  /** What the operator must know besides the plan. */
+  /** Extra notes shown with the plan. */
   notes(plan: ApplicationPlan): readonly Line[];
   /** Returns to the edited text. */
   readonly back?: (said?: string) => Page;
@@ -181,7 +181,7 @@ const wholeChanges = {
   start: { verb: 'Start', does: "Starts the application's stopped services", undo: 'stop' },
 } as const;
 
-/** The real command does it, because that knows the order of the services. */
+/** Runs the CLI command, which handles the services' dependency order. */
 export function wholeDialog(word: keyof typeof wholeChanges, { name, versions }: ApplicationRow): Page {
   const { verb, does, undo } = wholeChanges[word];
   return commandQuestion([word, `app:${name}`], {
@@ -196,7 +196,7 @@ export function wholeDialog(word: keyof typeof wholeChanges, { name, versions }:
   });
 }
 
-/** Services that are stopped or have completed stay so. */
+/** Stopped and completed services are not restarted. */
 export function restartAllDialog(name: string): Page {
   const title = `Restart ${name}`;
   return askFirst({

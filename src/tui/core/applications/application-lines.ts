@@ -1,4 +1,4 @@
-/** What pages and panes say about an application. */
+/** Formats an application's details for pages and panes. */
 
 import type { ApplicationRow, ApplicationView } from '../../../api/applications/application-shapes.ts';
 import { stepWord } from '../../../api/applications/application-text.ts';
@@ -59,10 +59,10 @@ export function stepLines({ state, apply: { steps } }: ApplicationView, context:
 }
 
 const reasonsShown = 2;
-/** What the sign, the name, READY and CELL take of a row, at least. */
+/** The minimum width of the status icon, name, READY and CELL columns. */
 const beforeReason = 32;
 
-/** The end of a long reason is often what helps, and its row cuts that off. */
+/** Repeats long failure reasons in full, since the row truncates the end, which is often the useful part. */
 export function reasonLines({ services }: ApplicationView, context: PageContext): TextLine[] {
   const longest = Math.max(0, ...services.map(({ name }) => name.length));
   return services

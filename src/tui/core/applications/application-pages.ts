@@ -1,4 +1,4 @@
-/** The tree of applications, and the pages of one: its parts, its drawing and its history. */
+/** The application tree and each application's pages: resources, diagram and history. */
 
 import type { ApplicationView } from '../../../api/applications/application-shapes.ts';
 import type { RouteOutput } from '../../../api/endpoints.ts';
@@ -18,7 +18,7 @@ import { applicationTree, clusterTree, partWants, treeColumns } from './tree-row
 
 const everyMs = 2_000;
 
-/** From this width on, the hosts and the requests stand beside the tree. */
+/** At `sideFrom` columns or more, hosts and requests appear beside the tree. */
 const pane = { rows: 7, sideFrom: 150 };
 
 export const applicationsPage = (filter: string): Page =>

@@ -1,4 +1,4 @@
-/** The drawing of an application: its routes and services, who uses whom, and what runs on which cell. */
+/** An application's diagram: its routes and services, their connections, and the cells they run on. */
 
 import type {
   ApplicationServiceView,
@@ -15,7 +15,7 @@ import type { TextLine } from '../text-line.ts';
 import { instanceSeverity, readyText, signOf, volumesOf } from './service-facts.ts';
 import { type Link, usersFirst, wiring } from './wiring.ts';
 
-/** No service has a name with a blank. */
+/** Cannot collide with a service name, which never contains a space. */
 const routesTo = (service: string): string => `routes ${service}`;
 const distinct = <T>(all: readonly T[]): T[] => [...new Set(all)];
 
@@ -36,7 +36,10 @@ function usesText({ connections }: ApplicationView, name: string): string {
   return texts.join(', ');
 }
 
-/** A sign for each instance, or their number with the worst sign. `#`: a volume of it has its home there. */
+/**
+ * One status icon per instance, or a count with the worst icon. `#` marks a cell that stores one of the service's
+ * volumes.
+ */
 function cellText(
   view: ApplicationView,
   service: ApplicationServiceView,
@@ -53,7 +56,10 @@ function cellText(
 
 const numberColumns = 5;
 
-/** Cells get numbers if their names do not fit, and share the last column if the numbers do not. */
+/**
+ * Numbers the cells if their names do not fit. If the numbers do not fit either, the remaining cells share the last
+ * column.
+ */
 function cellColumns(view: ApplicationView, room: number): { title: string; cells: string[] }[] {
   const homes = view.services.flatMap((service) =>
     volumesOf(view, service).flatMap(({ home }) => home ?? []),

@@ -1,11 +1,11 @@
-/** What the pages of an application say about its services. */
+/** Service status helpers for the application pages. */
 import type {
   ApplicationServiceView,
   ApplicationView,
 } from '../../../api/applications/application-shapes.ts';
 import type { Severity } from '../../../api/views/view-columns.ts';
 
-/** One-shot instances that have completed are not missing. */
+/** Excludes completed one-shot instances from the desired count. */
 export const readyText = ({
   ready,
   wanted,
@@ -13,7 +13,7 @@ export const readyText = ({
 }: Pick<ApplicationView, 'ready' | 'wanted' | 'completed'>): string =>
   wanted === completed ? '' : `${ready}/${wanted - completed}`;
 
-/** A start that is on its way is no alarm. But nothing is well while no instance is ready. */
+/** A starting service is not an error, but shows a warning until an instance is ready. */
 export const signOf = ({
   health,
   ready,

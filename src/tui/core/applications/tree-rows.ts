@@ -1,4 +1,4 @@
-/** The rows of the first page: applications with their services, volumes, routes and schedules. */
+/** The home page's rows: applications with their services, volumes, routes and schedules. */
 
 import type {
   ApplicationRow,
@@ -38,7 +38,7 @@ import { updateNote } from '../updates/two-definitions.ts';
 import { volumeRow, volumesWant } from '../volumes/volume-pages.ts';
 import { instanceSeverity, readyText, signOf } from './service-facts.ts';
 
-/** At 80 columns, the hosts must leave room for CPU and memory. */
+/** At 80 columns, the host column must leave space for CPU and memory. */
 const hostColumns = ({ size }: PageContext): number => (size.columns < 90 ? 10 : 20);
 
 export const treeColumns = (context: PageContext) => [
@@ -50,15 +50,15 @@ export const treeColumns = (context: PageContext) => [
   localColumn('why', 'STATE', 1, [16, 200]),
 ];
 
-/** The broken ones come first. A service beyond these has a row without figures. */
+/** Unhealthy services are fetched first. Services over this limit get a row without metrics. */
 const lrpsMax = 300;
 
-/** @param domain absent: of all applications */
+/** @param domain omit for all applications */
 export function partWants(facts: Facts, domain?: string): readonly Want[] {
   const others = [volumesWant, routesWant, schedulesWant];
   const applications = answerOf(facts, 'apps', 'listApplications')?.rows;
   if (domain === undefined && applications === undefined) return others;
-  // A server that names no members is older. It knows no overview, and must sort all LRPs.
+  // Older servers return no `members` and do not support `overview`, so they must sort all LRPs.
   const scope = domain ? { domain } : applications?.[0]?.members ? { overview: lrpsMax } : {};
   return [viewWant('lrps', { kind: 'lrps', scope, sort: byHealth }, lrpsMax), ...others];
 }
@@ -112,7 +112,7 @@ function serviceRows(
   ];
 }
 
-/** A row of another list, with the columns of the tree. */
+/** Adapts a row from another list to the tree's columns. */
 const partRow = (row: Row, values: Row['values']): Row => ({
   ...row,
   key: `${row.resource?.kind} ${row.key}`,
@@ -166,7 +166,7 @@ function partsOf(applications: readonly ApplicationRow[], context: RowsContext):
   return (name) => (groups.get(name) ?? []).map(({ row }) => row);
 }
 
-/** Unknown while a service that runs is not measured, because a part would look like less. */
+/** Returns null if any running service has no metrics, since a partial sum would mislead. */
 function sumOf(rows: readonly Row[], id: string): number | null {
   const running = rows
     .filter(({ resource, values }) => resource?.kind === 'service' && values['ready'] !== 0)
@@ -183,7 +183,7 @@ const protectionWords = {
   unprotected: 'NOT PROTECTED',
 };
 
-/** An application with the worst sign of its parts, and those below it. */
+/** Returns an application's row, with the worst status of its resources, followed by their rows. */
 function branch(application: ApplicationRow, parts: readonly Row[], context: PageContext): Row[] {
   const { name, state, revision, follow, traffic, failover, outage } = application;
   const key = `application ${name}`;
@@ -194,7 +194,7 @@ function branch(application: ApplicationRow, parts: readonly Row[], context: Pag
     worst && outage === undefined
       ? `${worst.values['name']}: ${worst.values['why']}`
       : withLocalTimes(application.why, context);
-  // More than the commit in force: another one waits or has failed.
+  // Includes more than the deployed commit if another is pending or has failed.
   const commit = follow ? commitCell(follow) : '';
   const calm =
     state === 'down'
@@ -226,7 +226,7 @@ function branch(application: ApplicationRow, parts: readonly Row[], context: Pag
 
 const lrpsIn = ({ facts }: RowsContext) => new Map(rowsOf(facts, 'lrps').map((row) => [row.key, row]));
 
-/** What belongs to no application stands beside the applications. */
+/** Resources without an application appear at the top level. */
 export function clusterTree(applications: readonly ApplicationRow[], context: RowsContext): Row[] {
   const [lrps, parts] = [lrpsIn(context), partsOf(applications, context)];
   const owned = new Set(applications.flatMap(membersOf).map(({ guid }) => guid));
@@ -246,7 +246,7 @@ export function clusterTree(applications: readonly ApplicationRow[], context: Ro
   return [...branches, ...loose, ...parts(''), ...(isCut ? [more] : [])].sort(brokenFirst);
 }
 
-/** Enter on the service lists all. */
+/** Pressing Enter on the service lists all its instances. */
 const instancesShown = 5;
 
 function instanceRows({ name, guid, instances }: ApplicationServiceView): Row[] {
@@ -284,7 +284,7 @@ const sidecarRows = (service: ApplicationServiceView): Row[] =>
     };
   });
 
-/** One application, also with instances and the state of its sidecars. */
+/** The tree for one application, including instances and sidecar states. */
 export function applicationTree(view: ApplicationView, context: RowsContext): Row[] {
   const lrps = lrpsIn(context);
   const services = view.services.flatMap((service): Row[] => {

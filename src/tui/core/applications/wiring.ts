@@ -1,6 +1,6 @@
 /**
- * Draws connections beside a list. Each row that others use has one line. It passes an `o` in the row of each user, and
- * ends in an arrow. So the drawing has one row for each service, however many there are.
+ * Draws connections beside a list. Each dependency gets one line, which passes an `o` on each dependent's row and ends
+ * in an arrow. The diagram therefore needs only one row per service.
  */
 import type { Glyphs } from '../screen/theme.ts';
 
@@ -9,7 +9,7 @@ export interface Link {
   readonly to: string;
 }
 
-/** Each name comes before those that it uses, and near them. In a circle, one link leads up. */
+/** Orders each name before and near its dependencies. In a cycle, one link points upwards. */
 export function usersFirst(names: readonly string[], links: readonly Link[]): string[] {
   const uses = Map.groupBy(links, ({ from }) => from);
   const used = new Set(links.map(({ to }) => to));
@@ -56,7 +56,7 @@ function lanesOf(order: readonly string[], links: readonly Link[]): Wire[][] {
   return lanes;
 }
 
-/** One text for each name. `hidden` counts the lines for which there is no room. */
+/** Returns one string per name. `hidden` counts the lines that do not fit. */
 export function wiring(order: readonly string[], links: readonly Link[], columns: number, glyphs: Glyphs) {
   const all = lanesOf(order, links);
   const step = 2 * all.length + 1 <= columns ? 2 : 1;

@@ -23,17 +23,17 @@ test.each([
   ['why', 'why(web/3)'],
   ['logs', 'logs(web/3)'],
   ['cells', 'cells'],
-])(':%s leaves the console open and shows its page', (line, crumb) => {
+])(':%s shows its page and keeps the console open', (line, crumb) => {
   const { model } = inShell(line);
   expect([model.stack.at(-1)?.page.crumb, model.inPanes]).toEqual([crumb, false]);
   expect(model.workspace.panes).toHaveLength(1);
 });
 
-test('a change without a name is about what the console is in', () => {
+test("a command without a name targets the console's instance", () => {
   expect(inShell('restart').model.dialogs[0]?.page.title).toContain('web/3');
 });
 
-test('what has no page runs in a tab beside it', () => {
+test('a command without a page runs in a new tab', () => {
   const { model } = inShell('version');
   expect([model.inPanes, model.workspace.tabs.length]).toEqual([true, 2]);
   expect(focusedPane(model.workspace)?.request).toMatchObject({ kind: 'command', args: ['version'] });

@@ -1,4 +1,4 @@
-/** Asks before it ends a console and the program in it. */
+/** Prompts before closing a console and stopping its program. */
 import { type ConsoleInfo, cellOfConsole } from '../../../api/cells/console-shapes.ts';
 import { isEscape, notePage } from '../dialogs/ask-first.ts';
 import { choiceDialog } from '../dialogs/choice.ts';

@@ -66,7 +66,7 @@ class World {
   }
 }
 
-test('times are seen whole when they are no ages', () => {
+test('shows absolute times without truncation', () => {
   const { page } = new World().on(answer(info('cell-1.mine')));
   const frame = createFrame(context.size.columns, context.size.rows);
   const settings = { ...context.settings, times: 'utc' } as const;
@@ -74,7 +74,7 @@ test('times are seen whole when they are no ages', () => {
   expect(frameText(frame)).toContain('11-20 23:58:00Z');
 });
 
-test('lists sessions, those of panes here marked, and which cell did not answer', () => {
+test('lists sessions, marks those open here and reports unresponsive cells', () => {
   const world = new World();
   expect(world.text()).toContain('loading consoles');
   world.on(answer());
@@ -90,7 +90,7 @@ test('lists sessions, those of panes here marked, and which cell did not answer'
   expect(world.text()).toContain('no response from cell-9: no answer');
 });
 
-test('Enter takes a session up, a watches it, one that is here is gone to; the same as a command', () => {
+test('Enter resumes or focuses a session, and attach watches it', () => {
   const world = new World().on(
     answer(info('cell-1.other'), info('cell-2.left', { target: 'night' }), info('cell-1.mine')),
   );
@@ -107,7 +107,7 @@ test('Enter takes a session up, a watches it, one that is here is gone to; the s
   expect(world.act('down', 'enter').effects).toEqual([{ do: 'focusConsole', session: 'cell-1.mine' }]);
 });
 
-test('ending asks first, and waits for the cell', () => {
+test('closing a console prompts first and waits for the cell', () => {
   const world = new World().on(answer(info('cell-1.mine'))).act('delete');
   const [effect] = world.effects;
   if (effect?.do !== 'dialog') throw new Error('no dialog was opened');
@@ -124,7 +124,7 @@ test('ending asks first, and waits for the cell', () => {
   ]);
 });
 
-test('without a row nothing is done; Escape clears the filter, then goes back', () => {
+test('ignores Enter without a row, and Escape clears the filter before going back', () => {
   const world = new World().on(answer(info('cell-1.mine')), { kind: 'filter', text: 'nothing like it' });
   expect(world.act('enter').effects).toEqual([]);
   expect(world.act('escape').page.filter).toBe('');

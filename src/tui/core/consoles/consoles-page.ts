@@ -1,6 +1,5 @@
 /**
- * Lists the consoles that cells keep. You can return to one, watch it, or end it. Those that are open in panes here are
- * marked.
+ * Lists the console sessions on cells, which can be resumed, watched or closed. Sessions open in this UI are marked.
  */
 
 import { type ConsoleInfo, consoleRuns } from '../../../api/cells/console-shapes.ts';
@@ -76,7 +75,7 @@ function rowOf(info: ConsoleInfo, own: readonly string[]): Row {
   };
 }
 
-/** The name of a task has no index. */
+/** A target without an index is a task, unless it is a host. */
 function requestOf({ session, target, host }: ConsoleInfo, watch: boolean): ConsoleRequest {
   const task = host === true ? { host } : target.includes('/') ? {} : { task: true };
   return { target, ...task, kind: 'shell', session, ...(watch ? { watch } : {}) };

@@ -4,12 +4,12 @@ import { distanceOf, nearestColour, type Rgb, rgbOf } from '../screen/colour.ts'
 /** Terminals send a carriage return for the end of a line. Programs expect this. */
 const lineEnds = /\r?\n/g;
 /**
- * The escapes in a paste become visible text. Otherwise, an end mark inside of the paste would end it early, and the
- * rest would count as typed.
+ * Escape characters in a paste are made visible. Otherwise an embedded end marker would end the paste early, and the
+ * rest would be treated as typed input.
  */
 const escape = '\u001b';
 
-/** @param bracketed the program has asked for marks around pasted text */
+/** @param bracketed the program has enabled bracketed paste */
 export function pasteInput(text: string, bracketed: boolean): string {
   const lines = text.replace(lineEnds, '\r');
   return bracketed ? `\u001b[200~${lines.replaceAll(escape, '\u241b')}\u001b[201~` : lines;
@@ -18,8 +18,8 @@ export function pasteInput(text: string, bracketed: boolean): string {
 const cursorKey = /^[[O]([ABCDHF])$/;
 
 /**
- * Programs can ask for other sequences for the arrow keys.
- * @param bytes one key
+ * Translates cursor keys for the program's cursor key mode.
+ * @param bytes a single key
  */
 export function keyInput(bytes: string, applicationCursor: boolean): string {
   const key = bytes.startsWith(escape) ? cursorKey.exec(bytes.slice(1))?.[1] : undefined;
@@ -27,11 +27,11 @@ export function keyInput(bytes: string, applicationCursor: boolean): string {
   return `\u001b${applicationCursor ? 'O' : '['}${key}`;
 }
 
-// Shows the colours of a program with the colours of the operator's terminal. Palette numbers stay as they are if the
-// terminal has them. Other colours become the nearest one.
+// The number of colours the operator's terminal supports. A program's unsupported colours map to the nearest available
+// one.
 
 export type ColourDepth = 0 | 8 | 16 | 256;
-/** The value in an `Attr` for the terminal's own colour. */
+/** The `Attr` value for the terminal's default colour. */
 export const ownColour = 0x1ff;
 
 /** @param index 0 to 255 */
@@ -40,7 +40,7 @@ export function paletteColour(index: number, depth: ColourDepth): number {
   return depth === 256 ? index : nearestColour(index, depth);
 }
 
-/** Keeps the results, because a picture made of text has thousands of cells but few colours. */
+/** Caches results, since a screen has thousands of cells but few colours. */
 const known = new Map<number, number>();
 const knownMax = 4_096;
 
@@ -56,7 +56,7 @@ export function trueColour(rgb: number, depth: ColourDepth): number {
   return paletteColour(index, depth);
 }
 
-/** Never one of the first sixteen, because operators change those. */
+/** Skips the first 16 colours, which users customize. */
 function nearestOfCube(wanted: Rgb): number {
   let best = 16;
   let least = Number.POSITIVE_INFINITY;

@@ -1,4 +1,4 @@
-/** Draws the console panes: titles, frames, and a bottom line with tabs, questions and hints. */
+/** Draws the console panes: titles, borders, and a bottom line with tabs, prompts and hints. */
 import type { Attr, Canvas, Rect } from '../screen/frame.ts';
 import { drawLine } from '../screen/line-editor.ts';
 import { clip, widthOf, wrap } from '../screen/text.ts';
@@ -119,7 +119,7 @@ function drawTitle(
   put(screen?.title ?? '', theme.attr('dim'));
 }
 
-/** Says in the last lines why the pane is not open, and what the operator can do. */
+/** Overlays the pane's status message and the available keys. */
 function drawMessage(workspace: Workspace, screen: PaneScreen, canvas: Canvas, theme: Theme): void {
   const { state, message } = screen;
   if (message === '') return;
@@ -208,7 +208,7 @@ function drawTabs(workspace: Workspace, canvas: Canvas, y: number, theme: Theme,
   }
 }
 
-/** Draws the help about keys over the panes. */
+/** Draws the key help over the panes. */
 function drawHelp(workspace: Workspace, from: number, canvas: Canvas, theme: Theme): void {
   const name = prefixName(workspace);
   const lines = [

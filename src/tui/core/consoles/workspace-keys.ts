@@ -27,16 +27,16 @@ import { closePane, openBeside, openTab } from './workspace-panes.ts';
 export interface PaneCommand {
   readonly keys: readonly string[];
   readonly help: string;
-  /** While this key is pressed again, it needs no new prefix. */
+  /** The key can be repeated without pressing the prefix again. */
   readonly repeats?: true;
   run(workspace: Workspace, pane: Pane, screens: PaneScreens): WorkspaceTurn;
 }
 
 const only = (workspace: Workspace): WorkspaceTurn => ({ workspace, effects: [] });
 
-/** By how many per cent of the room a key moves a border. */
+/** How far one key press moves a border, as a percentage of the split. */
 const stepPercent = 5;
-/** The least size of a pane that can be split: room for two frames and two useful insides. */
+/** The minimum size for splitting a pane, enough for two usable panes with borders. */
 const splitMin = { columns: 24, rows: 8 } as const;
 
 export const paneCommands: readonly PaneCommand[] = [
@@ -108,7 +108,7 @@ function sideWord(side: Side): string {
   return { left: 'to the left', right: 'to the right', up: 'above', down: 'below' }[side];
 }
 
-/** The same request for a new session, even if this one was resumed or only watched. */
+/** Copies a request for a new session, dropping its resume and watch options. */
 function fresh({ target, task, host, args, kind }: ConsoleRequest): ConsoleRequest {
   return {
     target,
@@ -197,7 +197,7 @@ function scroll(workspace: Workspace, pane: Pane, screens: PaneScreens): Workspa
   return only(withMode(workspace, { kind: 'scroll', top: screen.topLine, search: '' }));
 }
 
-/** The panes that get the text when all panes of the tab are typed into. */
+/** The panes that receive input in type-to-all mode. */
 export function writablePanes(workspace: Workspace, screens: PaneScreens): readonly PaneId[] {
   const inTab = panesOf(tabOf(workspace)?.layout ?? { kind: 'pane', id: '' });
   return workspace.panes
@@ -214,7 +214,7 @@ function typeToAll(workspace: Workspace, _pane: Pane, screens: PaneScreens): Wor
   return only(withMode(workspace, { kind: 'ask', question: 'typeToAll', text }));
 }
 
-/** What a key does after the prefix. workspace.ts handles the prefix pressed twice: it sends it to the program. */
+/** Handles the key after the prefix. A repeated prefix is sent to the program by workspace.ts. */
 export function commandKey(workspace: Workspace, key: string, screens: PaneScreens): WorkspaceTurn {
   const pane = focusedPane(workspace);
   const next = withMode(workspace, typing);
@@ -228,7 +228,7 @@ export function commandKey(workspace: Workspace, key: string, screens: PaneScree
   return command.run(next, pane, screens);
 }
 
-/** The prefix as people write it: `^]`. */
+/** Formats the prefix for display: `^]`. */
 export function prefixName({ prefix }: Workspace): string {
   const control = /^ctrl-(.)$/.exec(prefix)?.[1];
   return control === undefined ? prefix : `^${control.toUpperCase()}`;

@@ -19,13 +19,13 @@ export type Layout =
       readonly second: Layout;
     };
 
-/** The least size of a pane with its title and its border. Inside, 10×2 cells are left. */
+/** The minimum pane size including its title and border, which leaves 10×2 cells of content. */
 const tileMin = { columns: 11, rows: 3 } as const;
 const shareMinPercent = 10;
 
 export const paneLeaf = (id: PaneId): Layout => ({ kind: 'pane', id });
 
-/** Panes of about the same size: the area is halved to the right, then below, then to the right again. */
+/** Tiles panes at roughly equal sizes by alternating the split direction. */
 export function tiled(ids: readonly PaneId[], direction: SplitDirection): Layout {
   const half = Math.ceil(ids.length / 2);
   if (ids.length <= 1) return paneLeaf(ids[0] ?? '');
@@ -38,13 +38,13 @@ export function tiled(ids: readonly PaneId[], direction: SplitDirection): Layout
   return { kind: 'split', direction, sharePercent, first, second };
 }
 
-/** The panes as they are seen, from left to right and from top to bottom. */
+/** Lists the panes in visual order: left to right, top to bottom. */
 export function panesOf(layout: Layout): readonly PaneId[] {
   if (layout.kind === 'pane') return [layout.id];
   return [...panesOf(layout.first), ...panesOf(layout.second)];
 }
 
-/** Splits the place of the pane `at`, and gives one half to a new pane. Without such a pane, nothing changes. */
+/** Splits pane `at` in half and adds a new pane. Does nothing if `at` is not in the layout. */
 export function splitPane(layout: Layout, at: PaneId, added: PaneId, direction: SplitDirection): Layout {
   if (layout.kind === 'pane') {
     if (layout.id !== at) return layout;
@@ -55,7 +55,7 @@ export function splitPane(layout: Layout, at: PaneId, added: PaneId, direction: 
   return { ...layout, first, second };
 }
 
-/** Removes a pane. Its neighbour gets the room. Undefined when it was the only one. */
+/** Removes a pane and gives its space to its neighbour. Returns undefined if it was the only pane. */
 export function withoutPane(layout: Layout, id: PaneId): Layout | undefined {
   if (layout.kind === 'pane') return layout.id === id ? undefined : layout;
   const first = withoutPane(layout.first, id);
@@ -104,7 +104,7 @@ export function borderAt(layout: Layout, area: Rect, point: Point): Way | undefi
   return rest === undefined ? undefined : [half, ...rest];
 }
 
-/** Moves the border to this point, as far as both halves keep some room. */
+/** Moves the border to this point, keeping a minimum share for both halves. */
 export function withBorderAt(layout: Layout, area: Rect, [half, ...rest]: Way, point: Point): Layout {
   if (layout.kind === 'pane') return layout;
   if (half !== undefined) {
@@ -135,7 +135,7 @@ function place(layout: Layout, area: Rect, tiles: Map<PaneId, Rect>): boolean {
   return place(layout.first, first, tiles) && place(layout.second, second, tiles);
 }
 
-/** Divides the area by the share. A half that would be too small for its panes gets more. */
+/** Divides the area by `sharePercent`, enlarging a half that would be too small for its panes. */
 function halves(layout: Extract<Layout, { kind: 'split' }>, area: Rect): [Rect, Rect] {
   const wide = layout.direction === 'right';
   const all = wide ? area.columns : area.rows;
@@ -162,7 +162,7 @@ function leastOf(layout: Layout, wide: boolean): number {
   return (layout.direction === 'right') === wide ? first + second : Math.max(first, second);
 }
 
-/** So large that every pane fits. Then only the tree decides which panes are neighbours. */
+/** Large enough for every pane to fit, so neighbours depend only on the tree. */
 const board: Rect = { x: 0, y: 0, columns: 100_000, rows: 100_000 };
 
 /** The neighbour on that side that shares most of the border; undefined at the edge. */

@@ -14,7 +14,7 @@ export interface Pane {
   readonly request: ConsoleRequest;
 }
 
-/** What an emulator shows. The first line that the program ever wrote has number 0, and each line keeps its number. */
+/** An emulator's contents. Line numbers are stable and start at 0 with the program's first line. */
 export interface PaneView {
   readonly size: Size;
   /** The oldest line that is still kept. */
@@ -30,13 +30,13 @@ export interface PaneDrawing {
   readonly theme: Theme;
   /** Shows the terminal's cursor where the program has put it. */
   readonly focused: boolean;
-  /** The first line to draw; undefined: the screen of the program. */
+  /** The first line to draw, or undefined for the live screen. */
   readonly top: number | undefined;
-  /** Marks this text wherever it occurs; '' marks nothing. */
+  /** Text to highlight, or '' for none. */
   readonly search: string;
 }
 
-/** What a pane shows, as src/tui/consoles.ts knows it. */
+/** A pane's contents and state, provided by src/tui/consoles.ts. */
 export interface PaneScreen extends PaneView {
   readonly state: 'connecting' | 'open' | 'lost' | 'ended';
   /** The session on the cell; absent while it is not known. */
@@ -45,16 +45,16 @@ export interface PaneScreen extends PaneView {
   readonly cell: string;
   /** The window title that the program has set. Escape it before it reaches the terminal. */
   readonly title: string;
-  /** Why the pane is not open: how its program ended, or what is tried again. Also says what is still being pasted. */
+  /** The status message: how the program exited, what is being retried, or paste progress. */
   readonly message: string;
   /** Input may have been lost, so keys are discarded until the user confirms. */
   readonly isInputPaused?: boolean;
   readonly cursorRow?: number;
-  /** Why the program that has ended has failed. Absent: it has succeeded. */
+  /** Why the exited program failed. Absent on success. */
   readonly failure?: string | undefined;
-  /** The program has ended within the last second, or somebody is still typing. No key closes the pane yet. */
+  /** The program exited within the last second or the user is still typing, so keys do not close the pane yet. */
   readonly isTypedInto?: boolean;
-  /** The program rang the bell, and nobody has looked at the pane since. */
+  /** The program rang the bell since the pane was last visible. */
   readonly rang: boolean;
 }
 export type PaneScreens = (id: PaneId) => PaneScreen | undefined;
@@ -74,7 +74,7 @@ export interface Tab {
   readonly focus: PaneId;
   /** Only the pane with the focus is shown. */
   readonly zoomed: boolean;
-  /** Text that is typed into one of these panes goes to all of them. Empty: it goes only to the pane with the focus. */
+  /** Input to one of these panes is sent to all of them. If empty, input goes only to the focused pane. */
   readonly typeToAll: readonly PaneId[];
 }
 
@@ -107,7 +107,7 @@ export interface Workspace {
   /** Index of the visible tab. */
   readonly tab: number;
   readonly mode: Mode;
-  /** The key that must be pressed before each key that the panes themselves handle. */
+  /** The prefix key for pane commands. */
   readonly prefix: string;
   readonly nextPane: number;
 }

@@ -1,4 +1,4 @@
-/** The mouse in console panes: a click gives the focus, borders are dragged, the wheel scrolls back. */
+/** Mouse handling in console panes: click to focus, drag borders to resize, and use the wheel to scroll. */
 import type { Rect } from '../screen/frame.ts';
 import type { Key, Size } from '../screen/key.ts';
 import type { Mouse } from '../screen/mouse.ts';
@@ -37,7 +37,7 @@ function pressed(workspace: Workspace, mouse: Mouse, size: Size, area: Rect): Wo
   const tab = tabOf(workspace);
   const tiles = visibleTiles(workspace, size);
   const [focus] = [...tiles].find(([, { outer }]) => holds(outer, mouse)) ?? [];
-  // A question, or a search, belongs to the pane that has the focus. So the focus must stay.
+  // Prompts and searches belong to the focused pane, so the focus must not move during one.
   if (tab === undefined || focus === undefined || workspace.mode.kind !== 'type') return workspace;
   const dragged = tiles.size > 1 ? borderAt(tab.layout, area, mouse) : undefined;
   return { ...withTab(workspace, dragged === undefined ? { focus } : {}), dragged };

@@ -1,4 +1,4 @@
-/** How to scroll back and search in a console pane. */
+/** Scrollback and search in a console pane. */
 import type { Key } from '../screen/key.ts';
 import { lineEditor, typeKey } from '../screen/line-editor.ts';
 import {

@@ -1,4 +1,4 @@
-/** Whatever is pressed, opened and closed: what holds of the panes, their tabs and their tiles. */
+/** Property test of pane, tab and tile invariants under random input. */
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { shell, WorkspaceWorld } from '../../../../test/kit/tui/workspace-world.ts';
@@ -38,7 +38,7 @@ function covers(area: Rect, tiles: readonly Rect[]): boolean {
   return seen.every((count) => count === 1);
 }
 
-test('any keys and any sizes: every pane is in one tab, the focus exists, tiles cover the area exactly', () => {
+test('keeps each pane in one tab, a valid focus and exact tiling for any keys and size', () => {
   fc.assert(
     fc.property(
       fc.array(step, { maxLength: 60 }),

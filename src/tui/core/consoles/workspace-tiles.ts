@@ -4,11 +4,11 @@ import type { Size } from '../screen/key.ts';
 import { panesOf, tilesOf } from './workspace-layout.ts';
 import { type PaneId, tabOf, type Workspace } from './workspace-model.ts';
 
-/** The last line has tabs, hints and questions. */
+/** The bottom line shows tabs, hints and prompts. */
 const footRows = 1;
 
 export interface Tile {
-  /** The pane with its title, and with the line between it and the pane at its right. */
+  /** The pane including its title and right-hand divider. */
   readonly outer: Rect;
   /** The part that shows the program. */
   readonly inner: Rect;
@@ -22,7 +22,7 @@ export const tilesArea = ({ columns, rows }: Size): Rect => ({
   rows: Math.max(1, rows - footRows),
 });
 
-/** The panes that are shown now. Only the one with the focus, if it is zoomed or the others would be too small. */
+/** Returns the visible panes. Only the focused pane is shown when zoomed or when the panes would be too small. */
 export function visibleTiles(workspace: Workspace, size: Size): ReadonlyMap<PaneId, Tile> {
   const tab = tabOf(workspace);
   if (tab === undefined) return new Map();
@@ -40,7 +40,7 @@ function tileOf(outer: Rect, area: Rect): Tile {
   return { outer, inner };
 }
 
-/** The size of each visible pane. The shell tells it to the emulators and to the cells. */
+/** The size of each visible pane, which the shell passes to the emulators and cells. */
 export function paneSizes(workspace: Workspace, size: Size): ReadonlyMap<PaneId, Size> {
   return new Map(
     [...visibleTiles(workspace, size)].map(([id, { inner }]) => [

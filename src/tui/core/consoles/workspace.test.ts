@@ -6,7 +6,7 @@ import { paneCommands } from './workspace-keys.ts';
 import { visibleTiles } from './workspace-tiles.ts';
 
 describe('keys', () => {
-  test('what is typed goes to the focused pane; the prefix twice sends it once', () => {
+  test('sends input to the focused pane, and a doubled prefix as one literal prefix', () => {
     const world = new WorkspaceWorld()
       .open(shell('web/0'))
       .open(shell('web/1'))
@@ -14,7 +14,7 @@ describe('keys', () => {
     expect(world.inputs()).toEqual(['2:a', '2:\x1d']);
   });
 
-  test('Escape and two seconds of nothing take the prefix back', () => {
+  test('cancels the prefix on Escape or after two idle seconds', () => {
     const world = new WorkspaceWorld().open(shell('web/0')).press('ctrl-]', 'escape', 'd');
     expect(world.inputs()).toEqual(['1:d']);
     world.press('ctrl-]');
@@ -32,20 +32,20 @@ describe('keys', () => {
     expect(world.workspace.panes).toHaveLength(1);
   });
 
-  test('an unknown key after the prefix is said, not sent', () => {
+  test('reports an unbound key after the prefix instead of sending it', () => {
     const world = new WorkspaceWorld().open(shell('web/0')).press('ctrl-]', 'y');
     expect(world.inputs()).toEqual([]);
     expect(world.flashes()[0]).toContain('^] ? for help');
   });
 
-  test('detach closes the pane; the last one leaves nothing behind', () => {
+  test('detach closes the pane, and closing the last one returns to the pages', () => {
     const world = new WorkspaceWorld().open(shell('web/0')).press('ctrl-]', 'd');
     expect(world.workspace.panes).toEqual([]);
     expect(world.flashes()[0]).toContain('stays open for 10 minutes');
     expect(world.press('a').left).toBe(true);
   });
 
-  test('ending a session asks, and the pane stays until it is over', () => {
+  test('prompts before ending a session and keeps the pane until it has ended', () => {
     const world = new WorkspaceWorld().open(shell('web/0')).press('ctrl-]', 'x', 'k', 'n');
     expect(world.effects).toEqual([]);
     world.press('ctrl-]', 'x', 'y');
@@ -53,20 +53,20 @@ describe('keys', () => {
     expect(world.workspace.panes).toHaveLength(1);
   });
 
-  test('what ended stays until Enter', () => {
+  test('keeps an exited pane until Enter is pressed', () => {
     const world = new WorkspaceWorld().open(shell('web/0'));
     world.focused.state = 'ended';
     expect(world.press('l', 's').workspace.panes).toHaveLength(1);
     expect(world.press('enter').workspace.panes).toHaveLength(0);
   });
 
-  test('who was typing when it ended does not close it', () => {
+  test('does not close an exited pane while the user is still typing', () => {
     const world = new WorkspaceWorld().open(shell('web/0')).open(shell('web/1')).press('ctrl-]', '|');
     world.press('ctrl-]', '=', 'y');
     world.focused.state = 'ended';
     world.focused.isTypedInto = true;
     expect(world.press('l', 's', 'enter', 'escape').workspace.panes).toHaveLength(3);
-    // The pane hears of each key, so that it knows when the typing is over; the others of its tab do not.
+    // Only this pane receives the keys, so it can detect when typing stops.
     expect(world.inputs()).toEqual(['3:l', '3:s', '3:\r', '3:\x1b']);
     world.focused.isTypedInto = false;
     expect(world.press('enter').workspace.panes).toHaveLength(2);
@@ -83,7 +83,7 @@ describe('keys', () => {
     expect(world.effects.map((effect) => effect.do)).toEqual(['input', 'flash', 'flash']);
   });
 
-  test('r and s reach the shell; every command has help and keys of its own', () => {
+  test('r reconnects, s saves the pane, and command keys are unique', () => {
     const world = new WorkspaceWorld().open(shell('web/0')).press('ctrl-]', 'r', 'ctrl-]', 's');
     expect(world.effects).toEqual([
       { do: 'reconnect', pane: '1' },
@@ -96,7 +96,7 @@ describe('keys', () => {
 });
 
 describe('panes on the screen', () => {
-  test('splits divide to the right and below, and arrows find the neighbours', () => {
+  test('splits right and down, and arrow keys move the focus', () => {
     const world = new WorkspaceWorld().open(shell('web/0')).press('ctrl-]', '|', 'ctrl-]', '-');
     expect(world.focus).toBe('3');
     expect(world.press('ctrl-]', 'up').focus).toBe('2');
@@ -112,7 +112,7 @@ describe('panes on the screen', () => {
     );
   });
 
-  test('a border moves, again without the prefix, and the next key is typed', () => {
+  test('repeats resize keys without the prefix and sends other keys as input', () => {
     const world = new WorkspaceWorld().open(shell('web/0')).press('ctrl-]', '|', 'ctrl-]', 'H', 'H', 'x');
     expect(paneSizes(world.workspace, { columns: 100, rows: 24 }).get('1')).toEqual({
       columns: 39,
@@ -130,7 +130,7 @@ describe('panes on the screen', () => {
     expect(visibleTiles(world.press('ctrl-]', '-').workspace, { columns: 80, rows: 24 }).size).toBe(3);
   });
 
-  test('a pane that is too small is not divided', () => {
+  test('does not split a pane that is too small', () => {
     const world = new WorkspaceWorld().open(shell('web/0'));
     world.focused.size = { columns: 15, rows: 5 };
     world.press('ctrl-]', '|', 'ctrl-]', '-');
@@ -138,7 +138,7 @@ describe('panes on the screen', () => {
     expect(world.flashes()).toHaveLength(2);
   });
 
-  test('a shell from the pages has the whole screen, beside however many others', () => {
+  test('opens a new shell at full size regardless of existing panes', () => {
     const world = new WorkspaceWorld().open(shell('web/0')).press('ctrl-]', '|', 'ctrl-]', '-');
     for (const id of ['1', '2', '3']) world.screens(id).state = 'ended';
     world.open(shell('web/1'));
@@ -147,7 +147,7 @@ describe('panes on the screen', () => {
     );
   });
 
-  test('tabs: new, next, by number; every shell from the pages opens one', () => {
+  test('creates and switches tabs, and opens each new shell in its own tab', () => {
     const world = new WorkspaceWorld().open(shell('web/0')).press('ctrl-]', 'c');
     expect(world.workspace.tab).toBe(1);
     expect(world.press('ctrl-]', 'n').workspace.tab).toBe(0);
@@ -158,7 +158,7 @@ describe('panes on the screen', () => {
     expect(world.workspace.tabs).toHaveLength(6);
   });
 
-  test('more panes than may be are refused with a notice', () => {
+  test('shows a notice at the pane limit', () => {
     const world = new WorkspaceWorld();
     for (let i = 0; i < 60; i += 1) world.open(shell(`web/${i}`));
     expect(world.workspace.panes).toHaveLength(48);
@@ -167,7 +167,7 @@ describe('panes on the screen', () => {
   });
 });
 
-test('a shell on a host is marked in red, and another of the same is one too', () => {
+test('marks host shells in red, including those created by splitting', () => {
   const world = new WorkspaceWorld()
     .open({ target: 'host-a', host: true, kind: 'shell' })
     .press('ctrl-]', '-');
@@ -179,7 +179,7 @@ test('a shell on a host is marked in red, and another of the same is one too', (
 });
 
 describe('type-to-all', () => {
-  test('asks, says to how many, sends to all that are open, and is seen', () => {
+  test('prompts with the pane count, sends to all open panes and shows an indicator', () => {
     const world = new WorkspaceWorld().open(shell('web/0')).press('ctrl-]', '|', 'ctrl-]', '-');
     world.screens('1').state = 'lost';
     world.press('ctrl-]', '=');
@@ -194,7 +194,7 @@ describe('type-to-all', () => {
     expect(world.press('ctrl-]', '=', 'c').inputs().at(-1)).toBe('3:c');
   });
 
-  test('a pane that comes later is not among them, one that goes is not either', () => {
+  test('excludes panes that are opened or closed later', () => {
     const world = new WorkspaceWorld().open(shell('web/0')).press('ctrl-]', '|', 'ctrl-]', '=', 'y');
     world.press('ctrl-]', '|', 'a');
     expect(world.inputs()).toEqual(['3:a']);
@@ -204,7 +204,7 @@ describe('type-to-all', () => {
 });
 
 describe('scroll mode', () => {
-  test('moves within what is kept, and a search goes on at the other end', () => {
+  test('scrolls within the scrollback and wraps searches around', () => {
     const world = new WorkspaceWorld().open(shell('web/0')).press('ctrl-]', '[');
     const top = (): number | undefined => (world.text(), world.focused.drawn?.top);
     expect(top()).toBe(1_000);
@@ -222,7 +222,7 @@ describe('scroll mode', () => {
     expect(world.focused.drawn?.focused ?? false).toBe(false);
   });
 
-  test('a paste into the search is typed there', () => {
+  test('pastes into the search field', () => {
     const world = new WorkspaceWorld()
       .open(shell('web/0'))
       .press('ctrl-]', '[', '/')
@@ -233,13 +233,13 @@ describe('scroll mode', () => {
   });
 });
 
-test('a key that is read in the help and typed with its prefix reaches no program', () => {
+test('runs a prefixed command from the help without sending it to the program', () => {
   const world = new WorkspaceWorld().open(shell('web/0')).press('ctrl-]', '?', 'ctrl-]', 'q');
   expect(world.inputs()).toEqual([]);
   expect(world.left).toBe(true);
 });
 
-test('help lists every key, at 40x10 a part of them', () => {
+test('help lists the keys and fits a 40x10 screen', () => {
   const world = new WorkspaceWorld().open(shell('web/0')).press('ctrl-]', '?');
   expect(world.text(80, 30)).toContain('detach');
   expect(world.text(80, 30)).toContain('send a literal ^]');
@@ -248,7 +248,7 @@ test('help lists every key, at 40x10 a part of them', () => {
   expect(world.inputs()).toEqual([]);
 });
 
-test('why a pane is not open is said in it, at 40x10 and in ASCII too', () => {
+test('shows the exit reason in the pane, even at 40x10 in ASCII', () => {
   const world = new WorkspaceWorld()
     .open(shell('web/0'))
     .press('ctrl-]', '|', 'ctrl-]', '-', 'ctrl-]', 'up', 'ctrl-]', 'left', 'ctrl-]', '-');

@@ -36,12 +36,12 @@ export { workspaceMouse } from './workspace-mouse.ts';
 export { closePane, focusSession, openTab } from './workspace-panes.ts';
 export { paneSizes } from './workspace-tiles.ts';
 
-/** The prefix is forgotten after this time without another key. */
+/** The prefix expires if no key follows within this time. */
 const prefixMs = 2_000;
 
 const only = (workspace: Workspace): WorkspaceTurn => ({ workspace, effects: [] });
 
-/** What a key does while the panes have the screen. */
+/** Handles a key while the panes are showing. */
 export function workspaceKey(workspace: Workspace, key: Key, screens: PaneScreens): WorkspaceTurn {
   const pane = focusedPane(workspace);
   if (pane === undefined) return { ...only(withMode(workspace, typing)), leave: true };
@@ -62,8 +62,7 @@ export function workspaceKey(workspace: Workspace, key: Key, screens: PaneScreen
     case 'ask':
       return answered(workspace, mode.question, key, pane.id, screens);
     case 'help':
-      // Help says that a key comes after the prefix, so people type both now. The second key must not reach the
-      // program.
+      // Users often type the prefix and a key straight from the help. That key must not reach the program.
       if (key.name === workspace.prefix) return only(withMode(workspace, { kind: 'prefix' }));
       return helpKey(workspace, mode.from, key);
     case 'scroll':
@@ -78,13 +77,13 @@ export function workspaceKey(workspace: Workspace, key: Key, screens: PaneScreen
   }
 }
 
-/** Whether Alt with this key means something. If not, the key counts as Escape and another key. */
+/** Whether Alt with this key is handled. If not, it is treated as Escape followed by the key. */
 export function takesAlt(workspace: Workspace, key: Key, screens: PaneScreens): boolean {
   const { mode } = workspace;
   if (mode.kind === 'search') return typeKey(mode.editor, key) !== undefined;
   if (mode.kind !== 'type' && mode.kind !== 'resize') return false;
   const pane = focusedPane(workspace);
-  // A program gets the bytes as they came. But the prefix always belongs to the panes, also after an Escape.
+  // Programs receive the raw bytes, but the prefix is always handled here, even after Escape.
   return (
     pane !== undefined && screens(pane.id)?.state !== 'ended' && key.afterEscape?.name !== workspace.prefix
   );
@@ -96,8 +95,7 @@ function typed(workspace: Workspace, key: Key, screens: PaneScreens): WorkspaceT
   if (key.name === workspace.prefix) return only(withMode(workspace, { kind: 'prefix' }));
   const state = screens(pane.id)?.state;
   if (state === 'ended') {
-    // Only Enter and Escape close the pane, and not at once. Somebody who is typing while the program ends wants to
-    // read how it ended.
+    // Only Enter and Escape close the pane, and only after a delay, so a user who was typing can read the exit message.
     const closes = key.name === 'enter' || key.name === 'escape';
     if (closes && screens(pane.id)?.isTypedInto !== true) return only(closePane(workspace, pane.id));
     return { workspace, effects: [{ do: 'input', panes: [pane.id], bytes: key.bytes }] };
@@ -132,7 +130,7 @@ function answered(
 ): WorkspaceTurn {
   const next = withMode(workspace, typing);
   if (key.name === 'n' || key.name === 'escape' || key.name === 'ctrl-c') return only(next);
-  // The question stays, because any other key was probably meant for the program.
+  // Keep the prompt open, since any other key was probably meant for the program.
   if (key.name !== 'y') return only(workspace);
   if (question === 'end') return { workspace: next, effects: [{ do: 'end', pane }] };
   const all = writablePanes(workspace, screens);
@@ -150,7 +148,7 @@ function helpKey(workspace: Workspace, from: number, key: Key): WorkspaceTurn {
   return only(withMode(workspace, typing));
 }
 
-/** Pasted text goes where typed text goes, in one piece. */
+/** Sends pasted text in one piece to the panes that receive typed input. */
 export function workspacePaste(workspace: Workspace, text: string): WorkspaceTurn {
   const pane = focusedPane(workspace);
   if (pane === undefined) return only(workspace);
@@ -167,7 +165,7 @@ export function workspacePaste(workspace: Workspace, text: string): WorkspaceTur
   };
 }
 
-/** Runs once a second, and forgets a prefix after a while. */
+/** Runs once a second to expire the prefix and resize modes. */
 export function workspaceTick(workspace: Workspace, now: Millis): Workspace {
   const { mode } = workspace;
   if (mode.kind !== 'prefix' && mode.kind !== 'resize') return workspace;

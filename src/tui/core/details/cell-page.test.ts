@@ -1,4 +1,4 @@
-/** The cell page: its instances with what they take, its drain, and what keys lead to. */
+/** Tests the cell page: its instances and their resource usage, drain progress and navigation. */
 import { describe, expect, test } from 'vitest';
 import { drivePage } from '../../../../test/kit/tui/page-driver.ts';
 import { leadsTo, stubPages } from '../../../../test/kit/tui/stub-pages.ts';
@@ -29,7 +29,7 @@ function open(id = 'host-05') {
 }
 
 describe('its instances', () => {
-  test('the cursor stays on its instance when others come and go', () => {
+  test('keeps the cursor on its instance as rows are added and removed', () => {
     const { driver, act } = open();
     driver.send(rows(row('a/0'), row('b/0'), row('c/0')));
     act('down');
@@ -39,7 +39,7 @@ describe('its instances', () => {
     driver.send(rows(row('a/0')));
     expect(act('enter')).toEqual(['instance [{"kind":"instance","guid":"a","index":0}]']);
   });
-  test('an empty cell opens nothing and says so', () => {
+  test('shows an empty state and opens nothing on Enter', () => {
     const { driver, act } = open();
     driver.send(answer('cell', cellViewOf('host-05')));
     driver.send(rows());
@@ -47,7 +47,7 @@ describe('its instances', () => {
     expect(act('down')).toEqual([]);
     expect(driver.screen()).toContain('no instances');
   });
-  test('each has its own measures, found by its guid and not by its name', () => {
+  test('matches metrics by instance guid rather than name', () => {
     const { driver } = open();
     const [container] = sampleOf(1, true).containers;
     if (container === undefined) throw new Error('the sample has no container');
@@ -59,13 +59,13 @@ describe('its instances', () => {
     expect(lines.find((line) => line.includes('web/1'))).toContain('77M');
     expect(lines.find((line) => line.includes('web/0'))).not.toContain('77M');
   });
-  test('they can be sorted by what they use', () => {
+  test('sorts by memory usage', () => {
     const { driver, act } = open();
     driver.send(rows(row('a/0', { memoryUsedMb: 9 }), row('b/0', { memoryUsedMb: 80 })));
     act('sortMemory');
     expect(driver.screen()).toMatch(/b\/0.*\n.*a\/0/);
   });
-  test('a click selects the row below the facts', () => {
+  test('a click selects the row, accounting for the header', () => {
     const { driver, act } = open();
     driver.send(rows(row('a/0'), row('b/0'), row('c/0')));
     const y = driver
@@ -75,7 +75,7 @@ describe('its instances', () => {
     driver.send({ kind: 'mouse', mouse: { kind: 'press', x: 5, y }, isDouble: false });
     expect(act('enter')).toEqual(['instance [{"kind":"instance","guid":"b","index":0}]']);
   });
-  test('a filter is asked of the server', () => {
+  test('sends the filter to the server', () => {
     const { driver, act } = open();
     driver.send({ kind: 'filter', text: 'web' });
     expect(driver.page.wants).toContainEqual(
@@ -88,23 +88,23 @@ describe('its instances', () => {
 });
 
 describe('its host', () => {
-  test('one instance is no plural', () => {
+  test('uses the singular for one instance', () => {
     const { driver } = open();
     driver.send(answer('cell', { ...cellViewOf('host-05'), instances: 1 }));
     expect(driver.screen()).toContain(' 1 instance  ');
   });
-  test('the history of measures has an end', () => {
+  test('still draws charts after exceeding the sample limit', () => {
     const { driver } = open();
     for (let i = 0; i < 3 * samplesMax; i += 1)
       driver.send({ kind: 'data', want: 'stats', data: { kind: 'stats', sample: sampleOf(i, true) } });
     expect(driver.screen()).toMatch(/CPU.*\n.*[▁-█]/);
   });
-  test('without measures there are no charts that say zero', () => {
+  test('does not show zero values before metrics arrive', () => {
     const { driver } = open();
     driver.send(answer('cell', cellViewOf('host-05')));
     expect(driver.screen()).not.toContain('0.0%');
   });
-  test('a feed that broke is told, and the rest stays', () => {
+  test('reports a broken feed and keeps the other data', () => {
     const { driver } = open();
     driver.send(answer('cell', cellViewOf('host-05')));
     const error = { code: 'Unavailable', message: 'the cell does not answer', hint: 'skep hosts' } as const;
@@ -115,7 +115,7 @@ describe('its host', () => {
 });
 
 describe('its drain', () => {
-  test('is asked for and shown only while there is one', () => {
+  test('is fetched and shown only while the cell is draining', () => {
     const { driver } = open('host-08');
     expect(driver.page.wants.map(({ id }) => id)).not.toContain('drain');
     driver.send(answer('cell', cellViewOf('host-08')));
@@ -161,14 +161,14 @@ describe('a shell on its host', () => {
     const view = cellViewOf('host-05');
     return { ...view, presence: { ...view.presence, hostShell } };
   };
-  test('is opened where the cell lets one have it', () => {
+  test('opens if the cell allows it', () => {
     const { driver } = open();
     driver.send(answer('cell', cellWith(true)));
     expect(driver.send({ kind: 'action', action: 'hostShell' })).toEqual([
       { do: 'console', open: { target: 'host-05', host: true, kind: 'shell' } },
     ]);
   });
-  test('says elsewhere why not and what to do', () => {
+  test('explains how to enable it otherwise', () => {
     const { driver } = open();
     driver.send(answer('cell', cellWith(false)));
     expect(driver.send({ kind: 'action', action: 'hostShell' })).toEqual([

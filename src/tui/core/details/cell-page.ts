@@ -105,7 +105,7 @@ function instancesContent(id: string, context: RowsContext, pages: PageFactories
   };
 }
 
-/** With what each instance uses now. During a drain, also with its progress. */
+/** Instance rows with current resource usage and any drain progress. */
 function instanceRows(facts: Facts, pages: PageFactories): Row[] {
   const samples = new Map(
     samplesOf(facts, 'stats')

@@ -1,6 +1,4 @@
-/**
- * Draws a chart as lines, as an area, or as a sparkline with the newest value. The terminal and the room decide which.
- */
+/** Draws a line chart, area chart or sparkline with the latest value, depending on the terminal and available space. */
 import { type ContainerSample, statsIntervalMs } from '../../../api/cells/stats-shapes.ts';
 import { formatBytes } from '../../../base/core/text.ts';
 import type { DrawContext } from '../page.ts';
@@ -12,12 +10,12 @@ interface Area {
   /** The oldest value comes first. */
   readonly values: readonly number[];
   readonly role: Role;
-  /** The top of the scale. Absent: the largest value. */
+  /** The top of the scale. Defaults to the largest value. */
   readonly max?: number | undefined;
   readonly format: (value: number) => string;
 }
 
-/** Fills the canvas with an area. The newest value is at the right. Draws nothing when there is no room. */
+/** Draws an area chart with the latest value on the right. Draws nothing if the canvas is too small. */
 export function drawArea(canvas: Canvas, { values, role, max, format }: Area, theme: Theme): void {
   const top = Math.max(max ?? 0, max === undefined ? Math.max(0, ...values) : 0);
   const label = fit(top > 0 ? format(top) : '', 8, 'end');
@@ -64,16 +62,16 @@ interface ChartSeries {
 interface Chart {
   readonly title: string;
   readonly series: readonly ChartSeries[];
-  /** The top of the scale. Absent: it follows the values. */
+  /** The top of the scale. If absent, the scale fits the values. */
   readonly max?: number | undefined;
   readonly format: (value: number) => string;
 }
 
-/** On a lower canvas, a line chart shows less than a sparkline. */
+/** Below this height, a line chart is less informative than a sparkline. */
 const lineRowsMin = 7;
 const lineColumnsMin = 36;
 
-/** From this height on, each series has its own area: a title and three rows. */
+/** The minimum height per series for an area chart: a title and three rows. */
 const areaRowsMin = 4;
 
 function drawChart(canvas: Canvas, chart: Chart, context: DrawContext): void {
@@ -85,7 +83,7 @@ function drawChart(canvas: Canvas, chart: Chart, context: DrawContext): void {
   else drawSparklines(canvas, chart, context.theme);
 }
 
-/** Returns false when the terminal cannot show line charts, or when there is no room. */
+/** Returns false if the terminal does not support line charts or the canvas is too small. */
 function drawLines(canvas: Canvas, chart: Chart, { theme, charts }: DrawContext): boolean {
   if (charts === undefined || canvas.rows < lineRowsMin || canvas.columns < lineColumnsMin) return false;
   const count = Math.max(0, ...chart.series.map(({ values }) => values.length));
@@ -103,7 +101,7 @@ function drawLines(canvas: Canvas, chart: Chart, { theme, charts }: DrawContext)
   return drawn;
 }
 
-/** Draws the areas one below the other. Above each stand its name and its newest value. */
+/** Stacks the area charts, each titled with its name and latest value. */
 function drawAreas(canvas: Canvas, chart: Chart, theme: Theme): void {
   const rows = Math.floor(canvas.rows / chart.series.length);
   for (const [at, series] of chart.series.entries()) {
@@ -151,7 +149,7 @@ export function sparkline(values: readonly number[], columns: number, theme: The
   return marks.join('').padStart(columns);
 }
 
-/** A bar with this many cells: `████░░░░`. */
+/** Draws a bar `columns` cells wide: `████░░░░`. */
 export function bar(part: number, columns: number, { glyphs }: Theme): string {
   const share = Math.max(0, Math.min(1, Number.isFinite(part) ? part : 0));
   const full = share > 0 ? Math.max(1, Math.round(share * columns)) : 0;
@@ -191,7 +189,7 @@ export function chartsOf(history: readonly Measure[], memoryLimit: number | unde
 /** Each series of `chartsOf` needs one row as a sparkline. */
 export const sparkRows = 6;
 
-/** Stacks the charts. On a low canvas, each series gets one row. */
+/** Stacks the charts. On a short canvas, each series gets one row. */
 export function drawCharts(canvas: Canvas, charts: readonly Chart[], context: DrawContext): void {
   let y = 0;
   for (const chart of charts) {

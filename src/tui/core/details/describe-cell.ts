@@ -1,4 +1,4 @@
-/** Describes a cell in words: what it is, what is reserved, and what cannot run there. */
+/** Describes a cell: its properties, its reservations and what cannot run there. */
 
 import type { CellView } from '../../../api/endpoints.ts';
 import type { ViewRow } from '../../../api/views/view-shapes.ts';
@@ -14,7 +14,7 @@ import type { PageContext } from '../page.ts';
 import type { TextLine } from '../text-line.ts';
 import { gap, heading, timeText } from './lines.ts';
 
-/** The same word as in the list of cells. */
+/** The state label, matching the cell list. */
 export function cellState(cell: CellView | undefined): string {
   if (cell === undefined) return 'unknown';
   const { presence, spec } = cell;
@@ -81,7 +81,7 @@ export function cannotLandLines(
   ];
 }
 
-/** Why the cell gets no new instances at all. Empty when it may get some. */
+/** Explains why the cell is unschedulable. Empty if it accepts new instances. */
 function obstacleLines({ presence, spec }: CellView, context: PageContext): readonly TextLine[] {
   const lines: TextLine[] = [];
   const { engine } = presence;

@@ -1,4 +1,4 @@
-/** Three text pages about a subject: its description, its records, and why it runs where it runs. */
+/** Three text pages for a subject: its description, its raw records, and an explanation of its placement. */
 
 import type { Yaml } from '../../../client/core/edit-text.ts';
 import { instanceName } from '../../../model/instance-name.ts';
@@ -133,7 +133,7 @@ export function whyText(subject: Subject): TextSpec {
   };
 }
 
-/** With what dialogs and keys need to know about it. */
+/** Builds the subject's `Thing` with the values that dialogs and actions need. */
 export function resourceIn(subject: Subject, facts: Facts): Resource {
   if (subject.kind === 'cell')
     return resourceOf(subject, { state: cellState(answerOf(facts, 'cell', 'getCell')) });

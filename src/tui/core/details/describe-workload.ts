@@ -1,4 +1,4 @@
-/** Describes LRPs and tasks in words and with units. The raw page has the exact records. */
+/** Human-readable descriptions of LRPs and tasks. The raw page shows the exact records. */
 
 import type { LrpView } from '../../../api/endpoints.ts';
 import { watchText } from '../../../api/images/watch-text.ts';
@@ -28,7 +28,7 @@ import type { PageContext } from '../page.ts';
 import type { TextLine } from '../text-line.ts';
 import { fact, gap, heading, present, timeText } from './lines.ts';
 
-/** The lines about one LRP. Facts that are missing are left out. */
+/** Describes an LRP, omitting unset fields. */
 export function lrpLines({ desired, counts }: LrpView, context: PageContext): readonly TextLine[] {
   const { instances, everyCell, removedAt, domain, generation, createdAt, updatedAt, memoryMb } = desired;
   const wanted = instances - (counts.completed ?? 0);
@@ -213,7 +213,7 @@ function placementText(rules: PlacementRules): string {
   return parts.filter((part) => part !== '').join(', ');
 }
 
-/** Facts that may take many lines. They come last. */
+/** Sections that may span many lines, shown last. */
 function longLines(
   work: Pick<DesiredLrp, 'env' | 'secrets' | 'files' | 'mounts' | 'labels' | 'annotation'> & {
     readonly routes?: object;

@@ -1,4 +1,4 @@
-/** Whatever comes in whatever order on whatever size: no page of details throws, and none draws outside of its canvas. */
+/** Property test: detail pages never throw or draw outside their canvas, for any events or size. */
 import { expect, test } from 'vitest';
 import { clusterStatus, now, viewData } from '../../../../test/kit/tui/tui-data.ts';
 import { detailData, planThatDoesNot } from '../../../../test/kit/tui/tui-details-data.ts';
@@ -59,7 +59,7 @@ test.each(Object.keys(starts))('%s', (name) => {
     const context = contextOf(size, rng.next() < 0.5);
     const turn = page.on(eventOf(page, pick, rng.next()), context);
     page = followed(turn.page, turn.effects ?? [], rng.next() < 0.1);
-    // A margin of its own around the canvas: whatever is drawn on it was drawn outside.
+    // Add a margin around the canvas to detect drawing outside it.
     const frame = createFrame(size.columns + 4, size.rows + 4);
     page.draw(canvasOf(frame).within({ x: 2, y: 2, ...size }), context);
     expect(marginOf(frame.characters, size)).toBe('');
@@ -69,7 +69,7 @@ test.each(Object.keys(starts))('%s', (name) => {
   expect(done).toBe(eventsPerPage);
 });
 
-/** Dialogs go on to what they open; pages stay. */
+/** Follows effects that open a dialog or, if `replaces` is set, replace the page. */
 function followed(page: Page, effects: readonly Effect[], replaces: boolean): Page {
   for (const effect of effects) {
     if (effect.do === 'dialog') return effect.dialog;

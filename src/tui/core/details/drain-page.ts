@@ -44,7 +44,7 @@ export function drainPage(cell: string, pages: PageFactories): Page {
   });
 }
 
-/** How many instances have left, and of how many. For a cell that had none, this is 1 of 1. */
+/** Counts drained and total instances. A cell that had none is treated as complete. */
 export function progressOf({ left, instances, done }: DrainView): {
   readonly gone: number;
   readonly of: number;
@@ -105,7 +105,7 @@ function deadlineText(
   return `in ${roughSpan(deadlineAt - now)}; remaining workloads are then stopped`;
 }
 
-/** First the states that somebody must look at, then the others by progress. */
+/** States that need attention come first, then the rest by progress. */
 const order: readonly DrainRow['state'][] = [
   'crashed',
   'waiting',
@@ -126,7 +126,7 @@ const roles: Readonly<Record<DrainRow['state'], Role>> = {
   queued: 'dim',
 };
 
-/** One row for each instance. If it is stuck, the reason stands below it. */
+/** One row per instance, with the reason below it if it is stuck. */
 function rowLines(rows: readonly DrainRow[]): readonly TextLine[] {
   const sorted = [...rows].sort((a, b) => order.indexOf(a.state) - order.indexOf(b.state));
   const [titles, ...lines] = tableLines<DrainRow>(

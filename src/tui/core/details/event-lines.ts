@@ -1,4 +1,4 @@
-/** Events as lines, the newest first: for a subject, or for one instance with the time that each state lasted. */
+/** Formats events, newest first, for a subject or as an instance's history with durations. */
 
 import { eventText } from '../../../api/status/event-text.ts';
 import { roughSpan, spanOf } from '../../../base/core/words.ts';
@@ -7,8 +7,7 @@ import { formatTime } from '../columns-format.ts';
 import type { PageContext } from '../page.ts';
 import type { TextLine } from '../text-line.ts';
 
-// A feed that has started again sends its last events a second time. The list keeps each event only once, the oldest
-// first.
+// A restarted feed resends its last events, so the list deduplicates them by ID and keeps them oldest first.
 
 export type ListedEvent = ClusterEvent & { readonly id: string };
 
@@ -35,7 +34,7 @@ export function newEvents(
 /** An event, and how often it happened. */
 export type JoinedEvent = ClusterEvent & { readonly times?: number | undefined };
 
-/** Joins events that happen again and again to one LRP. The joined event has the time of the first. */
+/** Merges repeated events for the same LRP, keeping the time of the first. */
 export function joinedEvents(events: readonly ClusterEvent[]): readonly JoinedEvent[] {
   const groups = new Map<string, ClusterEvent[]>();
   for (const event of events) {
@@ -57,11 +56,11 @@ export const timesText = ({ times }: JoinedEvent): string => (times === undefine
 
 const lrpOf = (subject: string): string => subject.replace(/\/\d+$/, '');
 
-/** Whether somebody should look at it. The type of the event decides. */
+/** Whether the event's type indicates a problem. */
 export const isProblem = ({ type }: Pick<ClusterEvent, 'type'>): boolean =>
   /crashed|unready|lost|unplaced|stuck|suspect|storm|corrupt|rejected/.test(type);
 
-/** @param of the subject that the page is about. Its own events do not name it */
+/** @param of the page's subject, whose name is omitted from its own events */
 export function eventLines(
   events: readonly JoinedEvent[],
   context: PageContext,
@@ -138,5 +137,5 @@ const typeLabels = new Map([
 const wordOf = (type: string): string =>
   typeLabels.get(type) ?? type.replace(/^(lrp|instance|task|cell)\./, '').replace('.', ' ');
 
-/** Only a whole word counts, because a cell may have the name `a`. */
+/** Matches whole words only, since a cell could be named `a`. */
 const names = (message: string, cellId: string): boolean => message.split(/[^\w.-]+/).includes(cellId);

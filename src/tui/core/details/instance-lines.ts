@@ -1,4 +1,4 @@
-/** Describes the record of an instance as lines of keys and values. */
+/** Formats an instance record as key-value lines. */
 
 import { type ContainerSample } from '../../../api/cells/stats-shapes.ts';
 import type { InstanceView } from '../../../api/workloads/row-shapes.ts';
@@ -24,7 +24,7 @@ export function factLines(record: InstanceView, context: PageContext): readonly 
     { key: 'state', text: `${word} since ${timeText(record.since, context)}`, role: bad ? 'bad' : 'strong' },
     healthLine(record),
     fact('step', record.step),
-    // Otherwise all instances of the LRP have the same one.
+    // Only shown during an update. At other times, all instances have the same version.
     fact(
       'version',
       updateOf(context.status, record.guid) === undefined ? '' : String(record.definition ?? 1),
@@ -47,7 +47,7 @@ export function factLines(record: InstanceView, context: PageContext): readonly 
   ]);
 }
 
-/** The result of its checks. While the instance starts, these are the liveness checks; later, the readiness checks. */
+/** The health check result: liveness while the instance is starting, readiness afterwards. */
 function healthLine({ state, routable }: ActualLrp): TextLine | undefined {
   if (state === 'CLAIMED') return { key: 'health', text: 'starting: not healthy yet', role: 'warn' };
   if (state !== 'RUNNING') return undefined;

@@ -1,4 +1,4 @@
-/** The instance page: what is asked for when, what belongs to which container, and what keys lead to. */
+/** Tests the instance page: data requests, per-container data and key bindings. */
 
 import { describe, expect, test } from 'vitest';
 import { drivePage } from '../../../../test/kit/tui/page-driver.ts';
@@ -27,8 +27,8 @@ function open(size = { columns: 80, rows: 30 }) {
   return { driver, act, ids: () => driver.page.wants.map(({ id }) => id) };
 }
 
-describe('what is asked for', () => {
-  test('samples only of what runs, last lines only of what crashed', () => {
+describe('data requests', () => {
+  test('requests stats only while running, and last log lines only after a crash', () => {
     const { driver, ids } = open();
     expect(ids()).toEqual(['instance', 'events', 'why']);
     driver.send(records(actualOf(0)));
@@ -37,7 +37,7 @@ describe('what is asked for', () => {
     expect(ids()).toEqual(['instance', 'events', 'why', 'last 3']);
   });
 
-  test('why, more often while it starts: then its cell tells how far it is', () => {
+  test('polls why more often while the instance is starting', () => {
     const { driver } = open();
     const whyWanted = (): unknown => driver.page.wants.find(({ id }) => id === 'why');
     driver.send(records(actualOf(0)));
@@ -47,7 +47,7 @@ describe('what is asked for', () => {
   });
 });
 
-test('a filter can show only lines that match, and Escape ends it before it leaves', () => {
+test('a filter can hide non-matching lines, and Escape clears it before leaving the page', () => {
   const { driver } = open();
   driver.send(records(actualOf(0)));
   expect(driver.screen()).toContain('RUNNING');
@@ -63,8 +63,8 @@ test('a filter can show only lines that match, and Escape ends it before it leav
   expect(driver.send({ kind: 'action', action: 'escape' })).toEqual([{ do: 'back' }]);
 });
 
-describe('what belongs to a container that is gone', () => {
-  test('its last lines give way to those of the next crash', () => {
+describe('data from a previous container', () => {
+  test('replaces the last log lines after another crash', () => {
     const { driver } = open();
     const crashed = actualOf(18);
     driver.send(records(crashed));
@@ -77,7 +77,7 @@ describe('what belongs to a container that is gone', () => {
     driver.send(said('last 4', 'segmentation fault'));
     expect(driver.screen()).toContain('segmentation fault');
   });
-  test('its measures are not its successor’s', () => {
+  test('does not show the old stats for a replacement instance', () => {
     const { driver } = open();
     driver.send(records(actualOf(0)));
     driver.send(measured(1));
@@ -87,26 +87,26 @@ describe('what belongs to a container that is gone', () => {
   });
 });
 
-describe('what it says', () => {
-  test('an instance that is not there, and one that was not answered yet', () => {
+describe('content', () => {
+  test('distinguishes a missing instance from one that is still loading', () => {
     const { driver } = open();
     expect(driver.screen()).toContain('from the cluster');
     driver.send(records());
     expect(driver.screen()).toContain('instance payments-worker/18 not found');
   });
-  test('the suspect one beside its replacement', () => {
+  test('shows a suspect instance along with its replacement', () => {
     const { driver } = open();
     driver.send(records({ ...actualOf(0), presence: 'SUSPECT' }, actualOf(36)));
     expect(driver.screen()).toContain('RUNNING, SUSPECT since');
     expect(driver.screen()).toContain('WAITING since');
   });
-  test('what a check said, as text and nothing else', () => {
+  test('escapes control characters in health check output', () => {
     const { driver } = open();
     driver.send(records({ ...actualOf(4), checkOutput: `\u001b[2J${'メ'.repeat(5_000)}` }));
     expect(driver.screen()).toContain('^[[2J');
     expect(driver.screen()).not.toContain('\u001b');
   });
-  test('a feed that broke, above what is still shown', () => {
+  test('reports a feed error once and keeps the last data', () => {
     const { driver } = open();
     driver.send(records(actualOf(0)));
     const error = { code: 'Unavailable', message: 'no server answers' } as const;
@@ -115,7 +115,7 @@ describe('what it says', () => {
     expect(driver.screen().match(/no server answers/g)).toHaveLength(1);
     expect(driver.screen()).toContain('RUNNING since');
   });
-  test('how long it ran each time', () => {
+  test('shows the duration of each run', () => {
     const { driver } = open();
     const event = (id: string, ago: number, type: 'instance.running' | 'instance.crashed', message: string) =>
       ({ v: 1, id, at: now - ago, type, subject: 'payments-worker/18', message, cellId: 'a' }) as const;
@@ -153,7 +153,7 @@ describe('keys', () => {
     driver.send(records(actualOf(18)));
     expect(act(action)).toEqual([crumb]);
   });
-  test('its cell, when it has one; the text scrolls to its end and no further', () => {
+  test("opens the instance's host, and stops scrolling at the end of the text", () => {
     const { driver, act } = open({ columns: 80, rows: 14 });
     driver.send(records(actualOf(0)));
     driver.send(measured(1));

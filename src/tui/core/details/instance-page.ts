@@ -1,6 +1,6 @@
 /**
- * The page of one instance: its state and history, its health, the last crash, what it uses now, and why it runs
- * there. On a wide screen the charts stand beside the text, otherwise above it.
+ * The instance page: state, history, health, last crash, resource usage and placement. Charts appear beside the text on
+ * wide screens and above it otherwise.
  */
 
 import { type ContainerSample, statsIntervalMs } from '../../../api/cells/stats-shapes.ts';
@@ -18,9 +18,9 @@ import { containerLines, crashLines, factLines } from './instance-lines.ts';
 import { answerOf, eventsOf, gap, heading, problemLines, scoreLines, whyLines } from './lines.ts';
 import { eventsWant, whyWant } from './subject-feeds.ts';
 
-/** How many of the last lines of the crashed container are shown. */
+/** Number of log lines to show from the crashed container. */
 const lastLinesMax = 8;
-/** From this width on, the charts stand beside the text. */
+/** Minimum width for showing the charts beside the text. */
 const wideColumns = 120;
 
 export function instancePage(subject: InstanceSubject): Page {
@@ -42,15 +42,15 @@ export function instancePage(subject: InstanceSubject): Page {
 
 const recordsOf = (facts: Facts) => answerOf(facts, 'instance', 'listInstances')?.rows;
 
-/** The record that counts. If there is none, the one that stays until its replacement runs. */
+/** Returns the ordinary record, falling back to the one that is waiting to be replaced. */
 const recordOf = (facts: Facts) =>
   recordsOf(facts)?.find(({ presence }) => presence === 'ORDINARY') ?? recordsOf(facts)?.[0];
 
-// Each container and each crash has its own id, so that nothing of an earlier one is shown.
+// Each container and crash gets its own feed ID, so data from an earlier one is never shown.
 const statsId = (facts: Facts): string => `stats ${recordOf(facts)?.instanceGuid}`;
 const lastId = (facts: Facts): string => `last ${recordOf(facts)?.crashCount}`;
 
-/** Measurements only while the instance runs, and last lines only after a crash. */
+/** Requests stats only while the instance is running, and last log lines only after a crash. */
 function moreWants(subject: InstanceSubject, facts: Facts): readonly Want[] {
   const { state, crashCount = 0 } = recordOf(facts) ?? {};
   const target = { instance: subjectName(subject) };
@@ -61,7 +61,7 @@ function moreWants(subject: InstanceSubject, facts: Facts): readonly Want[] {
   return wants;
 }
 
-/** What somebody must look at comes first. */
+/** Anything that needs attention comes first. */
 function instanceLines(name: string, facts: Facts, context: PageContext): readonly TextLine[] {
   const records = recordsOf(facts);
   const why = answerOf(facts, 'why', 'why');
@@ -78,7 +78,7 @@ function instanceLines(name: string, facts: Facts, context: PageContext): readon
   ];
 }
 
-/** They share one network, so each has the traffic of all. */
+/** Adds two samples. Traffic is not summed: the containers share a network, so each reports the total. */
 const together = (a: ContainerSample, b: ContainerSample): ContainerSample => ({
   ...a,
   cpuPercent: a.cpuPercent + b.cpuPercent,

@@ -1,4 +1,4 @@
-/** Functions that the text pages share: they read answers, and make headings, small tables and the answer to "why". */
+/** Text page helpers for reading responses and formatting headings, small tables and `skep why` output. */
 
 import type { RouteName, RouteOutput } from '../../../api/endpoints.ts';
 import { withTimes } from '../../../api/moments.ts';
@@ -19,7 +19,7 @@ import type { TextLine } from '../text-line.ts';
 import type { ListedEvent } from './event-lines.ts';
 import { eventLines, joinedEvents } from './event-lines.ts';
 
-/** The newest answer of the poll with this id; undefined before the first. */
+/** Returns the latest response to the poll with this ID, or undefined before the first. */
 export function answerOf<N extends RouteName>(
   { answers }: Facts,
   id: string,
@@ -32,20 +32,20 @@ export function answerOf<N extends RouteName>(
 export const eventsOf = ({ answers }: Facts): readonly ListedEvent[] =>
   (answers['events'] ?? []) as readonly ListedEvent[];
 
-/** Names each broken feed and the reason, so that nobody takes old data for new. */
+/** Lists feed errors, so that stale data is not mistaken for current data. */
 export function problemLines({ problems }: Facts): readonly TextLine[] {
   return [...new Set(Object.values(problems))]
     .filter((problem) => problem !== '')
     .map((text) => ({ text, role: 'bad' as const }));
 }
 
-/** `3m12s ago (11-21 21:41:25)`. Both forms, because nobody wants to subtract times at night. */
+/** Formats a time as both relative and absolute: `3m12s ago (11-21 21:41:25)`. */
 export function timeText(at: Millis, { now, settings }: PageContext): string {
   const clock = formatTime(at, settings.times);
   return `${roughSpan(now - at)} ago (${clock})`;
 }
 
-/** A sentence from a server, with its times by the clock of the screen: `retrying at 22:10:36`. */
+/** Converts the timestamps in a server message to the display time zone: `retrying at 22:10:36`. */
 export const withLocalTimes = (sentence: string, { now, settings }: PageContext): string =>
   withTimes(sentence, (at) => {
     const time = formatTime(at, settings.times);
@@ -56,7 +56,7 @@ const dayMs = 86_400_000;
 export const heading = (text: string): TextLine => ({ text, role: 'title' });
 export const gap: TextLine = { text: '' };
 
-/** Undefined when there is nothing to say. `present` leaves those out. */
+/** Returns a key-value line, or undefined if the text is empty. `present` filters those out. */
 export const fact = (key: string, text: string | undefined, role: Role = 'text'): TextLine | undefined =>
   text ? { key, text, role } : undefined;
 
@@ -66,7 +66,7 @@ export const present = (lines: readonly (TextLine | undefined)[]): readonly Text
 interface TextColumn<T> {
   readonly title: string;
   readonly align?: 'right' | undefined;
-  /** Empty values stay empty. Otherwise they are dashes, because an empty value is an unknown one. */
+  /** Leaves empty values blank. By default they are shown as a dash, meaning unknown. */
   readonly isBlank?: boolean | undefined;
   cell(row: T): string;
 }
@@ -111,7 +111,7 @@ export function whyLines(why: Why, context: PageContext): readonly TextLine[] {
   const events = eventLines(joinedEvents(why.events).slice(-eventsShown), context, why.subject);
   const groups = whyGroups(why.instances);
   const { shortfall, head, summary } = why;
-  // Texts about several instances, or about one without a cell, stand below.
+  // Summaries of multiple instances, or of an unschedulable one, go below the headline.
   const isBelow = head !== undefined && (shortfall !== undefined || (groups[0]?.count ?? 0) > 1);
   const shown = groups.filter(({ first }) => shortfall === undefined || !isRefused(first));
   const said: readonly TextLine[] = [
@@ -131,7 +131,7 @@ export function whyLines(why: Why, context: PageContext): readonly TextLine[] {
 const isRefused = ({ actual }: Why['instances'][number]): boolean =>
   actual.state === 'UNCLAIMED' && actual.placementError !== undefined;
 
-/** What each cell lacks, and then the smallest changes that would help. */
+/** Lists why each cell does not fit, followed by the smallest possible fixes. */
 function shortfallLines({ shortfall, instances, task }: Why, { now }: PageContext): readonly TextLine[] {
   if (shortfall === undefined) return [];
   const { name, memoryMb, cells, more } = shortfall;
@@ -151,7 +151,7 @@ function shortfallLines({ shortfall, instances, task }: Why, { now }: PageContex
   ];
 }
 
-/** Leaves out what the sentence at the top has said already. */
+/** Omits anything the headline already covers. */
 function instanceLines({ name, first, count }: WhyGroup, { head, instances }: Why): readonly TextLine[] {
   const { actual, summary, hint } = first;
   const bad = actual.state === 'CRASHED' || actual.placementError !== undefined;
@@ -161,7 +161,7 @@ function instanceLines({ name, first, count }: WhyGroup, { head, instances }: Wh
   return actual.placementError === undefined ? lines : [...lines, ...refusalLines(actual.placementError)];
 }
 
-/** How many cells each rule has excluded. The sentence at the top names the cell that came nearest. */
+/** Lists how many cells each rule excluded. The headline names the closest match. */
 function refusalLines({ counts, cells }: Refusal): readonly TextLine[] {
   const all = Object.entries(counts).sort(([, a], [, b]) => b - a);
   const width = String(cells).length;
@@ -181,7 +181,7 @@ function taskLines({ task, summary }: Why): readonly TextLine[] {
   ];
 }
 
-/** The cells that could take the instance, the best first. Empty when the instance has no cell. */
+/** Lists the eligible cells, best first. Empty if the instance is not placed. */
 export function scoreLines({ standing }: Pick<Why, 'standing'>): readonly TextLine[] {
   if (standing === undefined) return [];
   const { ranking } = standing;

@@ -1,6 +1,6 @@
 /**
- * How many things happen each second, counted from events for the pulses page. Each event counts for the second when
- * it happened, so a late feed gives the same picture.
+ * Per-second event rates for the pulses page. Events are bucketed by timestamp, so feed delays do not affect the
+ * result.
  */
 import type { ClusterEvent, EventType } from '../../../model/event.ts';
 import type { Role } from '../screen/theme.ts';
@@ -21,11 +21,11 @@ export const rates: readonly {
   { rate: 'started', text: 'started', type: 'instance.running', role: 'chart2' },
 ];
 
-/** How many seconds are kept: as many as the widest chart shows. */
+/** Seconds of history to keep, enough for the widest chart. */
 export const secondsMax = 180;
 
 export interface RateCounts {
-  /** The counts by second since 1970, the oldest first. Seconds without events are left out. */
+  /** Counts keyed by Unix second, oldest first. Seconds without events are omitted. */
   readonly seconds: ReadonlyMap<number, Readonly<Partial<Record<Rate, number>>>>;
   /** The first second for which all events are known. */
   readonly since: number | undefined;
@@ -68,7 +68,7 @@ export function rateSeries(
   return Array.from({ length: count }, (_, at) => seconds.get(last - count + 1 + at)?.[rate] ?? 0);
 }
 
-/** For how many of the last sixty seconds all events are known. Sixty when nothing is missing. */
+/** Returns how many of the last 60 seconds have complete event data. */
 export function knownSeconds({ since }: RateCounts, now: number): number {
   const span = Math.floor(now / 1_000) - (since ?? 0) + 1;
   return Math.max(1, Math.min(60, span));

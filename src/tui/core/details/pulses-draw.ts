@@ -1,6 +1,6 @@
 /**
- * Draws the pulses page: first problems, then the cluster by state, then the latest events. On a wide screen, events
- * have their own column. On a high one, there are charts.
+ * Draws the pulses page: problems, totals by state, then recent events. Wide screens get a separate events column, and
+ * tall screens get charts.
  */
 
 import { survivesText } from '../../../api/status/status-text.ts';
@@ -29,9 +29,9 @@ import {
 } from './pulses-model.ts';
 
 const labelColumns = 11;
-/** From this width on, events have their own column. */
+/** Minimum width for a separate events column. */
 const twoColumns = 150;
-/** From this height on, each rate has a line of its own, with a chart. */
+/** Minimum height for giving each rate its own line and chart. */
 const sparkRows = 28;
 const chartRows = 44;
 
@@ -78,7 +78,7 @@ function calmText(state: PulsesState, context: DrawContext): readonly [string, R
     return known !== undefined && partsOf(kind, known).some(({ severity }) => severity === 'bad');
   });
   if (isBad) return ['the cluster is healthy, but some workloads are not', 'warn'];
-  // Some problems are only in the first line.
+  // Some problems are only in `problemList`, which the top line of the screen shows.
   const [problem] = status.problemList ?? [];
   if (problem !== undefined) return [`${problem.short}: press ! for details`, 'warn'];
   return [`${theme.glyphs.severity.ok} no problems`, 'ok'];
@@ -95,7 +95,7 @@ const saidOf = (parts: readonly Part[], { glyphs }: Theme): readonly Said[] =>
     severity,
   }));
 
-/** The column behind the total. */
+/** The first column after the total. */
 const partsFrom = labelColumns + 10;
 
 function drawTotals({ facts, focus }: PulsesState, canvas: Canvas, from: number, theme: Theme): number {
@@ -110,7 +110,7 @@ function drawTotals({ facts, focus }: PulsesState, canvas: Canvas, from: number,
   return from + pulseKinds.length;
 }
 
-/** The bars get the room that the texts leave. Short bars are useless, so then there are none. */
+/** Returns the width that the text leaves for the bars, or 0 if they would be too short to be useful. */
 function barColumns(facts: Facts, columns: number, theme: Theme): number {
   const rooms = pulseKinds.map((kind) => {
     const known = viewOf(facts, kind);
@@ -141,7 +141,7 @@ function drawKind(
   }
 }
 
-/** Draws one bar, divided by state. A bad state always gets at least one cell. Returns the column behind the bar. */
+/** Draws a bar stacked by state and returns the column after it. A bad state always gets at least one character. */
 function drawStack(
   canvas: Canvas,
   from: number,
@@ -165,11 +165,11 @@ function drawStack(
   return from + columns;
 }
 
-/** Draws who leads, and which loss the cluster would survive. */
+/** Draws the leader and the cluster's fault tolerance. */
 function drawSafety(canvas: Canvas, y: number, { status, theme, now, skewMs }: DrawContext): number {
   if (status === undefined) return y;
   const { leader, servers, survives, stale } = status;
-  // An etcd can vote while the agent of its host is away. But such a server answers no operator.
+  // An etcd member can vote while its host's agent is down, but that server cannot serve API requests.
   const healthy = servers.filter(
     (each) => each.health !== 'unknown' && each.agentProblem === undefined,
   ).length;
@@ -234,7 +234,7 @@ function drawRates(counts: RateCounts, canvas: Canvas, y: number, context: DrawC
   return y + rows * rates.length;
 }
 
-/** All rates in one line, because a terminal of 80x24 has no more room. */
+/** Draws all rates on one line, to fit an 80x24 terminal. */
 function drawRateLine(
   canvas: Canvas,
   y: number,

@@ -1,4 +1,4 @@
-/** What the pulses page knows, and how new data changes it. */
+/** The state of the pulses page, and how incoming data updates it. */
 import { type Severity, stateSeverity } from '../../../api/views/view-columns.ts';
 import type { ViewKind } from '../../../api/views/view-shapes.ts';
 import { type Facts, factsWith, type viewOf } from '../facts.ts';
@@ -26,10 +26,10 @@ export function pulsesWithData(state: PulsesState, want: string, data: Data): Pu
   return { ...state, facts: factsWith(facts, want, data), rates: counted };
 }
 
-/** First the broken feeds, then the problems that the cluster reports, with the LRPs that are down. */
+/** Lists feed errors first, then cluster problems, including LRPs that are down. */
 export function problemsOf({ facts }: PulsesState, { status }: PageContext): readonly string[] {
   const broken = problemLines(facts).map(({ text }) => text);
-  // The problems of an older server do not name them.
+  // Older servers do not list LRPs that are down among their problems.
   const items = status?.problemList === undefined ? (status?.verdict?.items ?? []) : [];
   const down = items.filter(({ level, list }) => level === 'bad' && list === 'lrps');
   return [...broken, ...down.map(({ text }) => `${text}; see :lrps`), ...(status?.problems ?? [])];
@@ -43,7 +43,7 @@ export interface Part {
   readonly severity: Severity;
 }
 
-/** The states that occur. What somebody must look at comes first. */
+/** Returns the states with a nonzero count, most severe first. */
 export function partsOf(kind: PulseKind, { counts }: Totals): readonly Part[] {
   return Object.entries(counts)
     .filter(([, count]) => count > 0)

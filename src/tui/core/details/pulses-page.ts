@@ -1,6 +1,6 @@
 /**
- * The cluster on one screen: problems, totals by state, the leader, the losses that it would survive, and the latest
- * events. It asks only for totals, so it costs the same for 5 instances and for 250,000.
+ * A one-screen cluster overview: problems, totals by state, leader, fault tolerance and recent events. It only requests
+ * totals, so it costs the same for 5 instances as for 250,000.
  */
 import { survivesText } from '../../../api/status/status-text.ts';
 import type { ActionId } from '../actions.ts';

@@ -1,4 +1,4 @@
-/** The pulses: rates of what happens, what is wrong first, and what keys lead to. */
+/** Tests the pulses page: event rates, problem order and key bindings. */
 import { describe, expect, test } from 'vitest';
 import { drivePage } from '../../../../test/kit/tui/page-driver.ts';
 import { leadsTo, stubPages } from '../../../../test/kit/tui/stub-pages.ts';
@@ -16,7 +16,7 @@ function event(at: number, type: ListedEvent['type'], message = ''): ListedEvent
 const sum = (values: readonly number[]): number => values.reduce((total, value) => total + value, 0);
 
 describe('rates', () => {
-  test('are counted in the second in which it happened, whenever the event came', () => {
+  test('buckets events by timestamp, regardless of arrival order', () => {
     const counts = withRates(withRates(noRates, [event(now, 'instance.crashed')]), [
       event(now - 3_000, 'instance.crashed'),
       event(now - 2_000, 'instance.crashed'),
@@ -24,19 +24,19 @@ describe('rates', () => {
     ]);
     expect(rateSeries(counts, 'crashed', now, 5)).toEqual([0, 1, 1, 0, 1]);
   });
-  test('one line of the journal may be many instances', () => {
+  test('counts every instance in an aggregated event', () => {
     const counts = withRates(noRates, [
       { ...event(now, 'instance.placed', '12 instances (0-11) placed on 3 cells'), count: 12 },
     ]);
     expect(sum(rateSeries(counts, 'placed', now, 60))).toBe(12);
   });
-  test('keep no more than they show', () => {
+  test('keeps only the last 180 seconds', () => {
     const counts = Array.from({ length: 1_000 }, (_, i) => [
       event(now + i * 1_000, 'instance.running'),
     ]).reduce(withRates, noRates);
     expect(counts.seconds.size).toBe(180);
   });
-  test('say for how long they are known when the past was cut', () => {
+  test('reports the covered time span when the history is truncated', () => {
     const burst = Array.from({ length: 50 }, (_, i) => event(now - 9_000 + i * 100, 'instance.running'));
     expect(knownSeconds(withRates(noRates, burst), now)).toBe(9);
     expect(knownSeconds(withRates(noRates, burst.slice(0, 9)), now)).toBe(60);
@@ -58,8 +58,8 @@ const rows = (counts: Readonly<Record<string, number>>, total: number) =>
 const view = (want: string, counts: Readonly<Record<string, number>>, total: number) =>
   ({ kind: 'data', want, data: { kind: 'view', message: rows(counts, total) } }) as const;
 
-describe('the page', () => {
-  test('tells what is wrong first, and what needs somebody before what does not', () => {
+describe('pulses page', () => {
+  test('shows problems first and orders states by severity', () => {
     const driver = drivePage(pulsesPage(stubPages), { now, status: clusterStatus });
     driver.send(view('instances', { RUNNING: 9_000, CRASHED: 3, CLAIMED: 2 }, 9_005));
     const lines = driver.screen().split('\n');
@@ -72,7 +72,7 @@ describe('the page', () => {
     const driver = drivePage(pulsesPage(stubPages), { now, status: { ...clusterStatus, verdict } });
     expect(driver.screen()).toMatch(/^ . shop_web is down.*\n.*server host-03 is not responding/);
   });
-  test('a broken feed is told above all, what was shown stays, and it is over when it answers', () => {
+  test('shows a feed error at the top and keeps the last data until the feed recovers', () => {
     const driver = drivePage(pulsesPage(stubPages), { now, status: clusterStatus });
     driver.send(view('cells', { ready: 4 }, 4));
     const error = { code: 'Unavailable', message: 'no server answers' } as const;
@@ -83,7 +83,7 @@ describe('the page', () => {
     driver.send(view('cells', { ready: 5 }, 5));
     expect(driver.screen()).not.toContain('no server answers');
   });
-  test('a server whose agent is away does not answer, though its etcd votes', () => {
+  test('treats a server with an unreachable agent as not responding, even if etcd is up', () => {
     const servers = clusterStatus.servers.map((server, at) => ({
       ...server,
       health: 'follower' as const,
@@ -92,14 +92,14 @@ describe('the page', () => {
     const driver = drivePage(pulsesPage(stubPages), { now, status: { ...clusterStatus, servers } });
     expect(driver.screen()).toContain('2 of 3 servers responding');
   });
-  test('nothing is wrong only when nothing that runs is', () => {
+  test('shows "no problems" only if the workloads are healthy too', () => {
     const status = { ...clusterStatus, problems: [] };
     const driver = drivePage(pulsesPage(stubPages), { now, status });
     expect(driver.screen()).toContain('no problems');
     driver.send(view('instances', { CRASHED: 1 }, 1));
     expect(driver.screen()).not.toContain('no problems');
   });
-  test('a problem that has no line of its own is named', () => {
+  test('shows a problem that is only in problemList', () => {
     const short = 'web needs attention';
     const problem = {
       code: 'lrp.unhealthy',
@@ -112,7 +112,7 @@ describe('the page', () => {
     const status = { ...clusterStatus, problems: [], problemList: [problem] };
     expect(drivePage(pulsesPage(stubPages), { now, status }).screen()).toContain(short);
   });
-  test('events that come twice are counted and listed once', () => {
+  test('counts and lists duplicate events once', () => {
     const driver = drivePage(pulsesPage(stubPages), { now, status: clusterStatus });
     const happens = {
       kind: 'data',
@@ -124,7 +124,7 @@ describe('the page', () => {
     expect(driver.screen()).toContain('1 crashed');
     expect(driver.screen().match(/exited with status 1/g)).toHaveLength(1);
   });
-  test('keys lead to the list under the cursor, which goes round', () => {
+  test('Enter opens the selected list, and the cursor wraps around', () => {
     const driver = drivePage(pulsesPage(stubPages), { now });
     const act = (action: 'up' | 'down' | 'enter' | 'events') =>
       leadsTo(driver.send({ kind: 'action', action }));

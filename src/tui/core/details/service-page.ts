@@ -1,4 +1,4 @@
-/** A service: where a connection to it ends, and its instances. */
+/** The service page: traces a connection to the service and lists its instances. */
 
 import type { ListedInstance } from '../../../api/networking/service-list.ts';
 import type { TraceStep } from '../../../api/networking/service-shapes.ts';

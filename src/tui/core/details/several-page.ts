@@ -1,7 +1,4 @@
-/**
- * The same text about several subjects, one below the other: their descriptions, their records, or why they run where
- * they run.
- */
+/** Stacks the describe, raw or why output of several subjects on one page. */
 import { factsUnder } from '../facts.ts';
 import type { TextSpec } from '../text-page.ts';
 import { gap, heading } from './lines.ts';

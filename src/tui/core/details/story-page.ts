@@ -8,10 +8,10 @@ import { instanceNamed } from '../subject.ts';
 import { type TextSpec, textPage } from '../text-page.ts';
 import { answerOf, problemLines } from './lines.ts';
 
-/** Each answer makes cells search their files, and the past changes little. */
+/** Polls rarely: each request makes cells search their files, and history seldom changes. */
 const everyMs = 60_000;
 
-/** Undefined: the event is about something that has no story. */
+/** Returns the timeline query for an event, or undefined if its subject has no timeline. */
 export function questionOfEvent({ values }: ViewRow): StoryQuestion | undefined {
   const [topic, name = values['subject']] = values['about']
     ? String(values['about']).split(':')

@@ -1,11 +1,11 @@
-/** The data that text pages ask for about a subject. */
+/** The feeds that text pages request for a subject. */
 import type { CellId, ProcessGuid, TaskGuid } from '../../../model/ids.ts';
 import { poll, viewWant, type Want } from '../page.ts';
 import { type Subject, subjectName } from '../subject.ts';
 
 const recordEveryMs = 2_000;
 const whyEveryMs = 5_000;
-/** While an instance starts, each question goes to its cell, which tells the progress. */
+/** While an instance is starting, each request is forwarded to its cell, which reports progress. */
 const whyStartingEveryMs = 2_000;
 
 /** The records of the subject. The ids are `lrp`, `instances`, `cell` and `task`. */
@@ -27,7 +27,7 @@ export function recordWants(subject: Subject): readonly Want[] {
   }
 }
 
-/** The answer of `skep why` about the subject. Its id is `why`. */
+/** Polls the `skep why` result for the subject, with the ID `why`. */
 export function whyWant(subject: Subject, isStarting = false): Want {
   const query = subject.kind === 'instance' ? { index: subject.index } : {};
   const guid = 'guid' in subject ? subject.guid : subject.id;
@@ -41,7 +41,7 @@ export const eventsWant = (subject: Subject): Want => ({
   subject: subjectName(subject),
 });
 
-/** The LRPs that need most memory for one instance. They may be too large for a cell. */
+/** The LRPs with the most memory per instance, which may be too large for a cell. */
 export const largestWant = viewWant(
   'largest',
   { kind: 'lrps', sort: { column: 'memoryMb', descending: true } },

@@ -1,4 +1,4 @@
-/** The page of one task: its state, its result, and why. */
+/** The task page: state, result and explanation. */
 
 import { plainText } from '../../../base/core/log-text.ts';
 import type { Facts } from '../facts.ts';
@@ -25,8 +25,7 @@ export function taskPage(guid: string): Page {
     kind: 'task',
     crumb: `task(${guid})`,
     title: `task ${guid}`,
-    // Somebody who has seen these lines knows how the task failed. Then the first line of the screen no longer reports
-    // it.
+    // Viewing these logs acknowledges the task's failure, which clears it from the top line of the screen.
     wants: [...recordWants(subject), whyWant(subject), { kind: 'logs', id: 'output', request: lastLines }],
     lines: (facts, context) => {
       const task = answerOf(facts, 'task', 'getTask');

@@ -1,4 +1,4 @@
-/** Describe, records, why, drain and task: what they say of records, and what keys lead to. */
+/** Tests the content and key bindings of the describe, raw, why, drain and task pages. */
 
 import { describe, expect, test } from 'vitest';
 import { parse, stringify } from 'yaml';
@@ -20,7 +20,7 @@ const cell = (id: string): Subject => ({ kind: 'cell', id });
 const answer = (want: string, value: unknown) =>
   ({ kind: 'data', want, data: { kind: 'answer', value } }) as const;
 
-/** Fed with the fixed data, on a screen that holds all of it. */
+/** Loads the fixtures into a page, on a screen large enough to show everything. */
 function fed(page: Page) {
   const driver = drivePage(page, { now, size: { columns: 120, rows: 100 } });
   for (const want of page.wants)
@@ -30,7 +30,7 @@ function fed(page: Page) {
 }
 
 describe('describe', () => {
-  test('an LRP in words with units', () => {
+  test('describes an LRP with readable labels and units', () => {
     const { screen } = fed(describePage(lrp));
     expect(screen).toContain('36 of 40 ready');
     expect(screen).toMatch(/memory: +512M\n/);
@@ -38,7 +38,7 @@ describe('describe', () => {
     expect(screen).toMatch(/placement: +tags ssd, spread by rack, at most 4 per host/);
     expect(screen).not.toMatch(/memoryMb|isHere|\[object/);
   });
-  test('what is unlimited is said to be so, and a removal is seen', () => {
+  test('shows limits, privileged mode and a pending removal', () => {
     const { driver } = fed(describePage(lrp));
     const desired = { ...lrpView.desired, memoryMb: 0, cpuMilli: 1_500, privileged: true, removedAt: now };
     driver.send(answer('lrp', { ...lrpView, desired }));
@@ -55,7 +55,7 @@ describe('describe', () => {
       fed(describePage({ kind: 'instance', guid: 'payments-worker', index: 18 })),
       'exited with status 137 (out of memory)',
     ],
-  ])('a %s', (_kind, { screen }, text) => {
+  ])('describes the %s', (_kind, { screen }, text) => {
     expect(screen).toContain(text);
   });
   test('keys', () => {
@@ -69,7 +69,7 @@ describe('describe', () => {
 describe('records', () => {
   const linesOf = (page: Page): string =>
     page.lines({ now, cluster: 'c', size: { columns: 80, rows: 20 }, settings: {} as never }).join('\n');
-  test('are one document that reads back as what the API answered, in YAML and in JSON', () => {
+  test('the YAML and JSON output both parse back to the API response', () => {
     const first = fed(rawPage(lrp, yaml));
     expect(parse(linesOf(first.driver.page))).toEqual(JSON.parse(JSON.stringify(lrpView)));
     const [replace] = first.driver.send({ kind: 'action', action: 'raw' });
@@ -80,7 +80,7 @@ describe('records', () => {
 });
 
 describe('why', () => {
-  test('an instance is where it is: scores with the best first, its own cell told', () => {
+  test('shows placement scores and marks the current host', () => {
     const { screen } = fed(textPage(whyText({ kind: 'instance', guid: 'payments-worker', index: 0 })));
     expect(screen).toContain(
       '21 of 27 hosts eligible, ranked by spread across label values, then across zones, then lowest placement score:',
@@ -88,12 +88,12 @@ describe('why', () => {
     expect(screen).toMatch(/host-11 +1000\.412/);
     expect(screen).toMatch(/host-05 \(here\) +2000\.881/);
   });
-  test('what is said of one instance is not said twice', () => {
+  test('does not repeat the summary of a single instance', () => {
     const { screen } = fed(textPage(whyText({ kind: 'instance', guid: 'payments-worker', index: 36 })));
     expect(screen.match(/the closest match is host-03/g)).toHaveLength(1);
     expect(screen).toContain('24 of 27 hosts: memory');
   });
-  test('what cannot run on a cell: what is too large for it, and what stands against all', () => {
+  test('lists services too large for a host, and why the host is unschedulable', () => {
     const { driver } = fed(textPage(whyText(cell('host-05'))));
     const row = (key: string, memoryMb: number) => ({ key, values: { memoryMb } });
     const message = {
@@ -121,7 +121,7 @@ describe('why', () => {
     driver.send(answer('cell', cellViewOf('host-10')));
     expect(driver.screen()).toContain('Unschedulable: cordoned, requested 9m ago');
   });
-  test('a cell that promised more than it has', () => {
+  test('shows that a host is overcommitted', () => {
     const view = cellViewOf('host-05');
     const over: CellView = {
       ...view,
@@ -134,7 +134,7 @@ describe('why', () => {
 });
 
 describe('drain', () => {
-  test('what is stuck first, with its reason, and how far it is', () => {
+  test('shows progress and lists stuck instances first, with the reason', () => {
     const { screen } = fed(drainPage('host-08', stubPages));
     expect(screen).toContain('22 of 31 drained, about 4m to go');
     const places = ['crashed', 'waiting', 'not ready', 'starting', 'healthy', 'stopping', 'queued'].map(
@@ -149,7 +149,7 @@ describe('drain', () => {
     ['half', { instances: 18 }, 0.5],
     ['done', { done: true, left: { ordinary: 0, evacuating: 0, suspect: 0, tasks: 0 } }, 1],
     ['none from the start', { instances: 0, left: { ordinary: 0, evacuating: 0, suspect: 0, tasks: 0 } }, 1],
-  ])('progress of %s', (_what, change, part) => {
+  ])('computes progress: %s', (_what, change, part) => {
     const { instances: _instances, ...rest } = drainView;
     expect(progressOf({ ...rest, ...change } as typeof drainView).part).toBe(part);
   });
@@ -157,13 +157,13 @@ describe('drain', () => {
     [{ deadlineAt: undefined, force: false }, 'none: waits indefinitely'],
     [{ deadlineAt: now - 60_000, force: false }, 'passed 1m ago: stopping remaining workloads'],
     [{ deadlineAt: undefined, force: true }, 'none: everything stops immediately'],
-  ])('the deadline %j', (change, text) => {
+  ])('describes the deadline for %j', (change, text) => {
     const { driver } = fed(drainPage('host-08', stubPages));
     const spec = { ...drainView.spec, drain: { ...drainView.spec?.drain, ...change } };
     driver.send(answer('drain', { ...drainView, spec }));
     expect(driver.screen()).toContain(text);
   });
-  test('over, called off, and of a cell that is away', () => {
+  test('reports a finished drain, a host that is down and a cancelled drain', () => {
     const { driver, act } = fed(drainPage('host-08', stubPages));
     driver.send(answer('drain', { ...drainView, done: true, rows: [], present: false }));
     expect(driver.screen()).toContain('drained: you can power off the host');
@@ -174,8 +174,8 @@ describe('drain', () => {
   });
 });
 
-describe('a task', () => {
-  test('that has ended is deleted, with its state known', () => {
+describe('task page', () => {
+  test("shows a finished task's result and passes its state to the delete dialog", () => {
     const { act, screen } = fed(taskPage('nightly-003'));
     expect(screen).toMatch(/exit code: +2/);
     expect(screen).toMatch(/ran for: +36 min/);
@@ -183,7 +183,7 @@ describe('a task', () => {
       'deleteDialog [[{"subject":{"kind":"task","guid":"nightly-003"},"values":{"state":"FAILED","cell":"host-04"}}]]',
     ]);
   });
-  test('is told with the last lines of its output', () => {
+  test('shows the last lines of output', () => {
     const line = { at: 1, source: 'nightly-003', cell: 'host-05', stream: 'stderr' } as const;
     const driver = drivePage(taskPage('nightly-003'));
     const texts = ['one', '\u001b[31mno space left\u001b[0m'];

@@ -1,4 +1,4 @@
-/** The tree: what is unfolded is asked for, the cursor follows its node, and what keys lead to. */
+/** Tests the tree page: lazy loading, cursor tracking and key bindings. */
 import { describe, expect, test } from 'vitest';
 import { drivePage } from '../../../../test/kit/tui/page-driver.ts';
 import { leadsTo } from '../../../../test/kit/tui/stub-pages.ts';
@@ -36,8 +36,8 @@ function open(subject?: Subject) {
   return { driver, act, wants: () => driver.page.wants.map(({ id }) => id) };
 }
 
-describe('of everything', () => {
-  test('asks for instances only of what is unfolded, and forgets them when it folds', () => {
+describe('tree of all services', () => {
+  test('requests instances when a node is expanded and drops them when it is collapsed', () => {
     const { driver, act, wants } = open();
     driver.send(rows('rows', [lrp('api'), lrp('web')]));
     expect(wants()).toEqual(['rows']);
@@ -49,7 +49,7 @@ describe('of everything', () => {
     expect(wants()).toEqual(['rows']);
     expect(driver.screen()).not.toContain('web/1');
   });
-  test('unfolds no more than a few at a time', () => {
+  test('limits the number of expanded nodes', () => {
     const { driver, act, wants } = open();
     driver.send(
       rows(
@@ -60,14 +60,14 @@ describe('of everything', () => {
     for (let i = 0; i < 12; i += 1) act('right', 'down');
     expect(wants().length).toBe(unfoldedMax + 1);
   });
-  test('says how much of a large LRP is not shown', () => {
+  test('shows when the instance list of a large LRP is truncated', () => {
     const { driver, act } = open();
     driver.send(rows('rows', [lrp('web')]));
     act('right');
     driver.send(rows('lrp web', [instance('web/0')], 100_000));
     expect(driver.screen()).toContain('the first 1 of 100,000');
   });
-  test('an empty cluster, and one that does not answer', () => {
+  test('handles an empty cluster and an unreachable one', () => {
     const { driver, act } = open();
     expect(driver.screen()).toContain('loading tree');
     driver.send(rows('rows', []));
@@ -80,7 +80,7 @@ describe('of everything', () => {
     expect(driver.screen()).toMatch(/web .*2 of 2 running/);
     expect(driver.screen()).toContain('no server answers');
   });
-  test('a filter that makes no sense is told', () => {
+  test('reports an invalid filter', () => {
     const { driver } = open();
     driver.send({ kind: 'filter', text: '(' });
     const refused = { type: 'refused', seq: 1, message: 'missing closing )' } as const;
@@ -89,8 +89,8 @@ describe('of everything', () => {
   });
 });
 
-describe('of one thing', () => {
-  test('of a cell: its LRPs and their instances, branches fold', () => {
+describe('tree of one resource', () => {
+  test("shows a cell's LRPs and instances in collapsible branches", () => {
     const { driver, act } = open({ kind: 'cell', id: 'host-1' });
     driver.send(rows('rows', [instance('api/0'), instance('web/0'), instance('web/4', 'CRASHED')]));
     expect(driver.screen()).toMatch(/host-1 +2 of 3 running/);
@@ -107,7 +107,7 @@ describe('of one thing', () => {
     driver.send(rows('rows', [instance('web/0'), instance('web/1'), instance('web/2')]));
     expect(act('enter')).toEqual(['instance [{"kind":"instance","guid":"web","index":2}]']);
   });
-  test('of an instance: the cursor begins on it', () => {
+  test('starts with the cursor on the given instance', () => {
     const { driver, act } = open({ kind: 'instance', guid: 'web', index: 1 });
     driver.send(rows('rows', [instance('web/0'), instance('web/1')]));
     expect(act('why')).toEqual(['why [{"kind":"instance","guid":"web","index":1}]']);

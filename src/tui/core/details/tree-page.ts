@@ -70,7 +70,7 @@ const instanceRow = (row: ViewRow, parent: string): Row => {
   };
 };
 
-/** Counts the instances below it. Those of a cell stand below their LRPs. */
+/** Builds a branch with its instance count. A cell's instances are grouped by LRP. */
 function branch(subject: Subject, instances: readonly ViewRow[], parent?: string): Row[] {
   const name = subjectName(subject);
   const key = `${subject.kind} ${name}`;

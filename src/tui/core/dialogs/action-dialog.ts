@@ -1,7 +1,7 @@
 /**
- * The page for every change. It first shows what the change would do, and the `skep` command that does the same. For a
- * dangerous change, the operator must type a name. When the cluster changes meanwhile, the page plans again and says
- * so. An ActionSpec describes each kind of change.
+ * The confirmation page for every change, each described by an ActionSpec. It previews the change and shows the
+ * equivalent `skep` command. Dangerous changes require typing a name. If the cluster changes in the meantime, the page
+ * replans and notifies the operator.
  */
 
 import type { LrpView } from '../../../api/endpoints.ts';
@@ -38,18 +38,18 @@ import {
 } from './action-spec.ts';
 import { confirmKeys, dialogBase } from './box.ts';
 
-/** How many calls run at the same time. */
+/** Maximum number of concurrent calls. */
 const callsMax = 8;
 /**
- * If there are more LRPs than this, the page does not ask for their numbers again. The server still refuses a change of
- * an LRP whose number is not the one that was shown.
+ * Instance counts are not polled for more LRPs than this. The server still rejects a change if the count differs from
+ * the one shown.
  */
 const countedMax = 10;
 const countEveryMs = 2_000;
-/** No LRP has this name. */
+/** A feed ID that cannot collide with an LRP name. */
 const routesWant = 'all routes';
 const routesEveryMs = 10_000;
-/** If the cluster has changed, the next plan is made this long after the last one. */
+/** Minimum delay before replanning after the cluster changes. */
 const replanMs = 3_000;
 
 function enterHint(spec: ActionSpec, state: ActionState): string {
@@ -95,7 +95,7 @@ const wantsOf = ({ counted = [], needsRoutes, fields }: ActionSpec): readonly Wa
   ...(needsRoutes ? [poll(routesWant, 'listRoutes', { query: {} }, routesEveryMs)] : []),
 ];
 
-/** The routes only give a warning, so a failure changes nothing. */
+/** Routes are only needed for a warning, so errors are ignored. */
 const withRoutes = (state: ActionState, data: Data): ActionState =>
   data.kind === 'answer'
     ? { ...state, seen: { ...state.seen, routes: (data.value as RouteList).rows } }
@@ -132,14 +132,14 @@ function turnOf(spec: ActionSpec, before: ActionState, event: PageEvent, context
   }
 }
 
-/** Takes the number of instances of an LRP. It is also news that the LRP does not exist any more. */
+/** Records an LRP's instance count, and notifies the operator if the LRP was scaled or removed. */
 function counted(state: ActionState, guid: string, data: Data, { now }: PageContext): ActionState {
-  // Somebody has removed the LRP, or the command named one that never existed.
+  // The LRP was removed, or the command named one that never existed.
   if (data.kind === 'broken' && data.error.code === 'ResourceNotFound')
     return { ...state, gone: `service "${guid}" no longer exists` };
   if (data.kind !== 'answer') return state;
   const { counts, rollouts } = state.seen;
-  // The client does not check answers. routes.ts says what `getLrp` returns.
+  // The client does not validate responses. routes.ts defines what `getLrp` returns.
   const { desired, rollout } = data.value as LrpView;
   const count = wantedInstances(desired);
   const was = counts[guid];
@@ -152,7 +152,7 @@ function counted(state: ActionState, guid: string, data: Data, { now }: PageCont
   return { ...state, seen, news: { text: `someone scaled ${guid} from ${was} to ${count}`, at: now } };
 }
 
-/** Asks for a plan for the current fields, unless this plan is there or on its way. */
+/** Requests a plan for the current field values, unless it is already loaded or in flight. */
 function planned(spec: ActionSpec, state: ActionState, context: PageContext): Turn {
   const known: Turn = { page: pageOf(spec, state) };
   if (spec.plan === undefined || state.asking || state.work !== undefined || wrongField(spec, state) >= 0)
@@ -161,11 +161,11 @@ function planned(spec: ActionSpec, state: ActionState, context: PageContext): Tu
   // Some fields, such as a reason, do not change the plan.
   const wanted = ask === undefined ? 'none' : JSON.stringify(ask.input);
   const isSame = wanted === state.askedFor;
-  // A plan for another text must not stay.
+  // Discard a plan that was made for different input.
   if (spec.isPlannedLate === true && state.focus < spec.fields.length)
     return isSame ? known : { page: pageOf(spec, withoutPlan(state, '')) };
   if (isSame && (ask === undefined || !isOld(state, context))) return known;
-  // If only the cluster has changed, the old plan stays until the new one comes.
+  // If only the cluster changed, keep the old plan until the new one arrives.
   const next = isSame ? state : withoutPlan(state, wanted);
   if (ask === undefined) return { page: pageOf(spec, next) };
   const revision = context.status?.revision ?? 0;
@@ -180,7 +180,7 @@ const withoutPlan = (state: ActionState, askedFor: string): ActionState => ({
   seen: { ...state.seen, plan: undefined },
 });
 
-/** The cluster has changed since the last plan, or the last request gave no plan. */
+/** True if it is time to replan, because the cluster changed or the last request returned no plan. */
 const isOld = ({ planned: last, planProblem }: ActionState, { now, status }: PageContext): boolean =>
   now - last.at >= replanMs && (planProblem !== '' || (status?.revision ?? 0) !== last.revision);
 
@@ -207,23 +207,20 @@ function answered(
   return planned(spec, { ...next, focus, ...(isNews ? { news } : {}) }, context);
 }
 
-/** An operator who is past the fields gets to the new one, so that no Enter agrees to it unseen. */
+/** Adds the new field, and focuses it if the focus was past the fields, so Enter cannot confirm it unseen. */
 function withLastField({ fields }: ActionSpec, state: ActionState): ActionState {
   const { id = '', initial = '' } = fields.at(-1) ?? {};
   const editors = { ...state.editors, [id]: lineEditor(initial) };
   return { ...state, editors, fresh: [...state.fresh, id], focus: Math.min(state.focus, fields.length - 1) };
 }
 
-/** A plan may ask for a name that nobody had to type before. Then the cursor goes there, and not to Cancel. */
+/** A new plan may require typing a name to confirm. If so, focus that input instead of Cancel. */
 const focusAfter = (spec: ActionSpec, before: ActionState, after: ActionState): number => {
   const isAsked = wantedName(spec, before) === undefined && wantedName(spec, after) !== undefined;
   return isAsked && before.focus > spec.fields.length ? spec.fields.length : before.focus;
 };
 
-/**
- * Two plans are equal for an operator when these values are equal. It does not matter which of two equal cells an
- * instance gets.
- */
+/** A key for comparing plans. It ignores which of two equivalent cells an instance is placed on. */
 const outcomeOf = ({ moves, stops, unplaced }: NonNullable<Seen['plan']>): string =>
   JSON.stringify([moves.length, stops.length, unplaced.map(({ guid, index }) => [guid, index])]);
 
@@ -243,7 +240,7 @@ function worked(
 ): Turn {
   const { work } = state;
   if (work === undefined) return { page: pageOf(spec, state) };
-  // The number of instances was not the one on the screen, so the server changed nothing. The page plans again.
+  // The displayed state was stale, so the server changed nothing. Plan again.
   if (event.kind === 'failed' && isOutdated(event.error) && work.calls.length === 1) {
     const news = { text: event.error.message, at: context.now };
     return planned(spec, { ...state, work: undefined, askedFor: '', news }, context);
@@ -259,17 +256,18 @@ function worked(
   };
   if (event.kind === 'answer' && now.ended === now.calls.length && failures.length === 0)
     return finished(spec, state, event.value);
-  // Every call has failed, so the operator can correct the form. After a success, a second try would repeat that call.
+  // If every call failed, let the operator correct the form. After a partial success, a retry would repeat the
+  // successful calls.
   if (failures.length === now.calls.length && spec.fields.length > 0)
     return planned(spec, { ...state, work: undefined, refusals: failures, focus: 0, scroll: 0 }, context);
   const page = pageOf(spec, { ...state, work: now });
   return next === undefined ? { page } : { page, effects: [next] };
 }
 
-/** Somebody has changed the LRP since the plan was made. */
+/** True if the LRP has changed since the plan was made. */
 const isOutdated = ({ field }: ErrorBody): boolean => field === 'ifInstances' || field === 'ifDefinition';
 
-/** `web: no server took the change`. The name says which of several calls failed. */
+/** Formats an error. With several calls, a prefix such as `web:` identifies the one that failed. */
 function failureText({ calls }: Work, id: string, { message, hint }: ErrorBody): string {
   const said = hint === undefined ? message : `${message} (${hint})`;
   const name = calls.length > 1 ? nameOf(calls.find((each) => each.id === id)) : '';

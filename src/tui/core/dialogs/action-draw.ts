@@ -1,4 +1,4 @@
-/** Draws a plan as a page: the question, the parts of the plan, the command that does the same, and the buttons. */
+/** Draws a plan page: the prompt, the plan sections, the equivalent command and the buttons. */
 
 import { plural } from '../../../base/core/text.ts';
 import type { DrawContext } from '../page.ts';
@@ -18,7 +18,7 @@ import {
 import { drawButtonsAt } from './box.ts';
 
 const inputColumns = 40;
-/** A text that is only changed a little must be seen whole. */
+/** Fields that are edited in place are wider, so the whole value is visible. */
 const keptColumns = 100;
 
 export function drawAction(spec: ActionSpec, state: ActionState, canvas: Canvas, context: DrawContext): void {
@@ -75,7 +75,7 @@ function drawInput(
   y: number,
   { theme }: DrawContext,
 ): void {
-  // Even after a long name, there is room to type.
+  // Leave space for the input even if the label is long.
   const room = Math.min(width, Math.floor((canvas.columns - textColumn) / 2));
   const shown = clip(label, room - 1, theme.glyphs.more);
   canvas.text(textColumn, y, shown, theme.attr(isFocused ? 'strong' : 'text'));

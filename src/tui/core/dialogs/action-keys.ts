@@ -1,4 +1,4 @@
-/** The keys on the page of a plan: typing, moving the focus, scrolling, and pressing a button. */
+/** Key handling for the plan page: typing, focus, scrolling and buttons. */
 
 import { warn } from '../keys.ts';
 import type { Effect, PageContext, PageEvent } from '../page.ts';
@@ -16,14 +16,14 @@ import {
 
 export interface KeyTurn {
   readonly state: ActionState;
-  /** The button was pressed and may do its work. */
+  /** The confirm button was pressed and the action can run. */
   readonly go?: boolean;
   readonly effects?: readonly Effect[];
 }
 
 type Input = Extract<PageEvent, { kind: 'key' | 'paste' | 'action' | 'mouse' }>;
 
-/** A plan that came less than this ago is not read yet. */
+/** A plan change more recent than this is considered unread. */
 const readMs = 1_000;
 
 export function keyInAction(
@@ -99,10 +99,10 @@ function entered(spec: ActionSpec, state: ActionState): KeyTurn {
     const next = state.focus + 1;
     return { state: { ...state, focus: next === cancel ? last : next, hasMoved: true } };
   }
-  // Somebody who has typed the name has confirmed. The button needs no second Enter.
+  // Typing the name is the confirmation, so no second Enter is needed on the button.
   const problem = state.news?.text ?? obstacle(spec, state);
   if (problem !== '') {
-    // The next keys must correct the field, and not get lost on the button.
+    // Focus the invalid field, so the next keystrokes go there instead of to the button.
     const wrong = wrongField(spec, state);
     return { state: wrong < 0 ? state : { ...state, focus: wrong, scroll: 0 }, effects: warn(problem) };
   }
@@ -125,8 +125,8 @@ function leave({ back }: ActionSpec, state: ActionState): KeyTurn {
 type Edit = (editor: ActionState['typed']) => ActionState['typed'] | undefined;
 
 /**
- * @param text the text to add; '' for a key that only moves or deletes. After such a key, typing does not replace the
- * initial text any more
+ * @param text the text to insert, or '' for a key that only moves or deletes. After such a key, typing no longer
+ * replaces the initial value
  */
 function typed(spec: ActionSpec, state: ActionState, text: string, edit: Edit): ActionState {
   if (state.work !== undefined) return state;
@@ -144,6 +144,6 @@ function typed(spec: ActionSpec, state: ActionState, text: string, edit: Edit): 
   return { ...state, fresh, editors: { ...state.editors, [id]: next } };
 }
 
-/** The place of the first field whose text is wrong; -1 when all are right. */
+/** Returns the index of the first invalid field, or -1 if all are valid. */
 export const wrongField = (spec: ActionSpec, state: ActionState): number =>
   spec.fields.findIndex(({ id, problem }) => problem(valuesOf(state)[id] ?? '', state.seen) !== undefined);

@@ -1,7 +1,4 @@
-/**
- * Where the parts of a plan stand on its page. When there is little room, blank lines are left out first. Then the
- * parts scroll.
- */
+/** Lays out the plan page. When space is tight, blank lines are dropped first, and then the sections scroll. */
 import type { Size } from '../screen/key.ts';
 import { wrap } from '../screen/text.ts';
 import type { Role } from '../screen/theme.ts';
@@ -15,31 +12,31 @@ import {
 } from './action-spec.ts';
 import { type Line, partNames } from './plan-lines.ts';
 
-/** The column where text begins, behind the names of the parts. */
+/** The column where text starts, after the section labels. */
 export const textColumn = 12;
 const textMax = 110;
 const commandRowsMax = 3;
 const noteFromRows = 14;
 
 export interface PlanRow {
-  /** The name of the part. Only its first row has one. */
+  /** The section label. Only set on a section's first row. */
   readonly label: string;
   readonly text: string;
   readonly role: Role;
-  /** Index of the field that the operator types here. Absent: the row is text. */
+  /** Index of the input field on this row. Unset for text rows. */
   readonly field?: number;
 }
 
 export interface PlanLayout {
   readonly rows: readonly PlanRow[];
-  /** `room` rows are visible at once. They begin at the row `top` of the page. */
+  /** Number of visible rows, starting at page row `top`. */
   readonly room: number;
   readonly top: number;
   readonly scroll: number;
   readonly command: readonly string[];
-  /** There is room for blank lines. */
+  /** Whether there is space for blank lines. */
   readonly isAiry: boolean;
-  /** Messages have a line of their own below the buttons. Otherwise, they stand beside the buttons. */
+  /** Whether messages get their own line below the buttons instead of appearing beside them. */
   readonly hasNote: boolean;
 }
 
@@ -82,7 +79,7 @@ function partRows(spec: ActionSpec, state: ActionState, width: number): readonly
 const rowsOf = ({ text, role }: Line, width: number): readonly PlanRow[] =>
   wrap(text, width).map((line) => ({ label: '', text: line, role }));
 
-/** Says that the plan is being made, why there is none, or how far the calls are. */
+/** Status rows: planning in progress, a planning error, or the progress of the calls. */
 function stateRows(spec: ActionSpec, state: ActionState, width: number): readonly PlanRow[] {
   const lines = [...workLines(state)];
   if (spec.plan !== undefined && state.work === undefined && state.seen.plan === undefined) {

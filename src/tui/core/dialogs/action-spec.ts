@@ -1,4 +1,4 @@
-/** Describes one kind of change, and holds the state of the page that plans it. */
+/** Defines the spec for a kind of change, and the state of its plan page. */
 import type { RouteView } from '../../../api/routes/edge-routes.ts';
 import { lostLoginTexts } from '../../../api/routes/route-text.ts';
 import type { Plan } from '../../../api/status/plan-shapes.ts';
@@ -13,11 +13,11 @@ export interface Field {
   readonly id: string;
   readonly label: string;
   readonly initial: string;
-  /** Typing continues behind the initial text. Absent: the first typed character replaces it. */
+  /** Typing appends to the initial value. By default, the first keystroke replaces it. */
   readonly isKept?: true;
-  /** A better initial text, from the answer to `want`. It counts only while the field is empty and untouched. */
+  /** A suggested value from the response to `want`. Only applied while the field is empty and untouched. */
   readonly offer?: { readonly want: Want; text(answer: unknown): string } | undefined;
-  /** Why the text is wrong; undefined when it is right. */
+  /** Returns a validation error, or undefined if the text is valid. */
   problem(text: string, seen: Seen): string | undefined;
 }
 
@@ -28,7 +28,7 @@ export const reasonField: Field = {
   problem: (text) => (text.length > 1_024 ? 'at most 1,024 characters' : undefined),
 };
 
-/** The texts of the fields, by id. */
+/** Field values by ID. */
 export type Values = Readonly<Record<string, string>>;
 
 /** What the page knows about the cluster now. */
@@ -36,81 +36,81 @@ export interface Seen {
   /** Undefined while the plan is being made, and for changes without a plan. */
   readonly plan?: Plan | undefined;
   readonly status?: Status | undefined;
-  /** How many instances each LRP of `counted` should have. */
+  /** The desired instance count of each LRP in `counted`. */
   readonly counts: Readonly<Record<string, number>>;
-  /** The restart or update of each LRP of `counted`. Absent: there is none. */
+  /** The current restart or update, if any, of each LRP in `counted`. */
   readonly rollouts?: Readonly<Record<string, RolloutView | undefined>>;
   /** Only with `needsRoutes`. */
   readonly routes?: readonly RouteView[];
 }
 
-/** A request that the cluster or this machine may refuse. */
+/** A request that can fail, either on the cluster or locally. */
 export type Request = CallEffect | Extract<Effect, { do: 'console' | 'forward' }>;
 
 export interface ActionSpec {
   /** `Scale web`. The page asks "Scale web on prod?". */
   readonly title: string;
-  /** The text of the button. */
+  /** The confirm button's label. */
   readonly verb: string;
-  /** The text of the button when the plan leaves some instances without a cell. Absent: `verb`. */
+  /** The button label when the plan leaves instances unschedulable. Defaults to `verb`. */
   readonly verbAnyway?: string | undefined;
   readonly danger: boolean;
   readonly fields: readonly Field[];
-  /** The operator must type this text before the button works. Absent when a mistake costs little. */
+  /** The text the operator must type to confirm. Omit for low-risk changes. */
   typed?(seen: Seen): string | undefined;
-  /** LRPs whose number of instances is shown. The page asks for it again and again. */
+  /** LRPs whose instance counts the page polls and displays. */
   readonly counted?: readonly string[];
-  /** The change may stop a login service, so the page asks for the routes. */
+  /** Loads the routes, because the change may stop a login service. */
   readonly needsRoutes?: true;
-  /** The parts of the plan that are text. The page itself adds the command and the buttons. */
+  /** The plan's text sections. The page adds the command and buttons. */
   parts(values: Values, seen: Seen): PlanParts;
   /** Asks the server for a plan. Absent when the change needs none. */
   plan?(values: Values, seen: Seen): CallEffect | undefined;
-  /** The plan takes seconds, so it is made when the operator has left the fields. */
+  /** Planning takes seconds, so defer it until the focus leaves the fields. */
   readonly isPlannedLate?: true;
-  /** Why the button does not work yet; '' when it works. Absent: it works when the fields are right. */
+  /** Returns why the button is disabled, or '' if it is enabled. By default, valid fields are enough. */
   ready?(values: Values, seen: Seen): string;
   /** The calls that make the change, once the operator has confirmed. The page gives them their ids. */
   act(values: Values, seen: Seen): readonly Request[];
   command(values: Values, seen: Seen): string;
   /** The message when all calls have succeeded. */
   done(values: Values): string;
-  /** What follows then. `answer` is that of the last call. */
+  /** Effects to run on success. `answer` is the response to the last call. */
   after?(values: Values, seen: Seen, answer?: unknown): readonly Effect[];
-  /** The change that it becomes, because the plan needs one more field at the end. Undefined: it stays. */
+  /** Returns a replacement spec if the plan requires an extra field at the end, or undefined to keep this one. */
   becomes?(plan: Plan): ActionSpec | undefined;
-  /** Where the operator returns who does not want the change after all. Absent: to the page below. */
+  /** The page to return to on cancel. Defaults to the underlying page. */
   back?(): Page;
 }
 
 export interface ActionState {
   readonly editors: Readonly<Record<string, LineEditor>>;
-  /** Ids of the fields in which nobody has typed. The first typed character replaces their initial text. */
+  /** IDs of untouched fields, where the first keystroke replaces the initial value. */
   readonly fresh: readonly string[];
   readonly typed: LineEditor;
   /** Index of the element with the focus: first the fields, then the typed name, then Cancel, then the button. */
   readonly focus: number;
-  /** Until the focus is moved, no button has it. */
+  /** No button is focused until the focus has been moved. */
   readonly hasMoved?: boolean;
   readonly seen: Seen;
   /** The input of the last request for a plan; '' before the first. */
   readonly askedFor: string;
   readonly asking: boolean;
-  /** When the last plan came, and which revision of the cluster was known when it was asked for. */
+  /** When the last plan arrived, and the cluster revision at the time it was requested. */
   readonly planned: { readonly at: Millis; readonly revision: number };
   readonly planProblem: string;
   /** What has changed in the plan, and when. */
   readonly news?: { readonly text: string; readonly at: Millis } | undefined;
-  /** Why the change has become impossible, for example because somebody has removed the LRP. */
+  /** Why the change is no longer possible, for example because the LRP was removed. */
   readonly gone: string;
-  /** How many lines of the plan are scrolled out at the top. */
+  /** The plan's scroll offset, in lines. */
   readonly scroll: number;
   readonly work?: Work | undefined;
-  /** Why the last try failed. The fields keep their texts for the next one. */
+  /** Errors from the last attempt. The fields keep their values for a retry. */
   readonly refusals?: readonly string[] | undefined;
 }
 
-/** What happens after the operator has pressed the button. */
+/** Progress of the calls after the operator confirms. */
 export interface Work {
   readonly calls: readonly Request[];
   readonly started: number;
@@ -118,7 +118,7 @@ export interface Work {
   readonly failures: readonly string[];
 }
 
-/** Warns of the routes that close when these LRPs have no instance. */
+/** Warns about routes that become inaccessible when these LRPs have no instances. */
 export const lostLoginLines = ({ routes = [] }: Seen, guids: readonly string[]): Line[] =>
   lostLoginTexts(routes, guids).map((text) => ({ text, role: 'warn' }));
 
@@ -129,7 +129,7 @@ export function valuesOf({ editors }: ActionState): Values {
 /** The name that the operator must type; undefined when none is needed. */
 export const wantedName = (spec: ActionSpec, { seen }: ActionState): string | undefined => spec.typed?.(seen);
 
-/** The index of Cancel and of the button, which comes last. */
+/** Returns the focus indexes of Cancel and of the confirm button, which comes last. */
 export function stopsOf(
   spec: ActionSpec,
   state: ActionState,
@@ -138,7 +138,7 @@ export function stopsOf(
   return { cancel, last: cancel + 1 };
 }
 
-/** Why the button does not work yet; '' when it works. */
+/** Returns why the confirm button is disabled, or '' if it is enabled. */
 export function obstacle(spec: ActionSpec, state: ActionState): string {
   if (state.gone !== '') return state.gone;
   const values = valuesOf(state);

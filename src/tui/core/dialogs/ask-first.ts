@@ -1,4 +1,4 @@
-/** A question that needs an answer of the cluster: it asks the cluster first, then becomes the dialog about the answer. */
+/** A dialog that queries the cluster first, then replaces itself with one built from the response. */
 
 import type { RouteInput, RouteName, RouteOutput } from '../../../api/endpoints.ts';
 import type { ErrorBody } from '../../../base/core/errors.ts';
@@ -39,7 +39,7 @@ export function notePage(
   };
 }
 
-/** A reason is often longer than the last line of the screen. */
+/** Shows an error in a dialog, because errors are often too long for the bottom line. */
 export function refusalPage(title: string, text: string): Page {
   const page = notePage(title, [{ text, role: 'bad' }], (event) => {
     const isRead = isEscape(event) || (event.kind === 'key' && event.key.name === 'enter');
@@ -53,13 +53,13 @@ export interface Asking<N extends RouteName> {
   readonly route: N;
   readonly input: RouteInput<N>;
   answered(value: RouteOutput<N>, context: PageContext): Turn;
-  /** Absent: the dialog shows the reason. */
+  /** Handles an error. By default, the dialog displays it. */
   failed?(error: ErrorBody): Turn;
-  /** Where Escape leads. Absent: to the page below. */
+  /** The page Escape returns to. Defaults to the underlying page. */
   back?(): Page;
 }
 
-/** For the effect `dialog`: it asks when it is shown. */
+/** A page for the `dialog` effect. It sends its request once it is shown. */
 export const askFirst = <N extends RouteName>(asking: Asking<N>): Page =>
   notePage(asking.title, waiting, () => askNow(asking));
 
@@ -73,13 +73,13 @@ export function askNow<N extends RouteName>({
   failed,
   back,
 }: Asking<N>): Turn {
-  // The late answer to an earlier text must not pass for this one.
+  // Use the input as the ID, so a late response to earlier input is ignored.
   const id = JSON.stringify(input);
   const page = notePage(title, waiting, (event, context) => {
     if (isEscape(event)) return back ? { page: back() } : { page, effects: [{ do: 'close' }] };
     if (event.kind === 'failed' && event.id === id)
       return failed?.(event.error) ?? { page: refusalPage(title, problemText(event.error)) };
-    // The client does not check answers. routes.ts says what each route returns.
+    // The client does not validate responses. routes.ts defines what each route returns.
     if (event.kind === 'answer' && event.id === id) return answered(event.value as RouteOutput<N>, context);
     return { page };
   });

@@ -1,4 +1,4 @@
-/** Draws the frame and the buttons of a small question, and names the subjects of a change. */
+/** Draws the frame and buttons of a small dialog, and formats the targets of a change. */
 
 import { someOf } from '../../../base/core/text.ts';
 import type { ProcessGuid } from '../../../model/ids.ts';
@@ -8,19 +8,19 @@ import type { Theme } from '../screen/theme.ts';
 import { type Subject, subjectName, type Target } from '../subject.ts';
 import type { Line } from './plan-lines.ts';
 
-/** More subjects than this are counted, not named. */
+/** Maximum number of targets to list by name. The rest are shown as a count. */
 const namedMax = 12;
 
 export const namesOf = (targets: readonly Target[]): readonly string[] =>
   targets.map(({ subject }) => subjectName(subject));
 
-/** `web`, or `5 LRPs`. */
+/** `web`, or `5 services`. */
 export function titleOf(targets: readonly Target[], many: string): string {
   const [first] = namesOf(targets);
   return targets.length === 1 && first !== undefined ? first : `${targets.length} ${many}`;
 }
 
-/** The text that the operator types to confirm: the name of the one subject, or how many there are. */
+/** The text to type to confirm: the target's name, or the count if there are several. */
 export const typedFor = (targets: readonly Target[]): string =>
   namesOf(targets).length === 1 ? (namesOf(targets)[0] ?? '') : String(targets.length);
 
@@ -30,9 +30,7 @@ export function targetLines(targets: readonly Target[]): readonly Line[] {
   return [{ text: someOf(namesOf(targets), namedMax), role: 'strong' }];
 }
 
-/**
- * A number from the row of the target, as it was when the target was chosen. Undefined when a command named the target.
- */
+/** Returns a number from the target's row at the time it was selected. Undefined if the target came from a command. */
 export function countOf({ values }: Target, column: string): number | undefined {
   const value = values[column];
   return typeof value === 'number' ? value : undefined;
@@ -47,7 +45,7 @@ export const dialogBase = (title: string) =>
 
 const maxColumns = 84;
 
-/** Draws the frame, clears its inside, and returns this area. One column at each side stays empty. */
+/** Draws the frame, then clears and returns the inner area, with one column of padding on each side. */
 export function drawBox(
   canvas: Canvas,
   theme: Theme,
@@ -58,7 +56,7 @@ export function drawBox(
   const x = Math.floor((canvas.columns - columns) / 2);
   const y = Math.max(0, Math.floor((canvas.rows - height) / 2));
   const area = { x, y, columns, rows: height };
-  // Also clears one column outside of the frame, so that no half word stands beside it.
+  // Also clear one column outside the frame, so partial words do not touch it.
   canvas.fill({ ...area, x: x - 1, columns: columns + 2 }, ' ', theme.attr('text'));
   drawFrame(canvas, area, theme, danger);
   canvas.text(
@@ -102,7 +100,7 @@ export function drawButtons(
   return from;
 }
 
-/** Draws buttons from this column on. Brackets also show which one has the focus. Returns the column behind them. */
+/** Draws buttons starting at `from` and returns the column after them. The focused button is also bracketed. */
 export function drawButtonsAt(
   canvas: Canvas,
   from: number,

@@ -1,4 +1,4 @@
-/** A question with two buttons, for what the UI does itself. A change of the cluster gets an `actionDialog`. */
+/** A two-button dialog for local UI actions. Cluster changes use `actionDialog`. */
 import type { Page, Turn } from '../page.ts';
 import { wrap } from '../screen/text.ts';
 import { isEscape, notePage } from './ask-first.ts';

@@ -1,4 +1,4 @@
-/** The plans that cordon cells, and those that end a cordon or a drain. */
+/** Dialogs for cordoning, uncordoning and undraining cells. */
 
 import { shellWord } from '../../../base/core/text.ts';
 import type { CellId } from '../../../model/ids.ts';
@@ -32,7 +32,7 @@ export function cordonDialog(targets: readonly Target[]): Page {
   });
 }
 
-/** How much runs on the cells, taken from their rows. */
+/** Describes the workloads on the cells, using the instance counts in their rows. */
 function runningText(targets: readonly Target[]): string {
   const counts = targets.map((target) => countOf(target, 'instances'));
   if (counts.includes(undefined)) return 'existing workloads';

@@ -1,4 +1,4 @@
-/** The plans that remove LRPs, replace instances, and cancel or delete tasks. */
+/** Dialogs for removing LRPs, replacing instances, and cancelling or deleting tasks. */
 import type { TaskGuid } from '../../../model/ids.ts';
 import { type CallEffect, call, type Page } from '../page.ts';
 import type { Target } from '../subject.ts';
@@ -17,7 +17,7 @@ export function deleteDialog(targets: readonly Target[]): Page {
 function lrpSpec(targets: readonly Target[]): ActionSpec {
   const title = titleOf(targets, 'services');
   const [single] = targets;
-  // An LRP whose instances nobody has counted yet counts as two, so that the operator must type its name.
+  // Treat an unknown instance count as two, so the operator has to type the name.
   const totalOf = (seen: Seen): number =>
     targets.reduce((sum, target) => sum + (instancesOf(target, seen) ?? 2), 0);
   const plan = (): CallEffect | undefined =>

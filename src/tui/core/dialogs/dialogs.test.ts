@@ -1,4 +1,4 @@
-/** What dialogs show before they change anything, what they ask for, and what keeps a slip of the finger harmless. */
+/** Tests what dialogs preview, which requests they send, and how they guard against accidental changes. */
 import { describe, expect, test } from 'vitest';
 import { buildDesired } from '../../../../test/kit/builders.ts';
 import { drivePage } from '../../../../test/kit/tui/page-driver.ts';
@@ -49,11 +49,11 @@ describe('scale', () => {
     ['+2', undefined, undefined],
     ['seven', 3, undefined],
     ['1e3', 3, undefined],
-  ])('%s of %s is %s', (text, now, wanted) => {
+  ])('%s applied to %s gives %s', (text, now, wanted) => {
     expect(amountOf(text, now)).toBe(wanted);
   });
 
-  test('begins with what there is, plans what is typed, and shows what would not fit before anything is done', () => {
+  test('plans the typed count and shows unschedulable instances before changing anything', () => {
     const driver = drivePage(scaleDialog([lrp('web', 3)]));
     driver.send(shown);
     expect(driver.effects).toEqual([]);
@@ -89,7 +89,7 @@ describe('scale', () => {
     expect(bodies).toMatchObject([{ body: { instances } }]);
   });
 
-  test('asks for one plan at a time, and for the newest number when that has come', () => {
+  test('requests one plan at a time, then replans for the latest count', () => {
     const driver = drivePage(scaleDialog([lrp('web', 3)]));
     driver.press('ctrl-u');
     driver.type('500');
@@ -98,7 +98,7 @@ describe('scale', () => {
     expect(calls(driver.effects).at(-1)).toMatchObject({ input: { body: { instances: 500 } } });
   });
 
-  test('Enter goes from the number to the button, and only the button changes something', () => {
+  test('Enter moves from the field to the button, and only the button applies the change', () => {
     const driver = drivePage(scaleDialog([lrp('web', 3)], '+2'));
     expect(driver.press('enter').filter((effect) => effect.do === 'call' && effect.changes)).toEqual([]);
     expect(driver.press('enter')).toMatchObject([
@@ -110,7 +110,7 @@ describe('scale', () => {
     ]);
   });
 
-  test('all that are marked, each from its own number', () => {
+  test('scales each marked service relative to its own count', () => {
     const driver = drivePage(scaleDialog([lrp('web', 3), lrp('api', 10)], 'x2'));
     driver.press('enter');
     expect(driver.press('enter')).toMatchObject([
@@ -128,7 +128,7 @@ describe('scale', () => {
     expect(driver.press('enter')).toMatchObject([{ do: 'close' }]);
   });
 
-  test('a refused form keeps its text, shows the reason, and can be sent again', () => {
+  test('a rejected form keeps its input, shows the error and can be resubmitted', () => {
     const driver = drivePage(scaleDialog([lrp('web', 3)]));
     driver.type('9');
     driver.press('enter', 'enter');
@@ -139,7 +139,7 @@ describe('scale', () => {
     expect(driver.screen()).not.toContain('over the limit');
   });
 
-  test('a number that makes no sense is said and changes nothing', () => {
+  test('reports an invalid count and changes nothing', () => {
     const driver = drivePage(scaleDialog([lrp('web', 3)], 'many'));
     driver.press('enter');
     expect(driver.press('enter')).toEqual([
@@ -147,7 +147,7 @@ describe('scale', () => {
     ]);
   });
 
-  test('a paste of commands is text in the field, not keys', () => {
+  test('does not interpret pasted control characters as key presses', () => {
     const driver = drivePage(scaleDialog([lrp('web', 3)]));
     driver.send({ kind: 'paste', text: '\r\n\u001b[B\r\r' });
     expect(calls(driver.effects).filter((effect) => effect.changes)).toEqual([]);
@@ -158,7 +158,7 @@ describe('scale', () => {
   });
 });
 
-describe('a plan that was made for another cluster', () => {
+describe('stale plans', () => {
   const status = (revision: number) => ({ ...clusterStatus, revision });
   const count = (instances: number) => ({
     kind: 'data' as const,
@@ -166,7 +166,7 @@ describe('a plan that was made for another cluster', () => {
     data: { kind: 'answer' as const, value: { desired: buildDesired({ guid: 'web', instances }) } },
   });
 
-  test('somebody else scaled it: the new number is shown, planned from and compared by the server', () => {
+  test('after a concurrent scale, shows the new count, replans and sends it as a precondition', () => {
     const driver = drivePage(scaleDialog([lrp('web', 5)]));
     expect(driver.page.wants[0]).toMatchObject({ route: 'getLrp', input: { params: { guid: 'web' } } });
     driver.send(count(5));
@@ -186,7 +186,7 @@ describe('a plan that was made for another cluster', () => {
     ]);
   });
 
-  test('is made again when the cluster has changed; that is news only if it is another one', () => {
+  test('replans when the cluster changes, and notifies only if the plan differs', () => {
     const driver = drivePage(drainDialog([cell('host-4')]), { status: status(1) });
     driver.send(shown);
     driver.send({ kind: 'answer', id: 'plan', value: { ...plan, unplaced: [] } });
@@ -202,7 +202,7 @@ describe('a plan that was made for another cluster', () => {
     expect(driver.screen()).toContain('the cluster changed, so the plan was updated');
   });
 
-  test('is refused by the server, which changes nothing, and made again', () => {
+  test('replans after the server reports a conflict', () => {
     const driver = drivePage(scaleDialog([lrp('web', 5)], '6'));
     driver.send(shown);
     driver.send({ kind: 'answer', id: 'plan', value: plan });
@@ -214,7 +214,7 @@ describe('a plan that was made for another cluster', () => {
     expect(driver.screen()).toContain('web is now scaled to 3 instances');
   });
 
-  test('of an LRP that somebody has removed is no plan', () => {
+  test('blocks the change if the LRP was removed', () => {
     const driver = drivePage(scaleDialog([lrp('web', 5)], '6'));
     const error = { code: 'ResourceNotFound', message: 'service "web" not found' } as const;
     driver.send({ kind: 'data', want: 'web', data: { kind: 'broken', error } });
@@ -223,8 +223,8 @@ describe('a plan that was made for another cluster', () => {
   });
 });
 
-describe('what cannot be undone', () => {
-  test('to remove an LRP of several instances its name is typed, which is confirmation enough', () => {
+describe('destructive actions', () => {
+  test('confirms removing a multi-instance LRP by typing its name', () => {
     const driver = drivePage(deleteDialog([lrp('web', 3)]));
     expect(driver.press('enter')).toMatchObject([{ do: 'flash', text: 'type web to confirm' }]);
     driver.type('web');
@@ -244,7 +244,7 @@ describe('what cannot be undone', () => {
     ]);
   });
 
-  test('a running task is cancelled, one that has ended is deleted', () => {
+  test('cancels a running task and deletes a finished one', () => {
     const task = (state: string): Target => ({ subject: { kind: 'task', guid: 'job' }, values: { state } });
     const running = drivePage(deleteDialog([task('RUNNING')]));
     running.press('right');
@@ -254,7 +254,7 @@ describe('what cannot be undone', () => {
     expect(ended.press('enter')).toMatchObject([{ route: 'deleteTask' }]);
   });
 
-  test('several LRPs are stopped after their number was typed', () => {
+  test('confirms stopping several LRPs by typing their count', () => {
     const driver = drivePage(stopDialog([lrp('web', 3), lrp('api', 1)]));
     driver.type('2');
     expect(driver.press('enter')).toMatchObject([
@@ -273,11 +273,11 @@ describe('cells', () => {
     ['soon', undefined],
     ['31d', undefined],
     ['', undefined],
-  ])('the deadline %s', (text, ms) => {
+  ])('parses the deadline %s', (text, ms) => {
     expect(deadlineOf(text)).toBe(ms);
   });
 
-  test('a drain shows beforehand what would not fit, and then begins with what was typed', () => {
+  test('previews unschedulable instances, then drains with the entered options', () => {
     const driver = drivePage(drainDialog([cell('host-4')]));
     driver.send(shown);
     expect(calls(driver.effects)).toMatchObject([{ input: { body: { kind: 'drain', cells: ['host-4'] } } }]);
@@ -299,7 +299,7 @@ describe('cells', () => {
     ]);
   });
 
-  test('what fits is drained without "anyway", and a reason does not ask for the plan again', () => {
+  test('omits "anyway" if everything fits, and does not replan when the reason changes', () => {
     const driver = drivePage(drainDialog([cell('host-4')]));
     driver.send(shown);
     driver.send({ kind: 'answer', id: 'plan', value: { ...plan, unplaced: [] } });
@@ -311,7 +311,7 @@ describe('cells', () => {
     expect(JSON.stringify(driver.effects.at(-1))).not.toContain('anyway');
   });
 
-  test('cells drained together know of each other', () => {
+  test('lists the other cells in each request when draining several together', () => {
     const driver = drivePage(drainDialog([cell('a'), cell('b')]));
     driver.press('up', 'up', 'up');
     driver.type('2');
@@ -321,7 +321,7 @@ describe('cells', () => {
     ]);
   });
 
-  test('cordon takes a reason; the end of a drain is an undrain', () => {
+  test('cordons with a reason, and uses undrain to uncordon a draining cell', () => {
     const driver = drivePage(cordonDialog([cell('a')]));
     driver.type('fan');
     driver.press('enter');
@@ -339,7 +339,7 @@ describe('cells', () => {
 });
 
 describe('restart', () => {
-  test('asks once and leaves the rest to the server', () => {
+  test('restarts several services with a single request', () => {
     const driver = drivePage(restartDialog([lrp('web', 5), lrp('db', 1)]));
     expect(driver.screen()).toContain('6 instances. Where possible');
     expect(driver.screen()).toContain('An instance that writes to a volume stops first');
@@ -355,7 +355,7 @@ describe('restart', () => {
     ]);
   });
 
-  test('names the instances that were chosen, by LRP', () => {
+  test('groups the selected instances by LRP', () => {
     const one = (guid: string, index: number): Target =>
       ({ subject: { kind: 'instance', guid, index }, values: {} }) as never;
     const driver = drivePage(restartDialog([one('web', 3), one('db', 0), one('web', 1)]));

@@ -1,4 +1,4 @@
-/** The plan that drains cells. It first shows which instances would find no place elsewhere. */
+/** The drain dialog. It previews which instances could not be rescheduled elsewhere. */
 import type { Plan } from '../../../api/status/plan-shapes.ts';
 import { shellWord } from '../../../base/core/text.ts';
 import type { CellId } from '../../../model/ids.ts';
@@ -77,7 +77,7 @@ export function drainDialog(targets: readonly Target[]): Page {
 
 const isMoved = ({ volumes }: Values): boolean => volumes === 'move';
 
-/** The plan when the volumes have moved: their instances have a place then. */
+/** Adjusts the plan for moved volumes, whose instances become schedulable. */
 function afterMoves(plan: Plan): Plan {
   const helped = new Set(movable(plan).flatMap(({ instances }) => instances));
   const unplaced = plan.unplaced.filter(({ guid, index }) => !helped.has(instanceName(guid, index)));
@@ -89,7 +89,7 @@ function afterMoves(plan: Plan): Plan {
   };
 }
 
-/** The same drain, with the offer to move the volumes first. */
+/** Extends the drain spec with an option to move the volumes first. */
 function withMoves(spec: ActionSpec, first: Plan): ActionSpec {
   const problem = (text: string) =>
     text === 'move' || text === 'stay' ? undefined : 'enter "move" or "stay"';
@@ -121,9 +121,7 @@ function withMoves(spec: ActionSpec, first: Plan): ActionSpec {
 
 const roleOf = ({ unplaced }: Plan): 'bad' | 'ok' => (unplaced.length > 0 ? 'bad' : 'ok');
 
-/**
- * The server refuses a drain that leaves instances without a place. This field says that the operator has seen them.
- */
+/** The server rejects a drain that leaves instances unschedulable, unless this field acknowledges them. */
 const anyway = (plan: Plan | undefined): { readonly anyway?: boolean } =>
   (plan?.unplaced.length ?? 0) > 0 ? { anyway: true } : {};
 
@@ -146,7 +144,7 @@ function commandOf(cells: readonly string[], values: Values, plan: Plan | undefi
   return `skep host drain ${cells.join(' ')}${deadline}${parallel}${all}${reason}`;
 }
 
-/** Milliseconds; null for `none`; undefined when the text is no time. */
+/** Parses a deadline into milliseconds. Returns null for `none` and undefined if it is invalid. */
 export function deadlineOf(text: string): number | null | undefined {
   if (text.trim() === 'none') return null;
   const [, digits, unit = ''] = /^(\d{1,6})([smhd])$/.exec(text.trim()) ?? [];

@@ -1,6 +1,6 @@
 /**
- * Moves the volumes of cells, and then begins their drain. So the deadline of the drain never stops an instance whose
- * data is still being copied.
+ * Moves the cells' volumes before starting the drain, so the drain deadline never stops an instance whose data is still
+ * being copied.
  */
 
 import type { RouteOutput } from '../../../api/endpoints.ts';
@@ -36,9 +36,9 @@ export interface MovesFirst {
 }
 
 interface State extends MovesFirst {
-  /** The calls that have not answered. Absent: none was made yet. */
+  /** Pending calls. Unset until the first call is made. */
   readonly open?: readonly string[];
-  /** By volume: the id of its move. */
+  /** Move job IDs by volume. */
   readonly jobs: Readonly<Record<string, string>>;
   readonly rows: readonly VolumeView[];
   readonly isDraining?: true;

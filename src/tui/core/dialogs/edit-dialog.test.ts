@@ -1,4 +1,4 @@
-/** The definition of an LRP in the operator's editor: what comes of the saved text, and that nothing typed is lost. */
+/** Tests editing an LRP's definition: how the saved text is applied, and that edits are never lost. */
 
 import { describe, expect, test } from 'vitest';
 import { buildDesired } from '../../../../test/kit/builders.ts';
@@ -25,15 +25,15 @@ function textIn(effect: Effect | undefined): string {
 }
 const saved = (value: string) => ({ kind: 'answer', id: 'edit', value }) as const;
 
-describe('the text', () => {
-  test('has the whole definition, and says what happens next', () => {
+describe('editing a definition', () => {
+  test('opens the full definition with instructions', () => {
     const { text } = begin();
     expect(text).toMatch(/^# Save and exit to review the changes and the plan\./);
     expect(parse(text)).toMatchObject({ image: 'web:1', instances: 3, memoryMb: 128, env, routes: {} });
     expect(text).not.toMatch(/guid|generation|epoch/);
   });
 
-  test('what was changed is planned, and made after a yes', () => {
+  test('plans the changes and applies them after confirmation', () => {
     const { driver, text } = begin();
     driver.send(saved(text.replace('web:1', 'web:2').replace('value: a', 'value: b')));
     expect(driver.send({ kind: 'shown' })).toMatchObject([
@@ -49,14 +49,14 @@ describe('the text', () => {
     ]);
   });
 
-  test('a removed line returns to its default; instances that are not named stay', () => {
+  test('resets a removed field to its default', () => {
     const { driver, text } = begin();
     driver.send(saved(text.replace(/entrypoint:\n.*\n/, '').replace('instances: 3\n', '')));
     const [plan] = driver.send({ kind: 'shown' });
     expect(plan).toMatchObject({ input: { body: { change: { entrypoint: null } } } });
   });
 
-  test('what replaces no instance is changed without an update', () => {
+  test('applies a change that replaces no instances without starting an update', () => {
     const { driver, text } = begin();
     driver.send(saved(text.replace('instances: 3', 'instances: 4')));
     expect(driver.screen()).toContain('- instances: 3');
@@ -67,7 +67,7 @@ describe('the text', () => {
     ]);
   });
 
-  test('everything is changed together', () => {
+  test('applies image, scale and annotation changes together', () => {
     const { driver, text } = begin();
     const changed = text.replace('web:1', 'web:2').replace('instances: 3', 'instances: 4');
     driver.send(saved(changed.replace('annotation: ""', 'annotation: for Monday')));
@@ -81,7 +81,7 @@ describe('the text', () => {
     ]);
   });
 
-  test('of an LRP with an instance on every cell names no number', () => {
+  test('omits the instance count for an everyCell LRP', () => {
     const driver = drivePage(editDialog(web, stubPages, { parse, stringify }));
     const desired = buildDesired({ guid: 'web', everyCell: true, instances: 5 });
     const [edit] = driver.send({ kind: 'data', want: 'lrp', data: { kind: 'answer', value: { desired } } });
@@ -92,7 +92,7 @@ describe('the text', () => {
     ]);
   });
 
-  test('switches to one instance on every cell, and opens no update to watch', () => {
+  test('switches to everyCell without opening the update page', () => {
     const { driver, text } = begin();
     driver.send(saved(text.replace('everyCell: false', 'everyCell: true')));
     driver.send({ kind: 'shown' });
@@ -104,7 +104,7 @@ describe('the text', () => {
     expect(after).toMatchObject([{ do: 'close' }, { text: 'updated web' }]);
   });
 
-  test('switches back to a number, and refuses both at once', () => {
+  test('switches back to a fixed count, and rejects a count combined with everyCell', () => {
     const driver = drivePage(editDialog(web, stubPages, { parse, stringify }));
     const desired = buildDesired({ everyCell: true, instances: 5, init: true });
     const [edit] = driver.send({ kind: 'data', want: 'lrp', data: { kind: 'answer', value: { desired } } });
@@ -118,17 +118,20 @@ describe('the text', () => {
     ]);
   });
 
-  test.each([undefined, '# another comment'])('nothing changed is nothing done: %s', (comment) => {
-    const { driver, text } = begin();
-    const value = comment === undefined ? undefined : `${comment}\n${text}`;
-    expect(driver.send({ kind: 'answer', id: 'edit', value })).toMatchObject([
-      { do: 'close' },
-      { text: 'nothing was changed' },
-    ]);
-  });
+  test.each([undefined, '# another comment'])(
+    'does nothing if the definition is unchanged: %s',
+    (comment) => {
+      const { driver, text } = begin();
+      const value = comment === undefined ? undefined : `${comment}\n${text}`;
+      expect(driver.send({ kind: 'answer', id: 'edit', value })).toMatchObject([
+        { do: 'close' },
+        { text: 'nothing was changed' },
+      ]);
+    },
+  );
 });
 
-describe('a text that cannot be read', () => {
+describe('invalid input', () => {
   test.each([
     ['instances: 3', 'instances: many', 'instances: '],
     ['value: a', 'valeu: a', 'env.0.value: '],
@@ -136,7 +139,7 @@ describe('a text that cannot be read', () => {
     ['labels: {}', 'labels: ~', 'labels: must be an object'],
     ['memoryMb: 128', 'memroyMb: 128', 'unknown field "memroyMb"'],
     ['maxPids: 1024', 'maxPids: [1, }', 'invalid YAML: '],
-  ])('%s as %s comes back with the problem above its line', (right, wrong, said) => {
+  ])('changing %s to %s reopens the editor with the error above the line', (right, wrong, said) => {
     const { driver, text } = begin();
     const [edit] = driver.send(saved(text.replace(right, wrong)));
     const lines = textIn(edit).split('\n');
@@ -144,13 +147,13 @@ describe('a text that cannot be read', () => {
     expect(at).toBeGreaterThan(0);
     const around = right === 'value: a' ? lines.slice(at + 1, at + 3).join('\n') : lines[at + 1];
     expect(around).toContain(wrong);
-    // Mended, it has no trace of the problem.
+    // Once fixed, the text is accepted.
     const [next] = driver.send(saved(textIn(edit).replace(wrong, right).replace('web:1', 'web:2')));
     expect(next).toBeUndefined();
     expect(driver.page.title).toBe('Update web');
   });
 
-  test('twice the same mistake opens no editor by itself, because that may be a program', () => {
+  test('does not reopen the editor automatically after the same error twice', () => {
     const { driver, text } = begin();
     const broken = text.replace('instances: 3', 'instances: many');
     driver.send(saved(broken));
@@ -159,20 +162,20 @@ describe('a text that cannot be read', () => {
     expect(textIn(driver.press('enter')[0])).toContain('instances: many');
   });
 
-  test('an editor that then saves nothing does not lose it', () => {
+  test('keeps the edits if the reopened editor exits without saving', () => {
     const { driver, text } = begin();
     driver.send(saved(text.replace('instances: 3', 'instances: many')));
     expect(driver.send({ kind: 'answer', id: 'edit', value: undefined })).toEqual([]);
     expect(textIn(driver.press('enter')[0])).toContain('instances: many');
   });
 
-  test.each(['', '- a\n', 'nonsense'])('%j is no list of fields', (value) => {
+  test.each(['', '- a\n', 'nonsense'])('rejects %j, which is not a YAML mapping', (value) => {
     const { driver } = begin();
     expect(textIn(driver.send(saved(value))[0])).toContain('expected a YAML mapping');
   });
 });
 
-test('who leaves the plan finds the text as it was typed', () => {
+test('keeps the edits when the plan is cancelled', () => {
   const { driver, text } = begin();
   const value = text.replace('web:1', 'web:2');
   driver.send(saved(value));
@@ -183,7 +186,7 @@ test('who leaves the plan finds the text as it was typed', () => {
   expect(textIn(again.press('enter')[0])).toBe(value);
 });
 
-test('an editor that was left by :cq is not opened again', () => {
+test('does not reopen the editor after :cq', () => {
   const { driver } = begin();
   const error = {
     code: 'Cancelled',
@@ -195,14 +198,14 @@ test('an editor that was left by :cq is not opened again', () => {
   ]);
 });
 
-describe('where no editor can be started', () => {
+describe('when the external editor fails to start', () => {
   const builtIn = () => {
     const { driver } = begin();
     const error = { code: 'InvalidConfig', message: 'the editor "vi": failed to start' } as const;
     driver.send({ kind: 'failed', id: 'edit', error });
     return driver;
   };
-  test('the built-in one has the text', () => {
+  test('opens the text in the built-in editor', () => {
     const driver = builtIn();
     driver.press('down', 'down', 'down', 'end', 'backspace');
     driver.type('2');
@@ -210,7 +213,7 @@ describe('where no editor can be started', () => {
     driver.press('ctrl-s');
     expect(driver.page.title).toBe('Update web');
   });
-  test('it asks before it drops what was typed', () => {
+  test('warns before discarding unsaved changes', () => {
     const driver = builtIn();
     expect(driver.press('escape')).toMatchObject([{ do: 'close' }, { do: 'flash' }]);
     const typed = builtIn();

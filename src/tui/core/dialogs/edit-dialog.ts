@@ -1,4 +1,4 @@
-/** Changes the whole definition of an LRP. Before anything changes, a page shows the differences and the plan. */
+/** Edits an LRP's full definition, showing the diff and the plan before applying it. */
 
 import { changesNothing, editedText, readEdited, type Yaml } from '../../../client/core/edit-text.ts';
 import type { Page } from '../page.ts';

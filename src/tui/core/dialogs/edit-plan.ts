@@ -1,4 +1,6 @@
-/** The plan of an edited definition. Fields that replace no instance are changed beside the update. */
+/**
+ * The plan for an edited definition. Fields that need no instance replacement are applied separately from the update.
+ */
 
 import type { Edited } from '../../../client/core/edit-text.ts';
 import type { DesiredLrp, DesiredLrpUpdate } from '../../../model/desired-lrp.ts';

@@ -1,6 +1,6 @@
 /**
- * Changes a text in the operator's editor, or in the built-in one where that cannot be started. What was typed is never
- * lost: a text that cannot be read comes back into the editor, and so does one whose plan the operator has left.
+ * Edits text in the operator's editor, falling back to the built-in one. Edits are never lost: the text can be reopened
+ * after a validation error or a cancelled plan.
  */
 
 import { type EditProblem, withoutProblem, withProblems } from '../../../client/core/edit-text.ts';
@@ -14,8 +14,8 @@ export interface Editing {
   readonly command: string;
   readonly original: string;
   /**
-   * The problems of the text, or else the page that continues with it. Undefined: it changes nothing.
-   * @param back returns to the text, with a reason
+   * Returns the text's errors, or the next page if it is valid, or undefined if nothing changed.
+   * @param back returns to editing, with an optional message
    */
   read(text: string, back: (said?: string) => Page): readonly EditProblem[] | Turn | undefined;
 }
@@ -24,9 +24,9 @@ interface State {
   readonly editing: Editing;
   /** The text that was last in the editor. */
   readonly text: string;
-  /** Why the operator is asked whether to continue. */
+  /** The message shown when asking whether to keep editing. */
   readonly said: string;
-  /** The last problem with the text. The same problem a second time does not open the editor by itself. */
+  /** The last validation error. If it repeats, the editor is not reopened automatically. */
   readonly problem: string;
 }
 
@@ -57,7 +57,7 @@ function turnOf(state: State, event: PageEvent): Turn {
   switch (event.kind) {
     case 'answer':
     case 'failed':
-      // A plan that the operator did not wait for may still answer.
+      // Ignore late responses for a plan that the operator cancelled.
       return event.id === 'edit' ? editorEnded(state, event) : { page };
     case 'mouse':
       if (event.control === 'button 0') return openEditor(state);
@@ -85,7 +85,7 @@ const closed = (text: string): readonly Effect[] => [{ do: 'close' }, { do: 'fla
 
 const stillHere = 'Nothing was changed. Your edits have been kept';
 
-/** The operator left the editor without saving (`:cq`). An earlier edit is dropped only after a question. */
+/** Handles quitting without saving (`:cq`). Asks before discarding earlier edits. */
 const left = (state: State, message: string): Turn =>
   state.text === state.editing.original
     ? { page: pageOf(state), effects: closed(message) }
@@ -98,7 +98,7 @@ function openEditor(state: State): Turn {
   };
 }
 
-/** No editor can be started here, so this one takes its place. */
+/** Falls back to the built-in editor when no external editor can be started. */
 function builtIn(state: State, reason: string): Turn {
   const page = textAreaPage({
     title: state.editing.title,
@@ -110,7 +110,7 @@ function builtIn(state: State, reason: string): Turn {
   return { page, effects: [{ do: 'flash', level: 'warn', text: reason, hint }] };
 }
 
-/** The editor has saved nothing new. An earlier edit gets its plan again, or the operator is asked about its problem. */
+/** Handles an editor session with no new changes: replans earlier edits, or shows their error again. */
 function unchanged(state: State): Turn {
   if (state.problem !== '') return { page: pageOf({ ...state, said: state.problem }) };
   return state.text === state.editing.original
@@ -127,6 +127,6 @@ function edited(state: State, saved: string): Turn {
   if ('page' in read) return read;
   const problem = read[0]?.problem ?? '';
   const next = { ...state, text: withProblems(text, read), problem };
-  // A program that takes the place of an editor would make the same mistake again and again.
+  // A script acting as the editor would repeat the same error forever.
   return problem === state.problem ? { page: pageOf({ ...next, said: problem }) } : openEditor(next);
 }

@@ -1,4 +1,4 @@
-/** A question that needs the record of an LRP: it asks the cluster first, then becomes the dialog about the answer. */
+/** A dialog that loads an LRP's record first, then replaces itself with one built from that record. */
 
 import type { LrpView } from '../../../api/endpoints.ts';
 import { type Page, type PageEvent, poll, type Turn } from '../page.ts';
@@ -6,7 +6,7 @@ import { problemText, type Target } from '../subject.ts';
 import { isEscape, notePage, waiting } from './ask-first.ts';
 import { guidOf } from './box.ts';
 
-/** The record is asked for once. The dialog that follows asks for what changes. */
+/** The record is only needed once. The next dialog polls for changes itself. */
 const foreverMs = 3_600_000;
 
 /** @param verb `Edit`: the title is "Edit web" */
@@ -22,7 +22,7 @@ function turnOf(event: PageEvent, page: Page, then: (view: LrpView) => Turn): Tu
     const text = problemText(event.data.error);
     return { page, effects: [{ do: 'close' }, { do: 'flash', level: 'error', text }] };
   }
-  // The client does not check answers. routes.ts says what `getLrp` returns.
+  // The client does not validate responses. routes.ts defines what `getLrp` returns.
   if (event.kind === 'data' && event.data.kind === 'answer') return then(event.data.value as LrpView);
   return isEscape(event) ? { page, effects: [{ do: 'close' }] } : { page };
 }

@@ -1,4 +1,4 @@
-/** The parts of a plan, and the lines that several kinds of change share. */
+/** The sections of a plan, and lines shared by several kinds of change. */
 import type { Plan, Survives } from '../../../api/status/plan-shapes.ts';
 import type { Status } from '../../../api/status/status-shapes.ts';
 import { someOf } from '../../../base/core/text.ts';
@@ -10,7 +10,7 @@ export interface Line {
   readonly role: Role;
 }
 
-/** The parts in the order of the page. A part without lines is left out. */
+/** The sections in display order. Empty sections are omitted. */
 export interface PlanParts {
   /** What the change does. */
   readonly changes: readonly Line[];
@@ -18,7 +18,7 @@ export interface PlanParts {
   readonly replaces?: readonly Line[];
   /** What stays as it is. */
   readonly keeps?: readonly Line[];
-  /** Which losses the cluster survives after the change. */
+  /** Which failures the cluster tolerates after the change. */
   readonly survives?: readonly Line[];
   /** How to undo the change. */
   readonly undo?: readonly Line[];
@@ -26,15 +26,15 @@ export interface PlanParts {
 
 export const partNames = ['changes', 'replaces', 'keeps', 'survives', 'undo'] as const;
 
-/** Makes lines of plain text, and leaves out empty ones. */
+/** Converts strings to plain text lines, skipping empty ones. */
 export const say = (...texts: readonly string[]): readonly Line[] =>
   texts.filter((text) => text !== '').map((text) => ({ text, role: 'text' }));
 
-/** If one cell has more instances than this, they are counted, not named. */
+/** Above this many instances on a cell, show a count instead of names. */
 const namesMax = 6;
 const refusedMax = 20;
 
-/** First the instances without a place, then those that stop, then the cells where new ones start. */
+/** Lists unschedulable instances first, then those that stop, then where new ones start. */
 export function planLines(plan: Plan): readonly Line[] {
   return [
     ...refusedLines(plan),
@@ -90,8 +90,8 @@ function namesOf(rows: readonly Named[]): string {
 }
 
 /**
- * Which losses the cluster survives. For a change that needs more room, nobody has calculated this yet, so it only
- * tells what is true today.
+ * Describes the cluster's fault tolerance. For a change that needs more capacity, the outcome has not been computed, so
+ * only the current tolerance is shown.
  */
 export function survivesLines(status: Status | undefined, needsRoom = false): readonly Line[] {
   if (status?.survives === undefined) return [];

@@ -1,4 +1,4 @@
-/** A question without fields, before one call that changes the cluster. */
+/** A confirmation dialog with no fields, for a single call that changes the cluster. */
 import { commandText } from '../../../base/core/advice.ts';
 import { runs } from '../keys.ts';
 import type { CallEffect, Page } from '../page.ts';
@@ -25,7 +25,7 @@ export const question = ({ parts, call: made, command, done, danger, ...more }: 
     done: () => done,
   });
 
-/** The same before a `skep` command, which then runs in a pane. */
+/** Like `question`, but runs a `skep` command in a pane. */
 export const commandQuestion = (
   args: readonly string[],
   { parts, danger, ...more }: Omit<Question, 'call' | 'command' | 'done'>,

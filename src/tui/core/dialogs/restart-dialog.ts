@@ -1,4 +1,4 @@
-/** The plan that restarts instances, a few at a time. The server does the work, and the header shows the progress. */
+/** The rolling restart dialog. The server performs the restart, and the header shows its progress. */
 import type { ProcessGuid } from '../../../model/ids.ts';
 import { grouped } from '../columns-format.ts';
 import { call, type Page } from '../page.ts';

@@ -1,4 +1,4 @@
-/** The plans that change the number of instances of LRPs: `5`, `+2`, `-1`, `x2`, or none. */
+/** Dialogs for scaling LRPs (`5`, `+2`, `-1`, `x2`) and stopping them. */
 import { maxInstances } from '../../../model/instance-name.ts';
 import { type CallEffect, call, type Page } from '../page.ts';
 import type { Target } from '../subject.ts';
@@ -7,14 +7,14 @@ import { type ActionSpec, lostLoginLines, type Seen, type Values } from './actio
 import { countOf, guidOf, namesOf, targetLines, titleOf, typedFor } from './box.ts';
 import { type Line, planLines, say, survivesLines } from './plan-lines.ts';
 
-/** If there are more LRPs than this, each one has no line of its own. */
+/** Maximum number of LRPs to list individually. */
 const linesMax = 12;
 
-/** The newest known number of instances, or else the number in the row when it was chosen. */
+/** Returns the latest known instance count, falling back to the count in the selected row. */
 export const instancesOf = (target: Target, { counts }: Seen): number | undefined =>
   counts[guidOf(target.subject)] ?? countOf(target, 'desired');
 
-/** A call that the server refuses if somebody has changed the number of instances meanwhile. */
+/** A precondition that makes the server reject the call if the instance count has changed. */
 export const onlyIf = (
   shown: number | undefined,
 ): { readonly query?: { readonly ifInstances: number } | undefined } =>
@@ -119,8 +119,7 @@ function scaleSpec(targets: readonly Target[], amount?: string): ActionSpec {
         undo: targets.length > linesMax ? [] : say(...targets.map((target) => backTo(target, seen))),
       };
     },
-    // Several LRPs need the same room, and the server plans each one alone. Such a plan would be wrong, so there is
-    // none.
+    // No plan for multiple LRPs: they compete for capacity, but the server would plan each in isolation.
     plan: (values, seen) => {
       const instances = single === undefined ? undefined : wanted(values, single, seen);
       if (targets.length > 1 || single === undefined || instances === undefined) return undefined;
@@ -159,7 +158,7 @@ function keptText({ before, after }: Change = { before: undefined, after: undefi
   return after === 1 ? 'instance 0' : `instances 0 to ${after - 1}`;
 }
 
-/** The new number of instances for an LRP that has `now`; undefined when the text is no amount. */
+/** Applies the typed amount to the current count, `now`. Returns undefined if the text is invalid. */
 export function amountOf(text: string, now: number | undefined): number | undefined {
   const [, sign = '', digits = ''] = /^([+x-]?)(\d{1,9})$/.exec(text.trim()) ?? [];
   if (digits === '') return undefined;

@@ -1,4 +1,4 @@
-/** The built-in editor, for hosts where no other one can be started. It takes the whole page. */
+/** The full-page built-in editor, used when no external editor can be started. */
 
 import type { DrawContext, Page, PageContext, PageEvent, Turn } from '../page.ts';
 import type { Canvas } from '../screen/frame.ts';
@@ -10,9 +10,9 @@ import { pastedInArea, type TextArea, textArea, textOf, typedInArea } from './te
 interface TextAreaSpec {
   readonly title: string;
   readonly text: string;
-  /** The operator wants to continue with this text. */
+  /** Called when the operator saves the text. */
   saved(text: string): Turn;
-  /** The operator wants none of it. */
+  /** Called when the operator exits without saving. */
   left(): Turn;
 }
 
@@ -23,7 +23,7 @@ const ownKeys = [
 
 export const textAreaPage = (spec: TextAreaSpec): Page => pageOf(spec, textArea(spec.text), false);
 
-/** @param isLeaving Escape was pressed once, although the text has changed */
+/** @param isLeaving Escape was pressed once with unsaved changes */
 function pageOf(spec: TextAreaSpec, area: TextArea, isLeaving: boolean): Page {
   const { title } = spec;
   return {
@@ -65,7 +65,7 @@ function drawArea(title: string, area: TextArea, canvas: Canvas, { theme }: Draw
   canvas.fill({ x: 0, y: 0, columns, rows }, ' ', theme.attr('text'));
   canvas.text(1, 0, clip(title, columns - 2, theme.glyphs.more), theme.attr('title'));
   const seen = Math.max(1, rows - titleRows);
-  // The cursor stands in the middle, but not before the first line or behind the last one.
+  // Centre the cursor line, without scrolling past either end of the text.
   const top = Math.max(0, Math.min(row - Math.floor(seen / 2), lines.length - seen));
   for (const [at, text] of lines.slice(top, top + seen).entries()) {
     const y = titleRows + at;

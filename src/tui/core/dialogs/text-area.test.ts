@@ -1,4 +1,4 @@
-/** The keys of the built-in editor. */
+/** Tests key handling in the built-in editor. */
 import { expect, test } from 'vitest';
 import { keyOf } from '../../../../test/kit/tui/page-driver.ts';
 import { pastedInArea, textArea, textOf, typedInArea } from './text-area.ts';
@@ -19,9 +19,9 @@ test.each([
   ['メ\u0301x\nb', ['end', 'down', 'backspace'], 'メ\u0301x\n'],
   ['a\nb\nc', ['pagedown', 'x', 'pageup', 'y'], 'ay\nb\nxc'],
   ['', ['backspace', 'delete', 'left', 'up'], ''],
-])('%j with %j is %j', (text, keys, after) => expect(typed(text, ...keys)).toBe(after));
+])('editing %j with keys %j gives %j', (text, keys, after) => expect(typed(text, ...keys)).toBe(after));
 
-test('a paste keeps its lines', () => {
+test('preserves line breaks in pasted text', () => {
   const area = typedInArea(textArea('ab\ncd'), keyOf('right'), 10);
   const pasted = pastedInArea(area, '1\r\n2\n3');
   expect(textOf(pasted)).toBe('a1\n2\n3b\ncd');

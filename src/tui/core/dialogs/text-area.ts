@@ -1,9 +1,9 @@
-/** Text of several lines that somebody is typing. The line of the cursor is a line editor of its own. */
+/** A multi-line text input. The current line is handled by a line editor. */
 import type { Key } from '../screen/key.ts';
 import { graphemes, type LineEditor, lineEditor, typeKey, typeText } from '../screen/line-editor.ts';
 
 export interface TextArea {
-  /** All lines. That of the cursor is as it was before the cursor came. */
+  /** All lines. The current line is stale here; `line` has its latest text. */
   readonly lines: readonly string[];
   readonly row: number;
   readonly line: LineEditor;
@@ -15,7 +15,7 @@ export function textArea(text: string): TextArea {
 
 export const textOf = ({ lines, row, line }: TextArea): string => lines.with(row, line.text).join('\n');
 
-/** Puts the cursor there. */
+/** Moves the cursor to the given position, clamped to the text. */
 function at(area: TextArea, row: number, cursor: number): TextArea {
   const lines = area.lines.length === 0 ? [''] : area.lines;
   const to = Math.max(0, Math.min(row, lines.length - 1));
@@ -23,7 +23,7 @@ function at(area: TextArea, row: number, cursor: number): TextArea {
   return { lines, row: to, line: { ...line, cursor: Math.min(cursor, line.cursor) } };
 }
 
-/** The lines with what was typed in the line of the cursor. */
+/** Writes the current line's edits back to `lines`. */
 const kept = (area: TextArea): TextArea => ({ ...area, lines: area.lines.with(area.row, area.line.text) });
 
 /** @param rows how many lines the screen shows */
@@ -64,7 +64,7 @@ const onLine = (area: TextArea, key: Key): TextArea => ({
   line: typeKey(area.line, key) ?? area.line,
 });
 
-/** Joins this line and the next one. The cursor stands where they meet. */
+/** Joins this line with the next and puts the cursor at the join. */
 function joined(area: TextArea, row: number): TextArea {
   const [first = '', second = ''] = area.lines.slice(row, row + 2);
   const lines = area.lines.toSpliced(row, 2, first + second);

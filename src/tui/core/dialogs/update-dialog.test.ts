@@ -1,4 +1,4 @@
-/** Another image, an earlier definition, and the way back: the plan comes first, and the server judges what is old. */
+/** Tests the image update, rollback and cancel dialogs: the plan comes first, and the server detects stale requests. */
 import { describe, expect, test } from 'vitest';
 import { drivePage, type PageDriver } from '../../../../test/kit/tui/page-driver.ts';
 import { stubPages } from '../../../../test/kit/tui/stub-pages.ts';
@@ -21,7 +21,7 @@ function askImage(change: Partial<RolloutView> = { phase: 'ended' }): PageDriver
 }
 
 describe('u', () => {
-  test('begins with the old image, and plans when the new one is typed', () => {
+  test('prefills the current image and plans once the new one is entered', () => {
     const driver = askImage();
     expect(driver.screen()).toContain('registry.example.com/shop/shop-api:2.9.0');
     driver.press('backspace');
@@ -50,7 +50,7 @@ describe('u', () => {
     ]);
   });
 
-  test('does not promise a plan that the server has refused', () => {
+  test('shows the error when the server rejects the plan request', () => {
     const driver = askImage();
     driver.press('enter');
     driver.send({
@@ -70,7 +70,7 @@ describe('u', () => {
     expect(driver.screen()).not.toContain('replaces 6 instances');
   });
 
-  test('does nothing for an image that is none, or the one that runs', () => {
+  test('rejects an invalid or unchanged image', () => {
     const driver = askImage();
     driver.type(':x');
     driver.press('enter');
@@ -81,7 +81,7 @@ describe('u', () => {
     expect(same.press('enter')).toMatchObject([{ do: 'flash', text: 'no changes' }]);
   });
 
-  test('takes over an update that goes on, and says so', () => {
+  test('supersedes an update in progress, with a warning', () => {
     const driver = askImage({});
     driver.press('enter');
     expect(driver.screen()).toContain('supersedes the update to version 4 started by maria');
@@ -89,7 +89,7 @@ describe('u', () => {
     expect(driver.press('enter')).toMatchObject([{ input: { body: { takeOver: true } } }]);
   });
 
-  test('plans again when somebody else was faster', () => {
+  test('replans after a conflicting update', () => {
     const driver = askImage();
     driver.press('enter');
     driver.send(planned);
@@ -100,7 +100,7 @@ describe('u', () => {
     expect(driver.screen()).toContain('shop-api is now at version 5');
   });
 
-  test('warns of what the update cannot keep', () => {
+  test('shows plan warnings and instances that must stop first', () => {
     const driver = askImage();
     driver.press('enter');
     const stopFirst = [
@@ -114,7 +114,7 @@ describe('u', () => {
     expect(driver.screen()).toContain('cells hold different images');
   });
 
-  test('asks for the name when data goes', () => {
+  test('requires typing the name if the update deletes data', () => {
     const driver = askImage();
     driver.press('enter');
     driver.send({ ...planned, value: { ...updatePlan, deletes: ['/var/lib/shop'] } });
@@ -124,7 +124,7 @@ describe('u', () => {
     expect(driver.press('enter')).toMatchObject([{ route: 'startUpdate' }]);
   });
 
-  test('says when there is no such LRP, and is left with Escape', () => {
+  test('reports a missing LRP, and closes on Escape', () => {
     const error = { code: 'ResourceNotFound', message: 'service "shop-api" not found' } as const;
     const driver = drivePage(imageDialog(target, stubPages));
     expect(driver.screen()).toContain('loading details');
@@ -136,7 +136,7 @@ describe('u', () => {
   });
 });
 
-test('an earlier definition is planned at once', () => {
+test('plans a rollback as soon as the dialog opens', () => {
   const driver = drivePage(rollbackDialog('shop-api', 2, stubPages));
   expect(calls(driver.send({ kind: 'shown' }))).toMatchObject([
     { input: { body: { kind: 'update', to: 2 } } },

@@ -1,4 +1,4 @@
-/** The plans that change what an LRP runs: another image, an edited definition, an earlier definition. */
+/** Dialogs that change what an LRP runs: a new image, an edited definition or a rollback. */
 
 import type { LrpView, RouteInput } from '../../../api/endpoints.ts';
 import { personOf } from '../../../api/status/event-text.ts';
@@ -32,7 +32,7 @@ export function updateSpec(words: UpdateWords): ActionSpec {
   const { guid, pages, request, ...more } = words;
   const bodyOf = (values: Values, { rollouts }: Seen) => ({
     ...request(values),
-    // The operator has seen that the plan continues from there.
+    // The plan has already warned that this supersedes the update in progress.
     ...(isUpdateInProgress(rollouts?.[guid]) ? { takeOver: true } : {}),
   });
   return {
@@ -63,7 +63,7 @@ export function updateSpec(words: UpdateWords): ActionSpec {
 const startCall = (guid: ProcessGuid, body: UpdateBody): CallEffect =>
   call('update', 'startUpdate', { params: { guid }, body }, true);
 
-/** The server refuses the update if another definition should run by now. */
+/** Makes the server reject the update if the desired definition has changed since the plan. */
 const onlyIfShown = ({ plan }: Seen) =>
   plan?.definition === undefined ? {} : { ifDefinition: plan.definition };
 
@@ -134,7 +134,7 @@ function imageSpec({ desired: { guid, image } }: LrpView, pages: PageFactories):
     pages,
     title: `Update ${guid}`,
     verb: 'Update',
-    // Mostly only the end changes.
+    // Usually only the tag at the end changes.
     fields: [{ id: 'image', label: 'image', initial: image, isKept: true, problem: imageProblem }],
     request: (values) => ({ change: { image: typed(values) } }),
     command: (values) => `skep update ${guid} --image ${typed(values)}`,
@@ -156,7 +156,7 @@ export function rollbackDialog(name: string, to: number, pages: PageFactories): 
   );
 }
 
-/** Ends an update in progress, and returns to the definition before. */
+/** Cancels an update in progress and rolls back to the previous definition. */
 export function abortDialog(name: string, rollout: RolloutView): Page {
   const guid = name as ProcessGuid;
   const { from, to, done, of } = rollout;

@@ -18,7 +18,7 @@ function ask(text: string): PageDriver {
   return driver;
 }
 
-test('names the variables that are there', () => {
+test('lists the current variables', () => {
   expect(ask('').screen()).toMatch(/Current variables: LEVEL.*TZ/);
 });
 
@@ -42,7 +42,7 @@ test.each([
   ['LEVL-', 'variable "LEVL" is not set'],
   ['=1', 'the name must not be blank'],
   ['A B=1', 'the name must not contain "=", spaces or NUL'],
-])('%s is refused', (text, reason) => {
+])('rejects %s', (text, reason) => {
   const driver = ask(text);
   driver.press('enter', 'enter');
   expect(driver.screen()).toContain(`variable: ${reason}`);

@@ -1,4 +1,4 @@
-/** The plan that sets or removes one environment variable of an LRP, without an editor. */
+/** A dialog that sets or removes one environment variable of an LRP, without an editor. */
 
 import type { LrpView } from '../../../api/endpoints.ts';
 import { commandText } from '../../../base/core/advice.ts';
@@ -54,7 +54,7 @@ function variableSpec({ desired: { guid, env } }: LrpView, pages: PageFactories)
   };
 }
 
-/** Reads `NAME=VALUE` and `NAME-`. */
+/** Parses `NAME=VALUE` or `NAME-`. */
 function parse(text: string): Typed | undefined {
   const at = text.indexOf('=');
   if (at >= 0) return { name: text.slice(0, at), value: text.slice(at + 1) };
@@ -70,7 +70,7 @@ function problemOf(text: string, env: readonly EnvVar[]): string | undefined {
   return issue && `the ${issue.path.join('')} ${issue.message}`;
 }
 
-/** The whole list, because the server replaces it. A changed variable keeps its place. */
+/** Returns the full list, because the server replaces it. A changed variable keeps its position. */
 function changed(env: readonly EnvVar[], { name, value }: Typed): EnvVar[] {
   if (value === undefined) return env.filter((one) => one.name !== name);
   return [...new Map([...env, { name, value }].map((one) => [one.name, one])).values()];

@@ -1,4 +1,4 @@
-/** The keys for forwards, which are those of k9s: a part of the table in ../actions.ts. */
+/** Port forwarding keys, matching those of k9s. Part of the table in ../actions.ts. */
 
 import type { Action } from '../action.ts';
 import { ofRows } from '../page-groups.ts';

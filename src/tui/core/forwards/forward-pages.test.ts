@@ -11,11 +11,11 @@ test.each([
   [{ ports: '10.0.0.1:20001→80,20002→443' }, 'skep forward web/1 8080:80'],
   [{ connect: 'db:5432' }, 'skep forward web/1 5432'],
   [{}, 'skep forward web/1 PORT'],
-])('the dialog offers the first port of %o', (values, command) => {
+])('the dialog suggests the first port in %o', (values, command) => {
   expect(dialogOf({ subject: web, values }).screen()).toContain(command);
 });
 
-test('the dialog offers the port that the instances know, unless the operator has typed one', () => {
+test("the dialog suggests an instance's exposed port unless one was already typed", () => {
   const exposed = [{ containerPort: 5_432, hostPort: 20_001, protocol: 'tcp' }];
   const data = { kind: 'answer', value: { rows: [{ netInfo: { ports: [], exposed } }] } } as const;
   const screenAfter = (typed: string) => {
@@ -28,7 +28,7 @@ test('the dialog offers the port that the instances know, unless the operator ha
   expect(screenAfter('81')).toContain('skep forward db 81');
 });
 
-test('the dialog starts a forward with the typed ports, and none with others', () => {
+test('the dialog starts a forward for valid ports and rejects invalid ones', () => {
   const effectsOf = (ports: string) => {
     const dialog = dialogOf({ subject: { kind: 'task', guid: 'night' }, values: {} });
     dialog.type(ports);
@@ -42,7 +42,7 @@ test('the dialog starts a forward with the typed ports, and none with others', (
   });
 });
 
-test('the list shows each forward with its problem, and stops the chosen one', () => {
+test('the list shows each forward with its error, and stops the selected one', () => {
   const page = drivePage(forwardsPage(), { size: { columns: 120, rows: 20 } });
   const db = { target: 'db', task: false, local: 15_432, remote: 5_432, instance: 'db/0', connections: 2 };
   const value: ShownForward[] = [{ ...db, startedAt: 0, trouble: 'nothing is listening on port 5432' }];
@@ -51,7 +51,7 @@ test('the list shows each forward with its problem, and stops the chosen one', (
   expect(page.send({ kind: 'action', action: 'endForward' })).toEqual([{ do: 'endForward', local: 15_432 }]);
 });
 
-test('a short name means the only service of that name, and never hides an LRP', () => {
+test('resolves an unambiguous short name, preferring an exact LRP name', () => {
   const lrps = ['shop_db', 'shop_web', 'blog_web', 'shop_cache', 'cache', 'my_old_api'].map((guid) => ({
     guid,
     domain: guid.split('_')[0] ?? '',

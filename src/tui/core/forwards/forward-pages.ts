@@ -1,4 +1,4 @@
-/** Starts and lists the forwards of this UI. They end with it. */
+/** Starts and lists port forwards. They stop when the UI exits. */
 
 import type { InstanceView } from '../../../api/endpoints.ts';
 import { SkepError } from '../../../base/core/errors.ts';
@@ -15,12 +15,12 @@ import { rowsPage } from '../rows-page.ts';
 import { subjectName, type Target } from '../subject.ts';
 import { localColumn } from '../table.ts';
 
-/** The answer of the want `forwards` is a list of these. */
+/** An entry in the `forwards` feed. */
 export interface ShownForward extends ForwardRequest {
   readonly instance: string;
   readonly connections: number;
   readonly startedAt: number;
-  /** '' while connections work. */
+  /** The connection error, or '' if there is none. */
   readonly trouble: string;
 }
 
@@ -84,7 +84,7 @@ function portIn({ values }: Target): string {
   return match === null ? '' : offeredPair(Number(match[1]));
 }
 
-/** Most rows show no port, but the instances know theirs. */
+/** Suggests a port from the instance records, because most rows show none. */
 function offerFor({ subject }: Target): Field['offer'] {
   if (subject.kind !== 'lrp' && subject.kind !== 'instance') return undefined;
   // `:forward web/1` names an instance as if it were an LRP.
@@ -98,7 +98,10 @@ function offerFor({ subject }: Target): Field['offer'] {
   };
 }
 
-/** The UI has no directory, so `db` means the only service of that name. Throws when several applications have one. */
+/**
+ * Resolves a short name such as `db` to the only service with that name, since the UI has no project directory. Throws
+ * if it is ambiguous.
+ */
 export function wholeTarget(
   typed: string,
   lrps: readonly { readonly guid: string; readonly domain: string }[],

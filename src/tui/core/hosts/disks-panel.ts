@@ -21,7 +21,7 @@ import { consumerPage } from './consumer-page.ts';
 
 const nameColumns = 28;
 
-/** Keeps the end of a long path, which says the most. Enter shows all of it. */
+/** Keeps the end of a long path, which is the most informative part. Enter shows the full path. */
 const shortenPath = (name: string): string =>
   name.startsWith('/') && name.length > nameColumns ? `...${name.slice(3 - nameColumns)}` : name;
 

@@ -29,7 +29,7 @@ interface HostChart {
   readonly role: Role;
   live(host: HostSample): number;
   stored(point: Point): number | undefined;
-  /** The smallest top of the scale. */
+  /** The lowest allowed maximum of the y-axis. */
   top(host: HostSample): number;
   text(host: HostSample): string;
   format(value: number): string;

@@ -9,7 +9,7 @@ const names = ['disks', 'instances', 'processes'] as const;
 type PanelName = (typeof names)[number];
 type Panels = Readonly<Record<PanelName, Page>>;
 
-/** From this width, the processes have a column of their own. */
+/** Minimum width for a separate processes column. */
 const wideColumns = 140;
 /** Below this height, only one list fits. */
 const stackedRows = 10;

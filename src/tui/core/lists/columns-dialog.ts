@@ -1,6 +1,6 @@
 /**
- * The dialog that chooses the columns of a list and their order. A choice counts at once for all lists of that kind,
- * and is saved.
+ * The dialog for choosing and ordering a list's columns. Changes are saved and apply immediately to all lists of that
+ * kind.
  */
 
 import { listColumns } from '../../../api/views/view-columns.ts';
@@ -25,7 +25,7 @@ const columns = [
   localColumn('title', 'COLUMN', 1, [12, 24]),
   localColumn('shown', 'SHOWN', 1, [5, 5], 'yesno'),
 ];
-/** The line of titles and the line of hints. */
+/** The header row and the hint row. */
 const rowsAround = 2;
 const hint = 'Space: show or hide, < >: move, D: reset, Enter: close';
 
@@ -102,7 +102,7 @@ function answered(chooser: Chooser, event: PageEvent, page: Page, visible: numbe
   }
 }
 
-/** The first column names the row, so it cannot be hidden. */
+/** The first column identifies the row, so it cannot be hidden. */
 function toggled({ kind, order, hidden }: Chooser, id: string): Choice {
   if (id === listColumns[kind][0]?.id) return { order, hidden };
   const next = new Set(hidden);
@@ -110,7 +110,7 @@ function toggled({ kind, order, hidden }: Chooser, id: string): Choice {
   return { order, hidden: next };
 }
 
-/** The first column always stays the first. */
+/** The first column cannot be moved. */
 function swapped({ order, hidden }: Chooser, id: string, step: number): Choice {
   const at = order.indexOf(id);
   const to = at + step;
@@ -119,7 +119,7 @@ function swapped({ order, hidden }: Chooser, id: string, step: number): Choice {
   return { order: order.map((each, index) => (index === at ? other : index === to ? id : each)), hidden };
 }
 
-/** @param request undefined: the default columns, also when a later version changes them */
+/** @param request undefined to follow the default columns, even if a later version changes them */
 function chosen(chooser: Chooser, request: Choice | undefined, visible: number): Turn {
   const { kind, settings, order, view } = chooser;
   const choice = request ?? byDefault(kind);

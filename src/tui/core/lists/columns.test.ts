@@ -1,4 +1,4 @@
-/** How values are written and which columns find room. */
+/** Tests value formatting and column layout. */
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { listColumns, type ViewColumn, viewColumns } from '../../../api/views/view-columns.ts';
@@ -14,7 +14,7 @@ test.each([
   [-12_345, '-12,345'],
   [1_250_000, '1.3M'],
   [0.25, '0.3'],
-])('a count of %d is %s', (count, text) => expect(formatCount(count)).toBe(text));
+])('formats the count %d as %s', (count, text) => expect(formatCount(count)).toBe(text));
 
 test.each([
   [0, '0M'],
@@ -23,9 +23,9 @@ test.each([
   [1_536, '1.5G'],
   [131_072, '128G'],
   [2_202_009, '2.1T'],
-])('%i MiB are %s', (mb, text) => expect(formatMb(mb)).toBe(text));
+])('formats %i MiB as %s', (mb, text) => expect(formatMb(mb)).toBe(text));
 
-test('times are written in UTC with a Z, and what is not known as a dash', () => {
+test('formats UTC times with a Z and unknown values as a dash', () => {
   expect(formatTime(1_795_262_400_000, 'utc')).toBe('11-21 12:00:00Z');
   expect(formatTime(Number.NaN, 'local')).toBe('-');
   const time = { now: 0, times: 'age' } as const;
@@ -44,7 +44,7 @@ const room = (columns: number, contents: Record<string, number> = {}) => ({
 });
 
 describe('columns', () => {
-  test('of the highest priority number go first, and those of priority 1 never', () => {
+  test('drops the highest priority numbers first and always keeps priority 1', () => {
     const all = viewColumns.instances.filter(({ priority }) => priority < 9);
     expect(ids(placeColumns(all, room(300)))).toEqual(all.map(({ id }) => id));
     const few = ids(placeColumns(all, room(60)));
@@ -53,18 +53,18 @@ describe('columns', () => {
     expect(ids(placeColumns(all, room(30)))).toEqual(['instance', 'state', 'cell']);
   });
 
-  test('have the room that times need as they are written', () => {
+  test('sizes time columns for the time format', () => {
     const [column] = columnsFor(viewColumns.events, 'utc');
     expect([column?.title, column?.width]).toEqual(['TIME', [15, 15]]);
   });
 
-  test('scroll sideways when wide, the first of them staying', () => {
+  test('scrolls horizontally in wide mode with the first column pinned', () => {
     const placed = placeColumns(viewColumns.cells, { ...room(40), wide: true, skip: 5 });
     expect(ids(placed)[0]).toBe('cell');
     expect(ids(placed)[1]).toBe('memoryPercent');
   });
 
-  test('never overlap and never leave the room, whatever is in them', () => {
+  test('never overlap or exceed the available width, for any content', () => {
     fc.assert(
       fc.property(
         fc.constantFrom(...viewKinds),

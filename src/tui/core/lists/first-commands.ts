@@ -1,4 +1,4 @@
-/** Three commands that a new cluster teaches. The list of LRPs shows them until there are three LRPs. */
+/** Three getting-started commands, shown in the LRP list until the cluster has three LRPs. */
 import type { ActionId } from '../actions.ts';
 import type { Effect } from '../page.ts';
 import type { Canvas } from '../screen/frame.ts';
@@ -15,7 +15,7 @@ const inShell = 'In a shell, prefix these commands with skep: skep run hello ngi
 const howToTake =
   'Press Enter to copy the selected command to the prompt. Edit it if you like, then press Enter to run it.';
 
-/** From this many LRPs on, the commands are not shown. */
+/** The commands are hidden once there are this many LRPs. */
 export const tutorialLrpsMax = 3;
 
 /** How many rows the commands take below a list, with a blank row above them. */
@@ -47,7 +47,7 @@ export function drawFirstCommands(canvas: Canvas, theme: Theme, at?: number): vo
   }
 }
 
-/** What a key does while the list shows only these commands; undefined when it does nothing. */
+/** Handles an action while the list shows only the tutorial. Returns undefined if it does not apply. */
 export function tutorialAction(
   at: number,
   action: ActionId,

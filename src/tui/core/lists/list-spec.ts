@@ -1,4 +1,7 @@
-/** Describes a list. Either the server sorts its rows and sends a window of them, or the UI makes them from answers. */
+/**
+ * Describes a list. Either the server sorts the rows and sends a window of them, or the UI builds them from API
+ * responses.
+ */
 
 import type { ViewColumn } from '../../../api/views/view-columns.ts';
 import type { ViewRow } from '../../../api/views/view-shapes.ts';
@@ -16,34 +19,37 @@ export interface Content {
   saved?(): readonly string[];
   readonly columns: readonly ViewColumn[];
   readonly rows: readonly Row[];
-  /** What the page says while it has no row. */
+  /** The message shown when there are no rows. */
   readonly none: string;
-  /** For every row, unless it has its own. */
+  /** Default key handlers, which a row can override. */
   readonly keys?: Keys;
   readonly resource?: Resource;
 }
 
 export interface RowsContext extends PageContext {
   readonly glyphs: Glyphs;
-  /** The answers of all wants. */
+  /** The data from all feeds. */
   readonly facts: Facts;
-  /** The answer to the last call of `more`; absent while it is on its way. */
+  /** The result of the last `more` call. Unset while it is in flight. */
   readonly more?: { readonly value: unknown } | { readonly error: ErrorBody } | undefined;
 }
 
-/** `T` is the answer of `want`. */
+/** A data source for a list. `T` is the response type of `want`. */
 export interface Source<T> {
-  /** Absent: the rows need no data. */
+  /** The main feed. Omit if the rows need no data. */
   readonly want?: Want;
-  /** The rows do not wait for these. */
+  /** Additional feeds. Rows are shown without waiting for them. */
   others?(facts: Facts, turned: ReadonlySet<string>): readonly Want[];
-  /** The id of a view that gets the filter. Absent: the UI filters the rows. */
+  /** The ID of the view that filters on the server. If unset, the UI filters the rows. */
   readonly filtered?: string;
-  /** What a server does not know if it lacks the route. Absent: the route is about one thing, which may be gone. */
+  /**
+   * The feature to report as unsupported if the server lacks the route. If unset, the route is for a single resource,
+   * which may have been removed.
+   */
   readonly newIn?: string;
-  /** `want` asks seldom, so the page also asks after each dialog. */
+  /** `want` polls infrequently, so also refresh after each dialog. */
   readonly isSlow?: true;
-  /** The rows are a picture. They need the glyphs of the screen, and keep their order. */
+  /** The rows form a diagram, so they use the theme's glyphs and keep their order. */
   readonly isDrawing?: true;
   /** A call that costs too much to repeat. It is made once for each id. */
   more?(answer: T): CallEffect | undefined;
@@ -57,6 +63,6 @@ export interface ListSpec extends Pick<Page, 'kind' | 'crumb' | 'title' | 'hintW
   /** One of these two is set. */
   readonly request?: ListRequest;
   readonly source?: Source<unknown>;
-  /** Adds the thing and the keys to a row of the server. */
+  /** Adds the resource and key handlers to a row from the server. */
   complete?(row: ViewRow): Row;
 }

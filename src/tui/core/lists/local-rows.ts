@@ -1,4 +1,4 @@
-/** Filters and sorts rows that the UI has made, as the server does with its own. A row stays below its parent. */
+/** Filters and sorts locally built rows the same way the server does. Children stay under their parent. */
 
 import type { Severity, ViewColumn } from '../../../api/views/view-columns.ts';
 import { expressionOf } from '../../../base/core/expression.ts';
@@ -17,14 +17,16 @@ interface Choice {
 
 const ranks: Readonly<Partial<Record<Severity, number>>> = { bad: 0, warn: 1 };
 
-/** For a stable sort. */
+/** Orders unhealthy rows first. Other rows compare equal, so a stable sort keeps their order. */
 export const brokenFirst = (a: Pick<Row, 'severity'>, b: Pick<Row, 'severity'>): number =>
   (ranks[a.severity ?? 'ok'] ?? 2) - (ranks[b.severity ?? 'ok'] ?? 2);
 
 export const isShut = ({ key, isLazy }: Row, turned: ReadonlySet<string>): boolean =>
   turned.has(key) !== (isLazy === true);
 
-/** A filter shows the rows that it finds, their parents, and what is below a name that it finds. */
+/**
+ * Sorts and filters the rows. A filter keeps matching rows, their ancestors, and the descendants of a matching name.
+ */
 export function arrange(
   { rows, columns }: Content,
   { filter, faults, sort, turned }: Choice,
@@ -70,7 +72,7 @@ function withGuides(rows: readonly Row[]): Row[] {
   });
 }
 
-/** In a tree the cursor goes to the name that a filter finds. Otherwise the next key would act on its parent. */
+/** Returns the first match in a tree, for the cursor to move to. Otherwise the next key would act on its parent. */
 export function firstFound({ rows, columns }: Content, filter: string): Row | undefined {
   if (filter === '' || rows.every(({ parent }) => parent === undefined)) return undefined;
   const matches = matcher(filter);
@@ -80,7 +82,7 @@ export function firstFound({ rows, columns }: Content, filter: string): Row | un
   );
 }
 
-/** What is not known comes last. */
+/** Unknown values sort last. */
 const bySort =
   ({ column, descending }: Sort) =>
   (a: Row, b: Row): number => {
@@ -104,7 +106,7 @@ function matcher(source: string): (text: string) => boolean {
   return isLiteral ? literal : test;
 }
 
-/** A last row that says so, if the server has more rows than it has sent. */
+/** Returns a truncation notice row if the server has more rows than it sent. */
 export function cutRows(facts: Facts, want: string, columns: readonly ViewColumn[], parent?: string): Row[] {
   const { rows = [], matched = 0 } = viewOf(facts, want) ?? {};
   const text = `the first ${rows.length} of ${grouped(matched)}`;

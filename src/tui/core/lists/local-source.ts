@@ -1,4 +1,4 @@
-/** Keeps the answers from which a list makes its own rows. */
+/** Stores the responses from which a list builds its rows locally. */
 
 import { type Facts, factsWith } from '../facts.ts';
 import type { CallEffect, Data, PageContext, PageEvent, Want } from '../page.ts';
@@ -56,12 +56,12 @@ function withData({ want, newIn }: Source<unknown>, facts: Facts, id: string, da
   const older =
     newIn &&
     `The server is running an older Skep version that does not support ${newIn}. To upgrade: skep upgrade`;
-  // A server that lacks one of the other routes has no such things.
+  // If the server lacks a secondary route, it simply has no such resources.
   const problem = id === want?.id ? (older ?? problemText(data.error)) : '';
   return { answers, problems: { ...facts.problems, [id]: problem } };
 }
 
-/** Undefined until `want` has answered. */
+/** Returns undefined until `want` has a response. */
 export function contentOf(
   source: Source<unknown>,
   { facts, more }: Answers,
@@ -70,7 +70,7 @@ export function contentOf(
 ): Content | undefined {
   const answer = source.want && facts.answers[source.want.id];
   if (source.want && answer === undefined) return undefined;
-  // Ages are counted by the cluster's clock.
+  // Compute ages using the cluster's clock.
   return source.content(answer, {
     ...context,
     now: context.now + (context.skewMs ?? 0),

@@ -1,4 +1,4 @@
-/** Marked rows: each action of each list is about all of them, or says that it takes one. */
+/** Tests that every list action either applies to all marked rows or reports that it needs a single row. */
 
 import { expect, test } from 'vitest';
 import { stubPages } from '../../../../test/kit/tui/stub-pages.ts';
@@ -22,13 +22,13 @@ const cases = (
   (Object.keys(resourceActions[kind]) as ActionId[]).map((action) => [list, action] as const),
 );
 
-/** What an effect says of the rows, in one text. */
+/** Serializes effects so they can be searched for row names. */
 const said = (effects: readonly Effect[]): string =>
   effects
     .map((effect) => JSON.stringify(effect, (key, value) => (key === 'crumb' ? String(value) : value)))
     .join(' ');
 
-test.each(cases)('%s: %s', (viewKind, action: ActionId) => {
+test.each(cases)('%s: %s handles marked rows', (viewKind, action: ActionId) => {
   const app = driveTui({
     size: { columns: 80, rows: 24 },
     now,
@@ -44,13 +44,13 @@ test.each(cases)('%s: %s', (viewKind, action: ActionId) => {
   const text = said(effects);
   const takesOne = /works on a single row/.test(text);
   const isOfAll = names.every((name) => text.includes(name.split('/')[0] ?? name));
-  // The cells of four instances, or the LRP that four routes lead to.
+  // These actions open related resources, such as the instances' cells or the routes' LRP.
   const leadsElsewhere =
     action === 'cellOf' || action === 'owner' || /does not belong to a service/.test(text);
   expect({ action, text, is: takesOne || isOfAll || leadsElsewhere }).toMatchObject({ is: true });
 });
 
-test('the shells of four marked instances stand side by side, and the logs of four are one page', () => {
+test('opens one logs page, but four shell panes, for four marked instances', () => {
   const app = driveTui({
     size: { columns: 160, rows: 40 },
     now,

@@ -15,24 +15,24 @@ const withValues = (row: ViewRow, values: ViewRow['values']): ViewRow => ({
   values: { ...row.values, ...values },
 });
 
-describe('a row as a sentence', () => {
-  test('begins with its name and its state', () => {
+describe('rowLine', () => {
+  test('starts with the name and state', () => {
     expect(rowLine('instances', rowOf('instances', 18), now)).toMatch(
       /^payments-worker\/18: CRASHED, ready no, cell host-\d+, crashes 3, .*reason exited 137/,
     );
     expect(rowLine('cells', rowOf('cells', 0), now)).toMatch(/^host-01: ready, .*mem percent 17, .*for 5 h$/);
   });
-  test('leaves out what is not known', () => {
+  test('omits unknown values', () => {
     expect(rowLine('cells', rowOf('cells', 12), now)).not.toContain(' -');
   });
-  test('of the journal is told as what happened', () => {
+  test('formats an event with its age, type, subject and message', () => {
     expect(rowLine('events', rowOf('events', 3), now)).toBe(
       '39 s ago: instance.running web/12 on host-02: runs',
     );
   });
 });
 
-test('totals say how many the filter lets through, and states', () => {
+test('totalsLine shows the number of matches and the counts by state', () => {
   expect(totalsLine('cells', { total: 28, matched: 28, counts: { ready: 27, lost: 1, removed: 0 } })).toBe(
     '28 cells: 27 ready, 1 lost',
   );
@@ -41,17 +41,17 @@ test('totals say how many the filter lets through, and states', () => {
 
 describe('changes', () => {
   const row = rowOf('instances', 1);
-  test('say what it is now and what it was', () => {
+  test('reports the new and old values', () => {
     const after = withValues(row, { state: 'CRASHED', crashes: 1 });
     expect(changeLines('instances', keyed(row), keyed(after), now, true)).toEqual([
       'payments-worker/1: state CRASHED, was RUNNING; crashes 1, was 0',
     ]);
   });
-  test('do not tell that time has passed', () => {
+  test('ignores changes in age', () => {
     const after = withValues(row, { since: now });
     expect(changeLines('instances', keyed(row), keyed(after), now, true)).toEqual([]);
   });
-  test('tell what came and what went, but not what was only pushed out of the window', () => {
+  test('reports added and removed rows, but not rows that only left the window', () => {
     const other = rowOf('instances', 2);
     expect(changeLines('instances', keyed(row), keyed(other), now, true)).toEqual([
       expect.stringMatching(/^new: payments-worker\/2: RUNNING/),
@@ -59,7 +59,7 @@ describe('changes', () => {
     ]);
     expect(changeLines('instances', keyed(row), keyed(other), now, false)).toHaveLength(1);
   });
-  test('in the journal are what happened', () => {
+  test('prints new events without a prefix', () => {
     const [first, second] = [rowOf('events', 1), rowOf('events', 0)];
     expect(changeLines('events', keyed(first), keyed(second), now, true)).toEqual([
       rowLine('events', second, now),

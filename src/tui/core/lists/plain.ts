@@ -9,7 +9,7 @@ import { formatValue, grouped } from '../columns-format.ts';
 
 export type ViewRows = Extract<ViewMessage, { type: 'rows' }>;
 
-/** Columns from this priority on are shown only on demand. They are not read out. */
+/** Columns with this priority or higher are hidden by default and omitted here. */
 const onDemand = 9;
 
 /** `web/3: RUNNING, ready yes, cell host-01, for 3m`. Empty and unknown values are left out. */
@@ -42,8 +42,8 @@ export function totalsLine(
 }
 
 /**
- * One line for each row that is new, has gone or has changed. An age that only grows is no change.
- * @param isWhole `after` has all rows, so a row that it does not have has gone
+ * Returns one line per added, removed or changed row, ignoring ages.
+ * @param isWhole `after` is complete, so any row missing from it was removed
  */
 export function changeLines(
   kind: ViewKind,
@@ -77,6 +77,6 @@ const written = (value: Scalar | undefined, format: ViewColumn['format'], now: n
     ? spanOf(now - value)
     : formatValue(value, format, { now, times: 'age' });
 
-/** `for` stands before an age: it says how long something has been so. */
+/** Ages are labelled `for`, as in `for 3m`. */
 const labelOf = ({ title, format }: ViewColumn): string =>
   format === 'age' ? 'for' : title.toLowerCase().replace('%', ' percent');

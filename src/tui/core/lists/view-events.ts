@@ -1,4 +1,4 @@
-/** How a list page answers data, filters and keys. */
+/** Handles data, filter and key events for a list page. */
 
 import type { ViewRow } from '../../../api/views/view-shapes.ts';
 import { plural } from '../../../base/core/text.ts';
@@ -42,7 +42,7 @@ import {
   type ViewStep,
 } from './view-state.ts';
 
-/** The line of titles above the rows. */
+/** Height of the header row. */
 const titleRows = 1;
 
 const only = (state: ViewState): ViewStep => ({ state, effects: [] });
@@ -64,7 +64,7 @@ export function viewEvent(before: ViewState, event: PageEvent, context: PageCont
     viewOf(answers.facts, source.filtered ?? '')?.seq !==
       viewOf(before.answers.facts, source.filtered ?? '')?.seq ||
     Object.keys(answers.facts.answers).length !== Object.keys(before.answers.facts.answers).length;
-  // Until the first key, the cursor stays at the top, where later answers may put a broken row.
+  // Until the first key press, keep the cursor at the top, where later responses may put an unhealthy row.
   const isAtTop = state.keyAt === 0 && state.spec.cursor === undefined;
   const list = isAsked && event.kind === 'data' && isAtTop ? reordered(state.list) : state.list;
   const isMove = (event.kind === 'action' || event.kind === 'mouse') && !isAsked;
@@ -75,8 +75,8 @@ export function viewEvent(before: ViewState, event: PageEvent, context: PageCont
 }
 
 /**
- * Makes the rows of a source again.
- * @param isAsked the operator waits for these rows, so they may move at once
+ * Rebuilds the rows from a source.
+ * @param isAsked the operator is waiting for these rows, so they may move immediately
  */
 export function remade(state: ViewState, context: PageContext, isAsked: boolean, glyphs?: Glyphs): ViewState {
   const {
@@ -103,7 +103,7 @@ export function remade(state: ViewState, context: PageContext, isAsked: boolean,
   return took({ ...state, content, old, ...linesAbove(content, context.size) }, message, context);
 }
 
-/** The text leaves a third of the page to the table. */
+/** Wraps and truncates the text above the table, reserving up to a third of the page for the rows. */
 function linesAbove({ above = [], rows }: Content, size: Size): Pick<ViewState, 'above' | 'aboveRows'> {
   const most = Math.max(1, size.rows - Math.min(rows.length + 2, Math.max(3, Math.ceil(size.rows / 3))));
   const all = above.flatMap((line) => wrap(line.text, size.columns - 2).map((text) => ({ ...line, text })));
@@ -168,7 +168,7 @@ function clicked(
   return { state: next, effects: isDouble ? [{ do: 'action', action: 'enter' }] : [] };
 }
 
-/** When the list opens, it takes the columns and the order that the operator has chosen for this kind of list. */
+/** Applies the saved settings for this kind of list when it first opens. */
 function settle(state: ViewState, { settings }: PageContext): ViewState {
   const { request } = state.spec;
   return state.isSet || request === undefined
@@ -198,14 +198,14 @@ function dataCame(state: ViewState, data: Data, context: PageContext): ViewState
   }
 }
 
-/** A server that is too old to know which rows are broken refuses to sort by that. */
+/** Older servers do not track row health and reject sorting by it. */
 const isTooOld = ({ sort, isPlain, filter }: ViewState, { status }: PageContext): boolean =>
   sort === undefined && !isPlain && (filter === '' || (status !== undefined && status.verdict === undefined));
 
-/** No row moves for this long after a key. The clock of the UI may be a second behind. */
+/** Rows are not reordered for this long after a key press. The UI clock may lag by a second. */
 const calmMs = 3_000;
 
-/** Only rows that nobody asked for must wait. The answer to a new query is shown at once. */
+/** Only unsolicited updates are deferred. The response to a new query is shown immediately. */
 const mustWait = ({ list, keyAt }: ViewState, message: RowsMessage, now: Millis): boolean =>
   message.seq === list.seq && now - keyAt < calmMs && movesRows(list, message);
 
@@ -218,7 +218,7 @@ function arrived(state: ViewState, message: RowsMessage, context: PageContext): 
   const { now, settings } = context;
   const list = rowsCame(state.list, message, rowsSeen(state, context), now);
   const time = { now, times: settings.times };
-  // A row that the server has not changed is the same object, and has been measured.
+  // Unchanged rows keep their object identity and have already been measured.
   const measured = new Set(state.held ? [] : state.list.rows);
   const fresh = list.rows.filter((row) => !measured.has(row));
   const isOld = message.stale !== '';
@@ -235,21 +235,19 @@ function arrived(state: ViewState, message: RowsMessage, context: PageContext): 
   };
 }
 
-/** When the data became old. Undefined if it was old already when the list opened, because nobody knows since when. */
+/** Returns when the data became stale, or undefined if it was already stale when the list opened. */
 function oldSince({ old, list }: ViewState, now: Millis): Millis | undefined {
   return old === undefined && list.isFilled ? now : old?.since;
 }
 
-/**
- * Says that the row for which the list was opened does not exist. Otherwise, the operator takes the first row for it.
- */
+/** Warns if the requested row does not exist, so the first row is not mistaken for it. */
 function missed({ list, spec: { cursor, title } }: ViewState, data: Data): readonly Effect[] {
   if (data.kind !== 'view' || data.message.type !== 'rows' || list.isFilled) return [];
   if (cursor === undefined || data.message.anchorAt !== -1) return [];
   return warn(`${cursor} not found in ${title}`);
 }
 
-/** Gives the marked rows their newest values. */
+/** Updates the marked rows with their latest values. */
 function refreshed(marks: ViewState['marks'], rows: readonly ViewRow[]): ViewState['marks'] {
   if (marks.size === 0) return marks;
   const newer = rows.filter((row) => marks.has(row.key) && marks.get(row.key) !== row);
@@ -323,10 +321,10 @@ function escaped(state: ViewState): ViewStep {
   return { state, effects: [{ do: 'back' }] };
 }
 
-/** Each lazy row that is unfolded needs a feed. One more folds the one that was unfolded first. */
+/** Each expanded lazy row needs a feed. Beyond this limit, the oldest one is collapsed. */
 export const unfoldedMax = 8;
 
-/** On a row without children, Left folds its parent. Without `hides`, it does what changes the row. */
+/** Collapses or expands the current row, or its parent if it has no children. Toggles if `hides` is unset. */
 function fold(state: ViewState, hides?: boolean): ViewStep {
   const rows = state.content?.rows ?? [];
   const here = cursorRow(state.list);

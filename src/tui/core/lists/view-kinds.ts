@@ -1,4 +1,4 @@
-/** The lists that the server sorts: their words, and what their rows are about. */
+/** The server-sorted lists: their titles, commands and row subjects. */
 
 import type { ViewKind, ViewRow } from '../../../api/views/view-shapes.ts';
 import { questionOfEvent } from '../details/story-page.ts';
@@ -51,7 +51,7 @@ const listKinds: Readonly<Record<ViewKind, ListKind>> = {
   },
   services: {
     subjectOf: ({ key }) => lrpOf(key),
-    // Until an instance runs, nobody may know its ports. Then the instances say more.
+    // The ports may be unknown until an instance is running. In that case, the instance list is more useful.
     keys: ({ key, values: { connect, application } }, pages) =>
       connect ? { enter: opens(() => pages.service(key, String(connect), String(application ?? ''))) } : {},
     command: ({ domain }) => (domain === undefined ? 'skep services' : `skep services ${domain}`),

@@ -1,4 +1,6 @@
-/** The window on a long list: the cursor stays on its row whatever the data does, and nothing is asked for key by key. */
+/**
+ * Tests list windowing: the cursor stays on its row as data changes, and scrolling does not send a query per key press.
+ */
 
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
@@ -41,7 +43,7 @@ const answered = (list: ViewList, rows: readonly ViewRow[], descending = false, 
   const message = answerView(rows, queryOf(list, descending));
   return message.type === 'rows' ? rowsCame(list, message, visible, at) : list;
 };
-/** Until the server has nothing more to say. */
+/** Applies server responses until the list settles. */
 const caughtUp = (list: ViewList, rows: readonly ViewRow[], descending = false): ViewList => {
   let next = list;
   for (let round = 0; round < 4; round += 1) next = answered(next, rows, descending);
@@ -52,7 +54,7 @@ const after = (list: ViewList, ...actions: ActionId[]): ViewList =>
   actions.reduce((each, action) => movedBy(each, action, visible), list);
 
 describe('the cursor', () => {
-  test('stays on its row, at its place on the screen, when rows come before it', () => {
+  test('keeps its row and screen position when rows are inserted above', () => {
     const list = after(began(rowsOf(100)), 'pageDown', 'down');
     const key = list.cursorKey;
     const more = [
@@ -69,7 +71,7 @@ describe('the cursor', () => {
     expect(next.at - next.top).toBe(list.at - list.top);
   });
 
-  test('goes to the neighbour when its row goes', () => {
+  test('moves to the next row when its row is removed', () => {
     const list = after(began(rowsOf(10)), 'down', 'down', 'down');
     expect(list.cursorKey).toBe('web/3');
     const next = caughtUp(
@@ -79,12 +81,12 @@ describe('the cursor', () => {
     expect(next.cursorKey).toBe('web/4');
   });
 
-  test('goes to the last row when the last row goes', () => {
+  test('moves to the new last row when the last row is removed', () => {
     const next = caughtUp(after(began(rowsOf(10)), 'bottom'), rowsOf(9));
     expect(next.cursorKey).toBe('web/8');
   });
 
-  test('follows its row out of the window, and takes no other row for it meanwhile', () => {
+  test('follows its row out of the window when the order is reversed', () => {
     const list = after(began(rowsOf(5_000)), 'down', 'down');
     const turned = answered(reordered(list), rowsOf(5_000), true);
     expect(cursorRow(turned)?.key).toBe('web/2');
@@ -92,7 +94,7 @@ describe('the cursor', () => {
     expect(caughtUp(turned, rowsOf(5_000), true).cursorKey).toBe('web/2');
   });
 
-  test('a row that has gone from the window without an order to: it is looked for, and what is shown stays', () => {
+  test('looks up a row that unexpectedly left the window, keeping the old rows meanwhile', () => {
     const list = after(began(rowsOf(5_000)), 'down');
     const moved = rowsOf(5_000).map((each) =>
       each.key === 'web/1' ? { ...each, values: { instance: 'zz' } } : each,
@@ -104,11 +106,11 @@ describe('the cursor', () => {
     expect([found.cursorKey, found.at]).toEqual(['web/1', 4_999]);
   });
 
-  test('on the first row it stays on what is first when another order holds', () => {
+  test('stays at the top when the sort order changes', () => {
     expect(caughtUp(reordered(began(rowsOf(100))), rowsOf(100), true).cursorKey).toBe('web/99');
   });
 
-  test('at the newest event it stays at the newest', () => {
+  test('follows new events only while it is on the newest one', () => {
     const event = (at: number): ViewRow => ({ key: `${at}`, values: { at } });
     const ask = (list: ViewList, count: number): ViewList => {
       const message = answerView(
@@ -123,7 +125,7 @@ describe('the cursor', () => {
   });
 });
 
-/** The same of so many rows that none is made but those of the window. */
+/** Like `answered`, but only generates the rows in the window, for very long lists. */
 function answeredOf(list: ViewList, count: number): ViewList {
   const { start, count: wanted } = list.asked;
   const rows = Array.from({ length: Math.min(wanted, count - start) }, (_, at) => row(start + at));
@@ -132,7 +134,7 @@ function answeredOf(list: ViewList, count: number): ViewList {
 }
 
 describe('the window', () => {
-  test('is moved only when what is seen comes near its edge', () => {
+  test('moves only when the viewport nears its edge', () => {
     let list = answeredOf(emptyList('instances'), 250_000);
     let asks = 0;
     for (let step = 0; step < 300; step += 1) {
@@ -147,7 +149,7 @@ describe('the window', () => {
     expect(asks).toBeLessThan(8);
   });
 
-  test('the end of 250,000 rows is one question away', () => {
+  test('reaches the end of 250,000 rows with one query', () => {
     const list = after(answeredOf(emptyList('instances'), 250_000), 'bottom');
     expect(list.cursorKey).toBeUndefined();
     expect(rowAt(list, list.at)).toBeUndefined();
@@ -157,7 +159,7 @@ describe('the window', () => {
 });
 
 describe('changes', () => {
-  test('of state are marked, and forgotten after a while', () => {
+  test('highlights state changes temporarily', () => {
     const list = began([row(0, { crashes: 1 }), row(1, { cpu: 5 })]);
     const next = answered(list, [row(0, { crashes: 2, state: 'CRASHED' }), row(1, { cpu: 9 })]);
     expect([...next.changes.keys()]).toEqual(['web/0']);
@@ -166,7 +168,7 @@ describe('changes', () => {
   });
 });
 
-test('whatever keys are pressed and whatever the data does, the cursor is on a row that is there', () => {
+test('the cursor stays on an existing row for any sequence of keys and data', () => {
   const moves = ['up', 'down', 'pageUp', 'pageDown', 'top', 'bottom'] as const;
   const step = fc.oneof(
     fc.record({ move: fc.constantFrom(...moves) }),
@@ -201,7 +203,7 @@ test('whatever keys are pressed and whatever the data does, the cursor is on a r
         expect(list.top).toBeLessThanOrEqual(list.at);
         expect(list.at).toBeLessThan(list.top + Math.max(1, seen));
         const under = rowAt(list, list.at);
-        // Not known yet is right: nothing is done to a row then.
+        // The row may not be loaded yet. That is safe, because actions do nothing until it is.
         if (under !== undefined && list.cursorKey !== undefined && !list.seeking)
           expect(under.key).toBe(list.cursorKey);
       }

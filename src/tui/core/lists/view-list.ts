@@ -17,9 +17,9 @@ import { moved, settled } from '../table-cursor.ts';
 
 export interface ViewList {
   readonly kind: PageKind;
-  /** Whether rows have come yet. */
+  /** Whether any rows have been received yet. */
   readonly isFilled: boolean;
-  /** Place of the first of `rows` in the whole list. */
+  /** Index of `rows[0]` in the full list. */
   readonly start: number;
   readonly rows: readonly Row[];
   readonly total: number;
@@ -29,14 +29,11 @@ export interface ViewList {
   readonly top: number;
   /** Key of the row under the cursor; undefined while this row is not loaded. */
   readonly cursorKey?: string | undefined;
-  /**
-   * The cursor's row is not in the loaded part. The server is asked where it is, and the old rows stay until it
-   * answers.
-   */
+  /** The cursor's row is outside the loaded window. The old rows stay until the server returns its position. */
   readonly seeking: boolean;
-  /** The part of the list that the server is asked for. */
+  /** The window requested from the server. */
   readonly asked: ViewQuery['window'];
-  /** The number of the query that these rows answer. -1: no rows yet, or the feed has broken. */
+  /** Sequence number of the query that returned these rows. -1 before the first rows or after a feed error. */
   readonly seq: number;
   /** When the state of each row changed, by key. */
   readonly changes: ReadonlyMap<string, Millis>;
@@ -45,10 +42,7 @@ export interface ViewList {
 /** How long a row is marked after its state has changed. */
 export const changeShownMs = 3_000;
 
-/**
- * The least number of rows to ask for. These are a few small screens, so that paging and marking a range need no
- * server.
- */
+/** Minimum number of rows to request. A few screens' worth lets paging and range marking work without a round trip. */
 const windowRowsMin = 150;
 
 export function emptyList(kind: PageKind, cursor?: string): ViewList {
@@ -78,7 +72,7 @@ export function cursorRow(list: ViewList): Row | undefined {
   return row !== undefined && row.key === list.cursorKey ? row : undefined;
 }
 
-/** The row that the server looks for; undefined when it need not look. */
+/** Returns the row for the server to locate, if any. */
 export function anchorOf({ seeking, cursorKey }: ViewList): ViewQuery['anchor'] {
   return seeking && cursorKey !== undefined ? { key: cursorKey, centre: true } : undefined;
 }
@@ -86,7 +80,7 @@ export function anchorOf({ seeking, cursorKey }: ViewList): ViewQuery['anchor'] 
 export type RowsMessage = Extract<ViewMessage, { type: 'rows' }>;
 
 /**
- * Takes new rows.
+ * Applies a message with new rows.
  * @param visible how many rows fit on the screen
  */
 export function rowsCame(list: ViewList, message: RowsMessage, visible: number, now: Millis): ViewList {
@@ -112,8 +106,8 @@ export function rowsCame(list: ViewList, message: RowsMessage, visible: number, 
 }
 
 /**
- * The new place of the cursor's row. If the row has gone, the cursor keeps its place. `unknown` when the message does
- * not tell.
+ * Returns the new index of the cursor's row, the current index if the row was removed, or `unknown` if the message is
+ * inconclusive.
  */
 function placeOf(list: ViewList, message: RowsMessage, rows: readonly ViewRow[]): number | 'unknown' {
   const { cursorKey, at, top } = list;
@@ -133,7 +127,7 @@ function keyAt(list: ViewList, at: number): Pick<ViewList, 'cursorKey'> {
   return { cursorKey: rowAt(list, at)?.key };
 }
 
-/** A row that has not changed comes as a key alone. Its values are those that are known. */
+/** Unchanged rows arrive as bare keys, so fill in their known values. */
 function filledIn(list: ViewList, rows: RowsMessage['rows']): readonly ViewRow[] {
   const known = new Map(list.rows.map((row) => [row.key, row]));
   return rows.map((row) => (typeof row === 'string' ? (known.get(row) ?? { key: row, values: {} }) : row));
@@ -145,7 +139,7 @@ export const movesRows = (list: ViewList, { start, rows }: RowsMessage): boolean
   rows.length !== list.rows.length ||
   rows.some((row, at) => (typeof row === 'string' ? row : row.key) !== list.rows[at]?.key);
 
-/** Takes new values without moving any row. */
+/** Applies new values without reordering rows. */
 export function valuesCame(list: ViewList, message: RowsMessage, now: Millis): ViewList {
   const newer = new Map(filledIn(list, message.rows).map((row) => [row.key, row]));
   const rows = list.rows.map((row) => newer.get(row.key) ?? row);
@@ -168,7 +162,7 @@ const stateOf = ({ values }: ViewRow): string => `${values['health']} ${values['
 const fresh = (changes: ViewList['changes'], now: Millis): readonly (readonly [string, Millis])[] =>
   [...changes].filter(([, at]) => now - at < changeShownMs);
 
-/** Removes marks of changes that have been shown long enough. */
+/** Removes expired change highlights. */
 export function aged(list: ViewList, now: Millis): ViewList {
   const kept = fresh(list.changes, now);
   return kept.length === list.changes.size ? list : { ...list, changes: new Map(kept) };
@@ -180,21 +174,21 @@ export function movedBy(list: ViewList, action: ActionId, visible: number): View
   return viewport === undefined ? list : wentTo(list, viewport.at, visible, viewport.top);
 }
 
-/** Puts the cursor on that place. */
+/** Moves the cursor to index `at`. */
 export function wentTo(list: ViewList, at: number, visible: number, top = list.top): ViewList {
   const viewport = settled({ at, top }, list.matched, visible);
   const next = { ...list, ...viewport, seeking: false };
   return asking({ ...next, ...keyAt(next, viewport.at) }, visible);
 }
 
-/** Adapts the list to a new size of the screen. */
+/** Adjusts the list after the screen is resized. */
 export function resized(list: ViewList, visible: number): ViewList {
   return asking({ ...list, ...settled(list, list.matched, visible) }, visible);
 }
 
 /**
- * Prepares for another order or filter. The cursor stays on its row, and the server looks for the new place. But a
- * cursor on the first row stays on the first place, because the operator wants to see what is first now.
+ * Prepares for a new sort order or filter. The cursor follows its row, which the server locates. A cursor at the top
+ * stays there, to show the new first row.
  */
 export function reordered(list: ViewList): ViewList {
   if (list.at === 0)
@@ -202,7 +196,7 @@ export function reordered(list: ViewList): ViewList {
   return { ...list, seeking: list.cursorKey !== undefined };
 }
 
-/** Asks for another part of the list when the screen comes near the edge of the one asked for. */
+/** Requests a new window when the viewport nears the edge of the current one. */
 function asking(list: ViewList, visible: number): ViewList {
   const count = Math.min(windowRowsMax, Math.max(windowRowsMin, 3 * visible));
   const margin = Math.floor(visible / 2);

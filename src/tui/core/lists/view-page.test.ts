@@ -1,4 +1,4 @@
-/** A list as an operator uses it: marks, orders, filters, what keys open and what is acted on; and what may go wrong. */
+/** Tests the list page: marks, sorting, filters, navigation, actions and errors. */
 
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
@@ -29,7 +29,7 @@ const drive = (request: ListRequest | ViewKind, { rows, settings }: Options = {}
     ...(settings === undefined ? {} : { settings }),
   });
 const page = ({ model }: TuiApp) => model.stack.at(-1)?.page;
-/** What stands beside the tabs. */
+/** Returns the status text next to the tabs. */
 const place = (app: TuiApp): string | undefined => page(app)?.place?.(contextOf(app.model));
 const screen = (app: TuiApp): string => frameText(app.draw());
 const lineOf = (app: TuiApp, text: string): string =>
@@ -56,20 +56,20 @@ describe('marks', () => {
     expect(app.model.dialogs.at(-1)?.page.title).toContain('2');
     expect(app.model.dialogs.at(-1)?.page.lines).toBeDefined();
   });
-  test('of a range: from the last marked row to here', () => {
+  test('V marks the range from the last marked row to the cursor', () => {
     const app = drive('instances');
     app.press('space', 'down', 'down', 'V');
     expect(place(app)).toContain('4 marked');
     app.press('U');
     expect(place(app)).not.toContain('marked');
   });
-  test('a range that is not all here is refused, with what to do', () => {
+  test('rejects a range that is not fully loaded, with a hint', () => {
     const app = drive('instances', { rows: () => viewData.instances });
     app.press('space', 'G', 'V');
     expect(app.model.flash?.text).toContain('too far away');
     expect(app.model.flash?.hint).toContain('Space');
   });
-  test('are bounded', () => {
+  test('are limited to marksMax rows', () => {
     const app = drive('instances', { rows: () => viewData.instances });
     const rounds = Math.ceil(marksMax / 50) + 1;
     for (let round = 0; round < rounds; round += 1)
@@ -84,7 +84,7 @@ describe('marks', () => {
 });
 
 describe('order', () => {
-  test('by name, age, the column beside, or as at first: what is broken before the rest; again turns it round', () => {
+  test('sorts by name, age, health or an adjacent column, and reverses on a second press', () => {
     const app = drive('cells');
     app.press('A');
     expect(queryOf(app)?.sort).toEqual({ column: 'since', descending: true });
@@ -102,7 +102,7 @@ describe('order', () => {
     app.press('ctrl-n', 'O');
     expect(queryOf(app)?.sort).toEqual({ column: 'cell', descending: true });
   });
-  test('is remembered for later lists of the kind', () => {
+  test('is remembered for later lists of the same kind', () => {
     const app = drive('cells');
     app.press('A', ':');
     app.type('tasks');
@@ -112,7 +112,7 @@ describe('order', () => {
     expect(app.model.stack).toHaveLength(3);
     expect(queryOf(app)?.sort).toEqual({ column: 'since', descending: true });
   });
-  test('of an age, where there is none, says so', () => {
+  test('warns when sorting by age in a list with no age column', () => {
     const app = drive('routes');
     app.press('A');
     expect(app.model.flash?.text).toContain('no such column');
@@ -120,7 +120,7 @@ describe('order', () => {
 });
 
 describe('filter', () => {
-  test('holds while it is typed; one that is refused says why and keeps the rows', () => {
+  test('applies while typing, and keeps the rows and shows the error if it is invalid', () => {
     const app = drive('cells');
     app.press('/');
     app.type('host-03');
@@ -149,7 +149,7 @@ describe('filter', () => {
 });
 
 describe('going back', () => {
-  test('finds cursor, filter and marks as they were', () => {
+  test('restores the cursor and marks', () => {
     const app = drive('cells');
     app.press('down', 'down', 'space', 'enter', '[');
     expect(place(app)).toMatch(/^1 marked/);
@@ -160,7 +160,7 @@ describe('going back', () => {
   });
 });
 
-describe('what keys open', () => {
+describe('navigation keys', () => {
   test.each([
     ['cells', 'enter', 'cell', 'host host-04'],
     ['cells', 'o', 'cell', undefined],
@@ -180,16 +180,16 @@ describe('what keys open', () => {
     app.press(key);
     const top = app.model.stack.at(-1)?.page;
     expect(app.model.stack.length).toBe(2);
-    // Pages that are not built yet stand in as dialogs.
+    // Unimplemented pages are stubbed as dialogs.
     if (top?.kind !== 'dialog') expect(top?.kind).toBe(opened);
     if (title !== undefined) expect(top?.title).toBe(title);
   });
-  test('J lands on the LRP', () => {
+  test("J jumps to the instance's LRP", () => {
     const app = drive('instances');
     app.press('J', 'enter');
     expect(page(app)?.title).toBe('instances of payments-worker');
   });
-  test('a shell of an instance, of a task, over the whole screen', () => {
+  test('opens an instance shell in a pane and a task shell in full screen', () => {
     const app = drive('instances');
     app.press('$');
     expect(app.model.workspace.panes.length).toBe(1);
@@ -199,7 +199,7 @@ describe('what keys open', () => {
     const open = { target: 'nightly-003', kind: 'shell', task: true, full: true };
     expect(tasks.effects).toContainEqual({ page: 'p0', effect: { do: 'console', open } });
   });
-  test('nothing is done to a row that is not here', () => {
+  test('row actions only warn when the list is empty', () => {
     const app = drive('cells', { rows: () => [] });
     for (const key of ['enter', 'd', 'r', 'c', 'space', 'V', 'Y', 'W']) {
       app.press(key);
@@ -207,7 +207,7 @@ describe('what keys open', () => {
       expect([app.model.stack.length, app.model.dialogs.length]).toEqual([1, 0]);
     }
   });
-  test('copies what is marked', () => {
+  test('copies the names of the marked rows', () => {
     const app = drive('instances');
     app.press('space', 'space', 'Y');
     const text = 'payments-worker/18\npayments-worker/36';
@@ -215,8 +215,8 @@ describe('what keys open', () => {
   });
 });
 
-describe('the chooser of columns', () => {
-  test('hides, moves and restores; what is chosen is kept', () => {
+describe('column chooser', () => {
+  test('hides, reorders and resets columns, and saves the choice', () => {
     const app = drive('cells');
     expect(screen(app)).toContain('ZONE');
     app.press('L', 'down', 'space', 'enter');
@@ -232,16 +232,16 @@ describe('the chooser of columns', () => {
     app.press('L', 'D', 'escape');
     expect(screen(app)).toContain('ZONE');
   });
-  test('never hides what names the row', () => {
+  test('never hides the name column', () => {
     const app = drive('cells');
     app.press('L', 'space', 'enter');
     expect(screen(app)).toContain('host-01');
   });
 });
 
-describe('data that is old', () => {
+describe('stale data', () => {
   const broken = { kind: 'broken', error: { code: 'Unavailable', message: 'no server answers' } } as const;
-  test('stays, with its age and the reason, until there is newer', () => {
+  test('stays visible with a timestamp and reason until fresh data arrives', () => {
     const app = drive('cells');
     app.send({ kind: 'data', page: 'p0', want: 'rows', data: broken });
     app.send({ kind: 'tick', now: (now + 42_000) as Millis });
@@ -251,7 +251,7 @@ describe('data that is old', () => {
     app.feed();
     expect(place(app)).not.toContain('as of');
   });
-  test('of a server that lags is said too', () => {
+  test('is reported when the server itself is behind', () => {
     const app = drive('cells');
     const message = answerView(
       viewData.cells,
@@ -261,7 +261,7 @@ describe('data that is old', () => {
     app.send({ kind: 'data', page: 'p0', want: 'rows', data: { kind: 'view', message: stale } });
     expect(place(app)).toBe('as of 12:00: etcd is not responding');
   });
-  test('when the list is opened has no known age', () => {
+  test('has no timestamp if it was stale when the list opened', () => {
     const app = driveTui({
       size,
       now,
@@ -272,7 +272,7 @@ describe('data that is old', () => {
     app.feed();
     expect(place(app)).toBe('may be stale: no quorum');
   });
-  test('a long list that is being put in order says how far that is', () => {
+  test('shows progress while a long list is being sorted', () => {
     const app = drive('instances');
     const message = { type: 'building', seq: 2, done: 100_000, of: 250_000 } as const;
     app.send({ kind: 'data', page: 'p0', want: 'rows', data: { kind: 'view', message } });
@@ -289,7 +289,7 @@ describe('while rows change', () => {
     rows = [lrp('aaa', 'ok'), lrp('bbb', 'ok'), lrp('ccc', 'ok')];
     return drive('lrps', { rows: () => rows });
   };
-  test('a state that has just changed has a sign, and loses it', () => {
+  test('briefly flags a row whose state changed', () => {
     const app = begin();
     rows = [lrp('aaa', 'bad'), ...rows.slice(1)];
     app.feed();
@@ -297,7 +297,7 @@ describe('while rows change', () => {
     app.send({ kind: 'tick', now: at(3_000) });
     expect(screen(app)).not.toContain('aaa~');
   });
-  test('what breaks comes first, but no row moves soon after a key', () => {
+  test('moves unhealthy rows to the top, but not right after a key press', () => {
     const app = begin();
     app.send({ kind: 'tick', now: at(10_000) });
     app.press('down');
@@ -311,14 +311,14 @@ describe('while rows change', () => {
     expect(names(app)).toEqual(['ccc', 'aaa', 'bbb']);
     expect(screen(app)).toContain('>✓ bbb');
   });
-  test('the answer to a key comes at once', () => {
+  test('applies a requested sort immediately', () => {
     const app = begin();
     app.press('down', 'ctrl-n', 'O');
     expect(names(app)).toEqual(['ccc', 'bbb', 'aaa']);
   });
 });
 
-test('a server that is too old to know what is broken sorts by name', () => {
+test('falls back to sorting by name if the server cannot sort by health', () => {
   const app = driveTui({
     size,
     now,
@@ -333,7 +333,7 @@ test('a server that is too old to know what is broken sorts by name', () => {
   expect(place(app)).not.toContain('filter ignored');
 });
 
-test('what is saved has every loaded row, and says how much of the whole it is', () => {
+test('Ctrl-S saves the loaded rows with their range and the total', () => {
   const app = drive('instances', { rows: () => viewData.instances });
   app.press('ctrl-s');
   const save = app.effects.find((each) => 'effect' in each && each.effect.do === 'save');
@@ -342,7 +342,7 @@ test('what is saved has every loaded row, and says how much of the whole it is',
   expect(text).toContain('1-150 of 12,000');
 });
 
-test('whatever is pressed and whatever comes, it draws a screen of the right size', () => {
+test('draws a frame of the right size for any sequence of keys and data', () => {
   const keys = [...new Set(actionIds.flatMap((id) => actions[id].keys as readonly string[]))].filter(
     (key) => key !== 'ctrl-c',
   );

@@ -1,4 +1,4 @@
-/** The one list of the UI, with its cursor, filter, order and marks. list-spec.ts says where its rows come from. */
+/** The UI's shared list page, with cursor, filter, sorting and marks. See list-spec.ts for where rows come from. */
 
 import { plural } from '../../../base/core/text.ts';
 import type { Millis } from '../../../model/ids.ts';
@@ -58,7 +58,7 @@ function pageOf(state: ViewState): Page {
         : [],
     actions: () => (isEmpty ? lessonActions : actionsOf(spec)),
     quiet: source && [...tabling, 'fold'],
-    // Marking moves the cursor on, perhaps to a row of another kind.
+    // Marking advances the cursor, possibly to a row of another kind.
     resource: resources[0] && resources[0].kind !== here?.kind ? resources[0] : here,
     marked: resources,
     keys: rowKeys({ ...row?.keys, ...content?.keys, ...row?.keys }, marked),
@@ -90,7 +90,9 @@ function pageOf(state: ViewState): Page {
   return page;
 }
 
-/** A row's own keys know nothing of marks. So while there are some, those keys change nothing, and `copy` takes all. */
+/**
+ * Row-specific keys ignore marks. While rows are marked, mutating keys are disabled and `copy` copies all marked rows.
+ */
 function rowKeys(keys: Keys, marked: readonly Row[]): Keys {
   if (marked.length === 0) return keys;
   const changing = (Object.keys(keys) as ActionId[]).filter((id) => actions[id].changes);
@@ -111,7 +113,7 @@ function actionsOf({ request, source }: ListSpec): readonly ActionId[] {
   return [...scrolling, 'fold', ...tabling.filter((id) => !lacking.includes(id))];
 }
 
-/** The titles, the rows and a blank line; also the first commands if they are shown. */
+/** Counts the header, the rows, a blank line and the tutorial if it is shown. */
 function outlineRows(state: ViewState): number | undefined {
   const { isFilled, matched } = state.list;
   if (!isFilled || matched === 0) return isFilled ? 0 : undefined;
@@ -159,7 +161,7 @@ function drawView(state: ViewState, canvas: Canvas, context: DrawContext): void 
       isMarked: (key) => state.marks.has(key),
       severityOf(row: Row) {
         const severity = request ? severityOf(request.kind, row) : row.severity;
-        // Nobody knows whether an old row is still well.
+        // A stale row may no longer be healthy.
         return (old || context.connection?.state === 'lost') && severity === 'ok' ? undefined : severity;
       },
       reasonOf:
@@ -201,7 +203,7 @@ function nothingText({ list, filter, faults, spec, old, content }: ViewState, co
   return content?.none ?? `no ${title}`;
 }
 
-/** The loaded rows as lines below their titles. The last line says how many rows the list has. */
+/** Formats the header and loaded rows as lines, followed by the list's row count. */
 function linesOf(state: ViewState, context: PageContext): readonly string[] {
   const {
     list,

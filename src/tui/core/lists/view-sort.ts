@@ -1,4 +1,4 @@
-/** Sorts a list by any of its columns. The choice also counts for later lists of the same kind. */
+/** Sorts a list by any column. The choice also applies to later lists of the same kind. */
 
 import type { ViewColumn } from '../../../api/views/view-columns.ts';
 import type { ActionId } from '../actions.ts';
@@ -55,8 +55,8 @@ function neighbour(state: ViewState, context: PageContext, step: number): ViewCo
 }
 
 /**
- * Sorts by this column. The same column a second time turns the order round. Numbers begin with the largest, times with
- * the newest.
+ * Sorts by this column, or reverses the order if it is already the sort column. Numbers sort largest first, and times
+ * newest first.
  */
 export function sortedBy(state: ViewState, column: ViewColumn | undefined, context: PageContext): ViewStep {
   if (column === undefined) return { state, effects: warn('this list has no such column') };
@@ -66,7 +66,7 @@ export function sortedBy(state: ViewState, column: ViewColumn | undefined, conte
   return sorted(state, { column: column.id, descending }, context);
 }
 
-/** @param sort undefined: broken rows come first */
+/** @param sort undefined to put unhealthy rows first */
 function sorted(state: ViewState, sort: Sort | undefined, { settings }: PageContext): ViewStep {
   const next = { ...state, sort, list: reordered(state.list) };
   const kind = state.spec.request?.kind;

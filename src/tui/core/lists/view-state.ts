@@ -1,4 +1,4 @@
-/** Everything that a list page knows: its rows, its filter and order, its marks, and problems with the data. */
+/** The state of a list page: rows, filter, sort order, marks and data errors. */
 
 import {
   listColumns,
@@ -25,10 +25,10 @@ import { anchorOf, emptyList, type RowsMessage, type ViewList } from './view-lis
 
 export interface ViewState {
   readonly spec: ListSpec;
-  /** Only for a list with a source: what has come, and what the source made of it. */
+  /** For lists with a source: the responses received, and the content built from them. */
   readonly answers: Answers;
   readonly content?: Content | undefined;
-  /** The lines above the table, as they fit, and how many there would be without a limit. */
+  /** The lines above the table, truncated to fit, and their untruncated count. */
   readonly above: readonly TextLine[];
   readonly aboveRows: number;
   /** The rows of a tree that the operator has folded, or unfolded if they are lazy. */
@@ -38,26 +38,26 @@ export interface ViewState {
   readonly list: ViewList;
   readonly filter: string;
   readonly faults: boolean;
-  /** The order that the operator has chosen. Undefined: broken rows come first. */
+  /** The operator's chosen sort order. By default, unhealthy rows come first. */
   readonly sort?: Sort | undefined;
-  /** The server is too old to know which rows are broken. */
+  /** The server is too old to sort by health. */
   readonly isPlain: boolean;
-  /** Which of the first commands is selected while they are all that the list shows. */
+  /** Index of the selected tutorial command while the list is empty. */
   readonly lesson: number;
   /** When the operator last pressed a key. */
   readonly keyAt: Millis;
-  /** New rows that wait, because the operator has just pressed a key. They would move the rows that he looks at. */
+  /** An update deferred after a key press, because it would move the rows on screen. */
   readonly held?: RowsMessage | undefined;
-  /** The list has taken its columns and its order from the settings. */
+  /** Whether the saved settings have been applied. */
   readonly isSet: boolean;
-  /** The marked rows by key. Dialogs need their values, also when the rows are not loaded any more. */
+  /** The marked rows by key. Dialogs need their values even after the rows are unloaded. */
   readonly marks: ReadonlyMap<string, ViewRow>;
   /** The row that was marked last. A range begins here. */
   readonly lastMark?: string | undefined;
   readonly contents: Readonly<Record<string, number>>;
-  /** How many columns are scrolled out at the left. */
+  /** How many columns are scrolled off to the left. */
   readonly skip: number;
-  /** The data may be old since this time, for this reason. */
+  /** When and why the data became stale. */
   readonly old?: { readonly since: Millis | undefined; readonly reason: string } | undefined;
   readonly refusal: string;
   readonly building?: { readonly done: number; readonly of: number } | undefined;
@@ -69,7 +69,7 @@ export interface ViewStep {
   readonly effects: readonly Effect[];
 }
 
-/** More marks are refused, because nobody reads such a long list in a dialog. */
+/** Maximum number of marked rows. A longer list could not be reviewed in a dialog. */
 export const marksMax = 1_000;
 
 export function startState(spec: ListSpec, filter: string): ViewState {
@@ -109,13 +109,13 @@ export function queryOf(state: ViewState, request: ListRequest): ViewQuery {
   };
 }
 
-/** How many rows fit on a page of this size, below the line of titles. */
+/** Returns how many rows fit below the header on a page of this size. */
 export const rowsSeen = ({ above }: ViewState, { size }: Pick<PageContext, 'size'>): number =>
   visibleRows(size.rows - above.length);
 
 export const byHealth: Sort = { column: 'health', descending: false };
 
-/** The current order, chosen or not. */
+/** Returns the effective sort order: the chosen one or the default. */
 export function sortOf({ spec, sort, isPlain }: ViewState): Sort {
   if (spec.request === undefined) return sort ?? byHealth;
   const { kind } = spec.request;
@@ -123,7 +123,7 @@ export function sortOf({ spec, sort, isPlain }: ViewState): Sort {
   return { column: viewColumns[kind][0]?.id ?? '', descending: kind === 'events' };
 }
 
-/** The visible columns in their order, with the width that times need now. */
+/** Returns the visible columns in order, sized for the current time format. */
 export function columnsOf(
   { spec: { request }, content }: ViewState,
   { settings, status }: Pick<PageContext, 'settings' | 'status'>,
@@ -142,12 +142,12 @@ export function columnsOf(
   return columnsFor(withDefinitions(columns, request, { status }), settings.times);
 }
 
-/** These columns only repeat what the sign and the reason say. */
+/** These columns only duplicate the status icon and the reason. */
 const isInner = (format: ViewColumn['format']): boolean => format === 'health' || format === 'until';
 
 export function severityOf(kind: ViewKind, { values }: ViewRow): Severity | undefined {
   const { health, state } = values;
-  // A start that is on its way is no alarm. But nothing is well while no instance is ready.
+  // Starting is normally fine, but warn while no instance is ready.
   if (
     kind === 'lrps' &&
     health === 'ok' &&
@@ -170,11 +170,11 @@ export function reasonOf(kind: ViewKind, row: ViewRow, now: Millis): string {
 
 export const hasStates = (kind: ViewKind): boolean => Object.keys(stateSeverity[kind]).length > 0;
 
-/** The list teaches the first commands while the cluster runs almost nothing. It must be the whole list of LRPs. */
+/** The tutorial appears only in the unfiltered LRP list of a nearly empty cluster. */
 export const showsTutorial = ({ spec, list, filter, faults }: ViewState): boolean =>
   spec.crumb === 'lrps' && list.isFilled && list.total < tutorialLrpsMax && filter === '' && !faults;
 
-/** Also those that are hidden. */
+/** Returns all columns, including hidden ones. */
 export const allColumns = ({ spec: { request }, content }: ViewState): readonly ViewColumn[] =>
   request ? viewColumns[request.kind] : (content?.columns ?? []);
 

@@ -1,6 +1,6 @@
 /**
- * The newest lines of a log, up to a limit in number and size. Adding lines is cheap, because the old pieces are
- * shared. Each line keeps its number.
+ * A buffer of the newest log lines, bounded by count and size. Appending is cheap because old chunks are shared. Line
+ * numbers are stable.
  */
 import type { Millis } from '../../../model/ids.ts';
 
@@ -18,7 +18,7 @@ export interface LogLine {
 }
 
 const chunkLines = 512;
-/** What a line needs besides its text, in bytes. */
+/** Memory overhead per line, in bytes. */
 const lineBytes = 100;
 
 export const logBounds = { lines: 100_000, bytes: 64 * 1024 * 1024 } as const;

@@ -1,4 +1,4 @@
-/** Turns the colours in the lines of a workload (SGR) into attributes of cells. */
+/** Converts SGR colour codes in log lines to terminal cell attributes. */
 
 import { withoutModes } from '../../../base/core/log-text.ts';
 import { type ColourDepth, ownColour, paletteColour, trueColour } from '../consoles/panes-terminal.ts';

@@ -12,7 +12,7 @@ import { coloured } from './log-colours.ts';
 import type { LogPattern } from './log-selection.ts';
 import { briefLine } from './structured.ts';
 
-/** More of a line is not shown. A saved log has the whole line. */
+/** Longer lines are truncated on screen, but not in a saved log. */
 const lineMaxLength = 16_384;
 const tab = '        ';
 
@@ -40,8 +40,8 @@ export function heightOf(text: string, { columns, wraps, isBrief }: LineLayout):
 }
 
 /**
- * Where each row of a line begins and ends. There is at least one row. A row ends at a space, which is not shown. But
- * if this leaves more than half of the row empty, the word is cut.
+ * Returns the range of each wrapped row, at least one. Rows break at a space, which is dropped, or mid-word if more
+ * than half the row would be left empty.
  */
 function rowsOf(glyphs: readonly Glyph[], columns: number): readonly (readonly [from: number, to: number])[] {
   const rows: (readonly [number, number])[] = [];
@@ -74,10 +74,7 @@ export interface LineStyle {
   readonly pattern: LogPattern | undefined;
 }
 
-/**
- * Draws the rows of a line, beginning with row `from`, until the canvas is full. `skip` cells are scrolled out at the
- * left.
- */
+/** Draws a line's rows from row `from` until the canvas is full. `skip` is the horizontal scroll offset. */
 export function drawLogLine(
   canvas: Canvas,
   written: string,
@@ -120,7 +117,7 @@ function* cellsOf(text: string, style: LineStyle): Generator<Cell> {
   }
 }
 
-/** Cuts the text wherever a match begins or ends. `at` is the place of the text in its line. */
+/** Splits the text at match boundaries. `at` is the text's offset within its line. */
 function* piecesOf(
   text: string,
   at: number,

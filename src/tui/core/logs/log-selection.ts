@@ -1,7 +1,4 @@
-/**
- * Decides which lines of a log are shown, and which ones a search finds. A chunk of the log never changes, so its
- * result is kept.
- */
+/** Filters and searches log lines. Chunks are immutable, so results are cached per chunk. */
 
 import type { LogSearch } from '../../../api/logs/log-search.ts';
 import { type CompileLinear, expressionOf } from '../../../base/core/expression.ts';
@@ -17,14 +14,14 @@ export interface LogPattern {
   readonly text: string;
   /** The text is not a valid expression, or one that could hang. It is searched as plain text. */
   readonly isLiteral: boolean;
-  /** Makes the cells find the same lines. */
+  /** The equivalent query for searching stored logs on the cells. */
   readonly search: Pick<LogSearch, 'grep' | 'ignoreCase' | 'invert'>;
   matches(text: string): boolean;
   /** Where the text matches, as [from, to). Empty for a pattern with `!`. */
   ranges(text: string): readonly (readonly [number, number])[];
 }
 
-/** Reads a pattern as expression.ts does. With `!` in front, it finds the lines that do not match. */
+/** Parses a pattern using expression.ts. A leading `!` inverts the match. */
 export function patternOf(text: string, linear?: CompileLinear): LogPattern | undefined {
   const isInverse = text.startsWith('!');
   const source = fieldExpression(isInverse ? text.slice(1) : text);
@@ -39,12 +36,12 @@ export function patternOf(text: string, linear?: CompileLinear): LogPattern | un
   };
 }
 
-/** The lines that one choice shows. Make a new object for another choice, because results are kept here. */
+/** The lines that pass one filter. Results are cached, so create a new instance when the filter changes. */
 export class LogSelection {
   readonly #shows: ((line: LogLine) => boolean) | undefined;
   readonly #known = new WeakMap<LogChunk, Uint16Array>();
 
-  /** @param shows decides about each line. Absent: all lines are shown */
+  /** @param shows the line filter. If omitted, all lines are shown */
   constructor(shows?: (line: LogLine) => boolean) {
     this.#shows = shows;
   }

@@ -1,11 +1,11 @@
-/** Joins the lines of a page with lines of the same logs that came another way. */
+/** Merges a page's log lines with lines of the same logs from another source. */
 import type { LogLine } from './log-buffer.ts';
 
 const keyOf = ({ at, source, stream, text }: LogLine): string => `${at} ${source} ${stream} ${text}`;
 
 /**
- * Both keep their own order, and a line that both have is there once, as the object of `own`.
- * @param ties where the other lines go when times are equal, and no common line shows it
+ * Merges two lists, preserving the order of each. For duplicates, the object from `own` is kept.
+ * @param ties where lines from `other` go when timestamps are equal and no shared line settles the order
  */
 export function unionOf(
   own: readonly LogLine[],
@@ -31,7 +31,10 @@ export function unionOf(
   return all.concat(own.slice(next));
 }
 
-/** A note has the time at which the page made it, so it may stand before older lines. It stays with them. */
+/**
+ * Returns a sort time for each line. Notes are timestamped when the page creates them and may precede older lines, so
+ * they sort with those lines.
+ */
 function ranksOf(lines: readonly LogLine[]): number[] {
   let after = Infinity;
   return lines

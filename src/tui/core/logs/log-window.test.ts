@@ -9,14 +9,14 @@ import { type LogPlace, type LogWindow, movedDown, movedUp, placeOfEnd } from '.
 const layout = { columns: 10, wraps: true };
 const line = (text: string): LogLine => ({ at: 0, source: 'web/0', cell: '', stream: 'stdout', text });
 
-/** Every row that is shown, one after another: what the window finds without walking them all. */
+/** Reference implementation: enumerates every visible row, which the window avoids doing. */
 function allRows(texts: readonly string[], shows: (text: string) => boolean): LogPlace[] {
   return texts.flatMap((text, at) =>
     shows(text) ? Array.from({ length: heightOf(text, layout) }, (_, row) => ({ line: at, row })) : [],
   );
 }
 
-test('moving by rows is as in the list of all rows, whatever is hidden and however lines are broken', () => {
+test('scrolling matches a flat list of all rows, for any filter and wrapping', () => {
   const text = fc.oneof(fc.string({ maxLength: 45 }), fc.constantFrom('', '漢字漢字漢字', 'x'.repeat(30)));
   fc.assert(
     fc.property(

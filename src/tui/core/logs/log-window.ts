@@ -45,7 +45,7 @@ export function movedUp(window: LogWindow, from: LogPlace, rows: number): LogPla
   return { line: place.line, row: place.row - left };
 }
 
-/** Scrolls down. Undefined when this reaches the end. Then the page follows the log again. */
+/** Scrolls down. Returns undefined at the end of the log, where the page resumes following. */
 export function movedDown(window: LogWindow, from: LogPlace, rows: number): LogPlace | undefined {
   const { buffer, selection } = window;
   let place = from;
@@ -68,7 +68,7 @@ export function movedDown(window: LogWindow, from: LogPlace, rows: number): LogP
 const isBefore = (a: LogPlace, b: LogPlace): boolean =>
   a.line < b.line || (a.line === b.line && a.row < b.row);
 
-/** Keeps the place if its line is still there and visible. Otherwise, takes the next visible line. */
+/** Keeps the position if its line is still visible, and otherwise moves to the next visible line. */
 export function keptPlace({ buffer, selection, layout }: LogWindow, place: LogPlace): LogPlace | undefined {
   const line = selection.from(buffer, Math.max(place.line, firstLine(buffer)), 1);
   if (line === undefined) return undefined;

@@ -38,10 +38,7 @@ export function drawLogs(state: LogsState, canvas: Canvas, { theme, settings }: 
   }
 }
 
-/**
- * Workloads use at most 16 colours, because these look right on every terminal. With a theme without colours, they have
- * none.
- */
+/** Limits log output to 16 colours, which look right on every terminal, or to none with a monochrome theme. */
 export const colourDepthOf = (theme: Theme): ColourDepth =>
   theme.attr('ok') === theme.attr('text') ? 0 : 16;
 
@@ -91,7 +88,7 @@ export function drawSource(canvas: Canvas, x: number, label: string, theme: Them
   canvas.text(end, 0, label.slice(name.length), theme.attr('dim'));
 }
 
-/** The time to the millisecond, in UTC or by this host's clock. */
+/** Formats a time with milliseconds, in UTC or local time. */
 export function timeText(at: number, { times }: Settings): string {
   const date = new Date(at);
   if (Number.isNaN(date.getTime())) return '?'.padEnd(timeWidth - 1);
@@ -104,7 +101,7 @@ export function timeText(at: number, { times }: Settings): string {
 /** The time to the second. */
 export const secondText = (at: number, settings: Settings): string => timeText(at, settings).slice(0, 8);
 
-/** `2026-11-21`, in UTC or by this host's clock. */
+/** Formats a date such as `2026-11-21`, in UTC or local time. */
 export function dayText(at: number, { times }: Settings): string {
   const offsetMs = times === 'utc' ? 0 : new Date(at).getTimezoneOffset() * 60_000;
   return new Date(at - offsetMs).toJSON()?.slice(0, 10) ?? '?';

@@ -29,7 +29,7 @@ const request = { target: { lrp: 'web' }, tail: 100, previous: false } as const;
 
 class World {
   page: Page;
-  /** @param isPlain as it is opened; otherwise each line begins with instance and cell */
+  /** @param isPlain keep the defaults instead of prefixing each line with its instance and cell */
   constructor(page: Page = logsPage(request), isPlain = false) {
     this.page = page;
     if (!isPlain) this.act('logPrefix');
@@ -71,20 +71,20 @@ class World {
   rows(): string[] {
     return frameText(this.frame()).split('\n');
   }
-  /** What is shown of the lines, without times and prefix. */
+  /** Returns the visible lines without timestamps or prefixes. */
   texts(): string[] {
     return this.rows()
       .filter((row) => row !== '')
       .map((row) => row.replace(/^.*│ /, ''));
   }
-  /** What stands beside the tabs. */
+  /** Returns the status text next to the tabs. */
   place(): string {
     return this.page.place?.(this.context) ?? '';
   }
 }
 
 describe('the buffer', () => {
-  test('keeps the newest, whole chunks at a time, and says how many it dropped', () => {
+  test('drops the oldest chunks and counts the dropped lines', () => {
     let buffer = emptyLogBuffer;
     for (let i = 0; i < 30; i += 1)
       buffer = appendLines(buffer, some(i * 100, i * 100 + 100), { lines: 1_000, bytes: 1e9 });
@@ -99,7 +99,7 @@ describe('the buffer', () => {
     expect(lineAt(buffer, 3_000)).toBeUndefined();
   });
 
-  test('is bounded by size too, and never loses the newest', () => {
+  test('is also bounded by size, but keeps the newest line', () => {
     let buffer = emptyLogBuffer;
     for (let i = 0; i < 50; i += 1)
       buffer = appendLines(buffer, [line(i, 'x'.repeat(100_000))], { lines: 1e6, bytes: 1e6 });
@@ -108,7 +108,7 @@ describe('the buffer', () => {
   });
 });
 
-test('names instance and cell only when there are several', () => {
+test('shows the instance and cell by default only with multiple sources', () => {
   const world = new World(logsPage(request), true).come(some(0, 3));
   expect(world.rows()[0]).toBe('12:00:00.000 line 0');
   world.come([line(3, 'hello', { source: 'web/1', cell: 'cell-2' })]);
@@ -116,7 +116,7 @@ test('names instance and cell only when there are several', () => {
   expect(world.act('logPrefix').rows()[0]).toBe('12:00:00.000 line 0');
 });
 
-test('follows the end, with time, instance and cell', () => {
+test('follows new output, showing the time, instance and cell', () => {
   const world = new World().come(some(0, 100));
   expect(world.texts()).toEqual(some(90, 100).map(({ text }) => text));
   expect(world.rows()[0]).toBe('12:00:00.090 web/0 cell-1 │ line 90');
@@ -125,7 +125,7 @@ test('follows the end, with time, instance and cell', () => {
   expect(world.texts().at(-1)).toBe('line 102');
 });
 
-test('scrolling up pauses, nothing is lost, and what came is counted; the end follows again', () => {
+test('scrolling up pauses and counts new lines, and jumping to the end resumes following', () => {
   const world = new World().come(some(0, 1_000)).act('up');
   expect(world.texts()[0]).toBe('line 989');
   world.come(some(1_000, 2_204));
@@ -141,20 +141,20 @@ test('scrolling up pauses, nothing is lost, and what came is counted; the end fo
   expect(world.act('follow').place()).toContain('PAUSED, 0 new');
 });
 
-test('coming down to the end follows again', () => {
+test('scrolling down to the end resumes following', () => {
   const world = new World().come(some(0, 30)).act('up', 'up', 'down');
   expect(world.place()).toContain('PAUSED');
   expect(world.act('down').place()).toBe('');
 });
 
-test('paused at lines that make room for newer ones: the oldest that are left are shown', () => {
+test('keeps the screen filled when the paused lines are dropped from the buffer', () => {
   const world = new World().come(some(0, 600)).act('top');
   for (let i = 0; i < 210; i += 1) world.come(some(600 + i * 500, 1_100 + i * 500));
   expect(world.texts()).toHaveLength(10);
   expect(world.place()).toMatch(/older lines dropped/);
 });
 
-test('a filter hides, Tab highlights instead, n and N go from match to match', () => {
+test('a filter hides other lines, Tab highlights instead, and n and N jump between matches', () => {
   const world = new World().come(some(0, 1_000)).filter('line 1.5$');
   expect(world.texts()).toEqual(
     ['105', '115', '125', '135', '145', '155', '165', '175', '185', '195'].map((n) => `line ${n}`),
@@ -180,7 +180,7 @@ test('a filter hides, Tab highlights instead, n and N go from match to match', (
   expect(world.act('escape').effects.at(-1)).toEqual({ do: 'back' });
 });
 
-test('an expression that would hang is run by the engine that cannot, once it is there', () => {
+test('runs a catastrophic regex with RE2 if it is loaded, and as a literal otherwise', () => {
   const lines = [line(0, `${'a'.repeat(40)}!`), line(1, 'aaa')];
   const here = new World(logsPage(request, () => linearExpression(RE2JS))).come(lines).filter('(a+)+$');
   expect(here.texts()).toEqual(['aaa']);
@@ -189,13 +189,13 @@ test('an expression that would hang is run by the engine that cannot, once it is
   expect(without.place()).toContain('literal match');
 });
 
-test('capitals in a filter count only when there are some', () => {
+test('a filter is case-sensitive only if it contains uppercase letters', () => {
   const world = new World().come([line(0, 'Error one'), line(1, 'error two')]);
   expect(world.filter('error').texts()).toHaveLength(2);
   expect(world.filter('Error').texts()).toEqual(['Error one']);
 });
 
-test('long lines are broken at the edge, or cut and scrolled sideways; each row is reached', () => {
+test('wraps long lines, or scrolls horizontally with wrapping off', () => {
   const long = Array.from({ length: 30 }, (_, i) => `<${String(i).padStart(2, '0')}>${'x'.repeat(48)}`).join(
     '',
   );
@@ -214,7 +214,7 @@ test('long lines are broken at the edge, or cut and scrolled sideways; each row 
   expect(world.place()).toContain('from column 33');
 });
 
-test('only errors, only one instance after another, without times or names', () => {
+test('filters by stderr, cycles through instances, and hides timestamps and prefixes', () => {
   const world = new World().come([
     line(0, 'a'),
     line(1, 'b', { source: 'web/10', stream: 'stderr' }),
@@ -231,7 +231,7 @@ test('only errors, only one instance after another, without times or names', () 
   expect(world.rows()[0]).toBe('a');
 });
 
-test('marks and notes stay whatever is filtered; what is saved is whole and as it is shown', () => {
+test('filters keep marks and notes, and saved lines are untruncated and formatted as displayed', () => {
   const world = new World()
     .come([line(0, `x${'y'.repeat(20_000)}`), line(1, '-- web/0 exited 137 --', { stream: 'note' })])
     .act('logMark')
@@ -251,14 +251,14 @@ test('marks and notes stay whatever is filtered; what is saved is whole and as i
   expect(world.page.lines(world.context)[0]).toHaveLength(20_001);
 });
 
-test('control characters are seen, colours are shown, tabs are spaces', () => {
+test('escapes control characters, renders colours and expands tabs', () => {
   const world = new World().come([line(0, 'a\x1b[31mred\x1b[0m\x1b]52;c;x\x07\tend\x9b1m')]);
   expect(world.texts()[0]).toBe('ared^[]52;c;x^G        end·1m');
   expect(world.frame().attrs[29]).toBe(attrOf(palettes.dark.bad));
   expect(world.filter('ared').texts()).toHaveLength(1);
 });
 
-test('the digits ask for other lines, p for the crash before, and begin with an empty page', () => {
+test('the time range and previous-logs keys clear the page and change the request', () => {
   const world = new World().come(some(0, 100)).act('logFive');
   expect(world.page.wants).toMatchObject([{ request: { since: start + 3_300_000, previous: false } }]);
   expect(world.texts()).toEqual([' waiting for output']);
@@ -267,7 +267,7 @@ test('the digits ask for other lines, p for the crash before, and begin with an 
   expect(world.act('previousLogs', 'logTail').page.command(world.context)).toBe('skep logs web -f -n 500');
 });
 
-test('a feed that is begun again brings only what had not come, and the place is kept', () => {
+test('drops duplicate lines and keeps the position when the feed restarts', () => {
   const world = new World().come(some(0, 50)).act('up').come(some(40, 60), true).come(some(60, 65));
   expect(world.texts()[0]).toBe('line 39');
   expect(world.place()).toContain('PAUSED, 15 new');
@@ -277,7 +277,7 @@ test('a feed that is begun again brings only what had not come, and the place is
   expect(world.page.lines(world.context)).toHaveLength(67);
 });
 
-test('a page that is come back to asks for what was written meanwhile', () => {
+test('requests the missed lines when the page is shown again', () => {
   const world = new World();
   const shown = (): void => {
     world.page = world.page.on({ kind: 'shown' }, world.context).page;
@@ -290,7 +290,7 @@ test('a page that is come back to asks for what was written meanwhile', () => {
   expect(world.page.command(world.context)).toBe('skep logs web -f -n 100');
 });
 
-test('a broken feed is said and what was shown stays', () => {
+test('reports a feed error and keeps the existing lines', () => {
   const world = new World().come(some(0, 5));
   world.page = world.page.on(
     {
@@ -304,7 +304,7 @@ test('a broken feed is said and what was shown stays', () => {
   expect(world.texts()).toHaveLength(5);
 });
 
-test('the lines on the screen are copied', () => {
+test('copies the visible lines', () => {
   const world = new World().come(some(0, 50)).act('copy');
   expect(world.effects.at(-1)).toMatchObject({ do: 'copy' });
 });
@@ -355,7 +355,7 @@ const event = fc.oneof(
   },
 );
 
-test('any keys, lines, filters and sizes: it draws, and following shows the newest line that is shown', () => {
+test('draws a full frame for any sequence of keys, lines, filters and sizes', () => {
   fc.assert(
     fc.property(fc.array(event, { maxLength: 40 }), (events) => {
       const world = new World();

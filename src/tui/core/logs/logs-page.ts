@@ -1,4 +1,4 @@
-/** The page with the output of instances. You can follow or pause it without losing lines, and filter or search it. */
+/** The logs page. It can follow, pause without losing lines, filter and search. */
 
 import type { CompileLinear } from '../../../base/core/expression.ts';
 import { plainText } from '../../../base/core/log-text.ts';
@@ -35,14 +35,14 @@ import {
 } from './logs-state.ts';
 import { storedPartFrom } from './stored-part.ts';
 
-/** How many lines of each instance the key for the tail asks for. */
+/** Lines per instance requested by the tail key. */
 const tailLines = 500;
 const minuteMs = 60_000;
 const sidewaysColumns = 16;
 
-/** @param linear returns the engine that cannot hang on any expression, once it is loaded */
+/** @param linear returns the linear-time regex engine once it is loaded */
 export function logsPage(request: LogRequest, linear?: () => CompileLinear | undefined, at?: number): Page {
-  // Starts to load the engine now, so that it is ready when somebody types a filter.
+  // Start loading the engine now, so it is ready when a filter is typed.
   linear?.();
   return pageOf(
     at === undefined
@@ -144,7 +144,7 @@ function withData(state: LogsState, data: Data, context: PageContext): LogsState
   return withSources(withLive({ ...state, resume, problem: '' }, lines), lines);
 }
 
-/** Removes the lines but keeps counting them, so that a paused page continues from the right line. */
+/** Clears the lines but preserves the numbering, so a paused page resumes at the right line. */
 function cleared(state: LogsState, floor: number | undefined): LogsState {
   const { next } = state.buffer;
   return {
@@ -199,7 +199,7 @@ function acted(state: LogsState, action: ActionId, context: PageContext): Turn {
   }
 }
 
-/** Keys that ask the cells for other lines. */
+/** Handles the keys that change the log request. */
 function asked(state: LogsState, action: ActionId, { now }: PageContext): Turn | undefined {
   const minutes = { logMinute: 1, logFive: 5, logQuarter: 15, logHour: 60 } as const;
   const { previous, tail } = state.request;
@@ -220,7 +220,7 @@ function asked(state: LogsState, action: ActionId, { now }: PageContext): Turn |
     case 'logFive':
     case 'logQuarter':
     case 'logHour':
-      // As many lines as the page can keep. In practice the time limits them.
+      // Request the full buffer capacity. In practice, `since` is the tighter limit.
       return other({ ...asked, tail: 100_000, since: now - minutes[action] * minuteMs });
     case 'previousLogs':
       return other({ ...asked, previous: !previous, tail });
@@ -260,7 +260,7 @@ function following(state: LogsState): LogsState {
 
 const endPlace = (state: LogsState, size: Size): LogPlace | undefined => placeOfEnd(windowOf(state, size));
 
-/** From now on, new lines are counted. */
+/** Pauses at `top` and starts counting new lines. */
 function pausedAt(state: LogsState, top: LogPlace | undefined): LogsState {
   if (top === undefined) return state;
   return { ...state, top, pausedAt: state.top === undefined ? state.buffer.next : state.pausedAt };
@@ -272,7 +272,7 @@ function up(state: LogsState, size: Size, rows: number): LogsState {
   return from === undefined ? state : pausedAt(state, movedUp(window, from, rows));
 }
 
-/** At the end of the log, the page follows it again. */
+/** Scrolls down, and resumes following at the end of the log. */
 function down(state: LogsState, size: Size, rows: number): LogsState {
   if (state.top === undefined)
     return state.moment === undefined ? state : withLaterAsked(pausedAt(state, endPlace(state, size)));
@@ -306,7 +306,7 @@ function found(state: LogsState, context: PageContext, step: 1 | -1): Turn {
   let line = from === undefined ? undefined : selection.from(buffer, from.line + step, step);
   while (line !== undefined) {
     const entry = lineAt(buffer, line);
-    // Stored lines that have not come yet may have a nearer match.
+    // Stored lines that are not loaded yet may contain a closer match.
     if (step === -1 && (entry?.at ?? 0) < reach && reach < Infinity) break;
     if (entry !== undefined && entry.stream !== 'note' && pattern.matches(plainText(entry.text))) {
       const end = placeOfEnd(window);
@@ -318,7 +318,7 @@ function found(state: LogsState, context: PageContext, step: 1 | -1): Turn {
   }
   const asking = step === -1 ? withMatchAsked(state, size) : undefined;
   if (asking !== undefined) return { page: pageOf(asking) };
-  // All matches fit on the screen. The top line is the chosen one, so the choice begins at the last.
+  // All matches fit on the screen. The top line is the selection, so start at the last match.
   const last = selection.from(buffer, buffer.next - 1, -1);
   if (step === -1 && state.hides && state.top === undefined && last !== undefined)
     return { page: pageOf(withDay(pausedAt(state, { line: last, row: 0 }), context)) };
@@ -327,7 +327,7 @@ function found(state: LogsState, context: PageContext, step: 1 | -1): Turn {
   return say(step === 1 ? 'no more matches below' : 'no more matches above');
 }
 
-/** All sources, then each one alone, then all again. */
+/** Cycles through each source in turn, then back to all sources. */
 function nextSource({ sources, solo }: LogsState): string | undefined {
   const names = [...sources.keys()].sort((a, b) => a.localeCompare(b, 'en', { numeric: true }));
   return solo === undefined ? names[0] : names[names.indexOf(solo) + 1];
@@ -343,7 +343,7 @@ function markLine({ now, settings }: PageContext): LogLine {
   };
 }
 
-/** The lines as on the screen, with times and names if these are shown, but without cuts. */
+/** Formats a line as displayed, with its timestamp and prefix if enabled, but untruncated. */
 function textOf(
   state: LogsState,
   { at, source, cell, text, stream }: LogLine,

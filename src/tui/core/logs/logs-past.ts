@@ -1,4 +1,4 @@
-/** Lets a logs page scroll and search into the lines that cells have stored. */
+/** Extends scrolling and searching on a logs page to the logs stored on cells. */
 
 import { missingText } from '../../../api/logs/log-filter.ts';
 import type { LogSearch } from '../../../api/logs/log-search.ts';
@@ -21,7 +21,7 @@ import { type LogsState, windowOf, withSources } from './logs-state.ts';
 import { type StoredAnswer, type StoredAsk, type StoredPart, storedPartFrom } from './stored-part.ts';
 
 const pageLines = 2_000;
-/** Below the bounds of the buffer, so that it does not drop the lines that have just come. */
+/** Below the buffer limits, so that newly loaded lines are not dropped right away. */
 const kept = { lines: logBounds.lines * 0.9, chars: logBounds.bytes * 0.3 };
 
 const withPart = (state: LogsState, change: Partial<StoredPart>): LogsState => ({
@@ -41,7 +41,7 @@ export function searchOf(request: LogRequest): LogSearch {
   };
 }
 
-/** @param withPattern also where the pattern only marks lines */
+/** @param withPattern pass true to include the pattern even if it only highlights */
 function filtersOf(state: LogsState, withPattern = state.hides): LogSearch {
   const { pattern, stderrOnly, solo } = state;
   const [name = '', sidecar] = solo?.split(':') ?? [];
@@ -61,14 +61,14 @@ function ask(state: LogsState, kind: StoredAsk['kind'], query: LogSearch, count:
   });
 }
 
-/** A period includes its ends, so the lines of that moment come again. */
+/** Returns the page size. Time ranges are inclusive, so it allows for the lines at `at` being returned again. */
 function pageAt({ buffer }: LogsState, at: number | undefined): number {
   let count = pageLines;
   for (const line of linesOf(buffer)) if (line.at === at) count += 1;
   return count;
 }
 
-/** The buffer drops its oldest lines when new ones need the room. */
+/** Narrows the loaded time range after the buffer has dropped its oldest lines. */
 function withoutDropped(state: LogsState): LogsState {
   const { buffer, stored } = state;
   const at = buffer.dropped === 0 ? -Infinity : (lineAt(buffer, firstLine(buffer))?.at ?? Infinity);
@@ -81,7 +81,7 @@ function topLine(state: LogsState, size: Size): { number: number | undefined; li
   return { number, line: number === undefined ? undefined : lineAt(state.buffer, number) };
 }
 
-/** Asks for earlier lines if the screen shows the oldest ones that are known. */
+/** Requests earlier lines if the oldest loaded ones are on screen. */
 export function withEarlierAsked(given: LogsState, size: Size, by: 'tick' | 'key'): LogsState {
   if (given.request.previous || given.stored.asked !== undefined || (by === 'tick' && !given.stored.isDue))
     return given;
@@ -106,7 +106,7 @@ export function withLaterAsked(state: LogsState): LogsState {
     : ask(state, 'later', { since: until }, pageAt(state, until));
 }
 
-/** Undefined: the page has all lines that the pattern could find. */
+/** Requests an earlier match. Returns undefined if all searchable lines are already loaded. */
 export function withMatchAsked(given: LogsState, size: Size): LogsState | undefined {
   const state = withoutDropped(given);
   const { shownReach } = state.stored;
@@ -122,7 +122,7 @@ export function withMatchAsked(given: LogsState, size: Size): LogsState | undefi
   );
 }
 
-/** After a change of the filters. Whoever removes them at a line of the past sees the lines around it. */
+/** Handles a filter change. Clearing the filters while on an old line loads the lines around it. */
 export function refiltered(before: LogsState, after: LogsState, size: Size): LogsState {
   const { reach } = after.stored;
   const { line } = topLine(before, size);
@@ -134,7 +134,7 @@ export function refiltered(before: LogsState, after: LogsState, size: Size): Log
     line.at < reach &&
     before.stored.shownReach < reach
   ) {
-    // What led to the line matters as much as what followed.
+    // Show context before the line as well as after it.
     const past = around(after, line, size);
     const { asked } = past.stored;
     return withPart(past, { asked: asked && { ...asked, rowsUp: Math.floor(size.rows / 3) } });
@@ -142,7 +142,7 @@ export function refiltered(before: LogsState, after: LogsState, size: Size): Log
   return withPart(after, { shownReach: reach, asked: undefined, isDue: true, problem: '' });
 }
 
-/** Leaves the present, and begins anew at one line. */
+/** Stops following live output and reloads the page around one line. */
 function around(state: LogsState, line: LogLine, size: Size): LogsState {
   const { at } = line;
   const stored = {
@@ -156,14 +156,14 @@ function around(state: LogsState, line: LogLine, size: Size): LogsState {
   return withEarlierAsked({ ...state, buffer, stored, top: { line: 0, row: 0 }, pausedAt: 1 }, size, 'key');
 }
 
-/** Begins anew with the last lines before a time. */
+/** Reloads the page with the last lines before `moment`. */
 export function atMoment(state: LogsState, moment: number): LogsState {
   const stored = { ...storedPartFrom(undefined), reach: moment, shownReach: moment, until: moment };
   const empty = { ...state, moment, stored, buffer: emptyLogBuffer, top: undefined };
   return ask(empty, 'earlier', { ...filtersOf(state), until: moment, tail: pageLines }, pageLines);
 }
 
-/** Back from the past, with the last lines. */
+/** Returns to live output, starting with the latest lines. */
 export const atPresent = (state: LogsState): LogsState => ({
   ...state,
   wanted: state.request,
@@ -173,14 +173,14 @@ export const atPresent = (state: LogsState): LogsState => ({
   top: undefined,
 });
 
-/** Lines of the engine. Some of them may have come as stored lines already. */
+/** Adds live lines from the engine, some of which may already have been loaded from stored logs. */
 export function withLive(state: LogsState, lines: readonly LogLine[]): LogsState {
   const isNew = lines.every(({ at, stream }) => stream === 'note' || at > state.stored.newestAt);
   if (isNew) return { ...state, buffer: appendLines(state.buffer, lines) };
   return withLines(state, unionOf([...linesOf(state.buffer)], lines, 'after'));
 }
 
-/** Keeps the top line where it is, and the count of new lines. */
+/** Replaces the lines, preserving the scroll position and the count of new lines. */
 function withLines(given: LogsState, lines: readonly LogLine[]): LogsState {
   const state = withoutDropped(given);
   const buffer = appendLines(emptyLogBuffer, lines);
@@ -246,7 +246,7 @@ function withEarlier(
     until: end < 0 ? stored.until : all[end - 1]?.at,
     newestAt: Math.max(stored.newestAt, answer.lines.at(-1)?.at ?? -Infinity),
   });
-  // Older lines of a quiet instance are there, but those of the others between them are not yet.
+  // A quiet instance's older lines may be loaded while other instances' lines from that period are not.
   const isTooFar = next.top !== undefined && (topLine(next, size).line?.at ?? Infinity) < shownReach;
   const placed = isTooFar
     ? { ...next, top: { line: all.findIndex(({ at }) => at >= shownReach), row: 0 } }
@@ -262,7 +262,7 @@ function withLater(state: LogsState, answer: StoredAnswer, lines: readonly LogLi
   return withPart({ ...next, wanted }, { newestAt, until: answer.isWhole ? undefined : newestAt });
 }
 
-/** The gutter has only the time of day. */
+/** Tracks the date of the top line, because the gutter only shows the time of day. */
 export function withDay(state: LogsState, { size, now, settings }: PageContext): LogsState {
   const shown = dayText(topLine(state, size).line?.at ?? now, settings);
   const day = shown === dayText(now, settings) ? '' : shown;

@@ -1,4 +1,4 @@
-/** What a logs page knows, and which part of it is shown. */
+/** The state of a logs page, including its visible window. */
 
 import type { CompileLinear } from '../../../base/core/expression.ts';
 import { grouped } from '../columns-format.ts';
@@ -14,9 +14,9 @@ import { type StoredPart, storedPartFrom } from './stored-part.ts';
 export interface LogsState {
   /** The request for which the page was opened. */
   readonly request: LogRequest;
-  /** The request that the feed gets now. After a return to the page, it begins with the newest line. */
+  /** The feed's current request. After returning to the page, it resumes from the newest line. */
   readonly wanted: LogRequest;
-  /** Tells which lines a feed sends a second time after it has started again. */
+  /** Identifies the duplicate lines that a restarted feed sends. */
   readonly resume: LogResume;
   readonly buffer: LogBuffer;
   readonly stored: StoredPart;
@@ -32,7 +32,7 @@ export interface LogsState {
   readonly stderrOnly: boolean;
   readonly solo: string | undefined;
   readonly selection: LogSelection;
-  /** The first visible row. Undefined: the page follows the end. */
+  /** The first visible row, or undefined while following. */
   readonly top: LogPlace | undefined;
   /** Number of the first line that came after the pause began. */
   readonly pausedAt: number;
@@ -41,19 +41,16 @@ export interface LogsState {
   readonly showsFields?: boolean;
   /** The time that the operator has set. The page begins with the last lines before it. */
   readonly moment?: number;
-  /** How many cells are scrolled out at the left. */
+  /** Horizontal scroll offset, in columns. */
   readonly left: number;
   readonly times: boolean;
   /** Whether each line begins with its instance and cell. Undefined: only when there are several. */
   readonly prefix: boolean | undefined;
-  /** Why new lines may be missing; '' when all is well. */
+  /** Why new lines may be missing, or '' if there is no error. */
   readonly problem: string;
 }
 
-/**
- * For at most this many sources the names are kept, so that all prefixes have one width. The prefixes of others are as
- * wide as they need.
- */
+/** Maximum number of sources tracked for aligning prefixes. Further sources do not affect the alignment. */
 const sourcesMax = 2_000;
 
 export function startLogs(
@@ -85,7 +82,7 @@ export function startLogs(
   };
 }
 
-/** The state after the operator has chosen other lines to show. */
+/** Applies a filter change and rebuilds the selection. */
 export function chosen(
   state: LogsState,
   change: Partial<Pick<LogsState, 'pattern' | 'hides' | 'stderrOnly' | 'solo'>>,
@@ -95,7 +92,7 @@ export function chosen(
   return { ...next, selection: selectionOf({ pattern, hides, stderrOnly, source }) };
 }
 
-/** Adds the sources that these lines name for the first time. */
+/** Records any new sources in these lines. */
 export function withSources(state: LogsState, lines: readonly LogLine[]): LogsState {
   let { sources, sourceWidth } = state;
   for (const { source, cell } of lines) {
@@ -114,7 +111,7 @@ export const timeWidth = 13;
 
 export const hasPrefix = ({ prefix, sources }: LogsState): boolean => prefix ?? sources.size > 1;
 
-/** Width of the prefix and the gap behind it. Never more than a third of the screen. */
+/** Returns the width of the prefix, capped at a third of the screen, plus the gap after it. */
 export function prefixWidth(state: LogsState, columns: number): number {
   if (!hasPrefix(state) || state.sourceWidth === 0) return 0;
   return Math.min(state.sourceWidth, Math.floor(columns / 3)) + 3;
@@ -135,7 +132,7 @@ export function windowOf(state: LogsState, { columns, rows }: Size): LogWindow {
   };
 }
 
-/** Shown beside the tabs: that the page is paused, and which lines are missing. */
+/** The status text next to the tabs: pause state, filters and missing lines. */
 export function logsStatusText(state: LogsState): string {
   const { top, buffer, selection, pattern, pausedAt, problem, solo, stderrOnly, hides, wraps, left } = state;
   const { stored, day } = state;

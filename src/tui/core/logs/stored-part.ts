@@ -1,45 +1,47 @@
-/** What a logs page knows about the lines that cells have stored, and what it asks them for. */
+/** A logs page's state and queries for the logs stored on cells. */
 import type { LogSearch, MissingLogs } from '../../../api/logs/log-search.ts';
 import type { LogLine } from './log-buffer.ts';
 
 export interface StoredAsk {
-  /** `match`: the last line that the pattern finds before the ones that are known. */
+  /** `match` requests the last matching line before the loaded ones. */
   readonly kind: 'earlier' | 'later' | 'match';
   readonly query: LogSearch;
-  /** The first lines of the answer, or with `tail` the last ones. */
+  /** Number of lines to take from the start of the result, or from its end with `tail`. */
   readonly count: number;
-  /** The page then scrolls up by so many rows. */
+  /** Number of rows to scroll up after loading. */
   readonly rowsUp?: number;
 }
 
 export interface StoredAnswer {
   readonly lines: readonly LogLine[];
-  /** The period has no other lines. */
+  /** True if the result contains every line in the time range. */
   readonly isWhole: boolean;
   readonly missing: readonly MissingLogs[];
-  /** Why there is no answer. */
+  /** The error, if the query failed. */
   readonly problem?: string;
 }
 
-/** From this time on the page has every line. Before it, it may have some. `-Infinity`: it has all. */
+/**
+ * The time from which every line is loaded. Earlier lines may be incomplete. `-Infinity` means everything is loaded.
+ */
 type Reach = number;
 
 export interface StoredPart {
   readonly reach: Reach;
-  /** The same for the lines that the filters show. */
+  /** Like `reach`, but for the lines that pass the filters. */
   readonly shownReach: Reach;
-  /** Earlier lines come only when somebody scrolls up. */
+  /** Lines before this time are only loaded on scrolling up. */
   readonly floor: number | undefined;
-  /** The page lacks the lines after this time, and follows nothing. Undefined: it has the present. */
+  /** Lines after this time are not loaded, and the page is not following. Undefined while live. */
   readonly until: number | undefined;
-  /** The time of the newest stored line that came. The engine may still send it, too. */
+  /** Timestamp of the newest stored line received. The engine may also send that line. */
   readonly newestAt: number;
   readonly asked: StoredAsk | undefined;
-  /** The next tick asks, if the screen has room. So typing a filter starts no search for each key. */
+  /** Query on the next tick if the screen has space. This debounces searches while a filter is typed. */
   readonly isDue: boolean;
-  /** Why the last search brought nothing; '' when all is well. */
+  /** The error from the last search, or '' if there was none. */
   readonly problem: string;
-  /** The missing periods that have their note. */
+  /** Gaps in the logs that already have a note. */
   readonly noted: ReadonlySet<string>;
 }
 

@@ -8,7 +8,7 @@ test.each([
   ['{"level":50,"time":1,"msg":"no\\nway","pid":7}', 'ERROR no way pid=7'],
   ['{"message":"up"}', 'up'],
   ['ts=1 level=warn msg="a \\"slow\\" one" err=timeout', 'WARN  a "slow" one: timeout'],
-])('%s reads %s', (line, brief) => expect(plainText(briefLine(line))).toBe(brief));
+])('formats %s as %s', (line, brief) => expect(plainText(briefLine(line))).toBe(brief));
 
 test.each([
   '{"a":1}',
@@ -17,7 +17,7 @@ test.each([
   'level=info msg=hello and more words',
   'a=1 b=2',
   '',
-])('%j stays as it is', (line) => expect(briefLine(line)).toBe(line));
+])('leaves %j unchanged', (line) => expect(briefLine(line)).toBe(line));
 
 test.each([
   ['level:error', '{"level": "ERROR","msg":"x"}', true],
@@ -28,7 +28,7 @@ test.each([
   ['!order=97', '{"msg":"x","order":97}', false],
   ['order=97', '{"msg":"x","order":1,"ms":97}', false],
   ['db:5432', 'cannot reach db:5432', true],
-])('the filter %s on %s is %s, both here and on the hosts', (filter, line, matches) => {
+])('matching %s against %s returns %s, both locally and on hosts', (filter, line, matches) => {
   const pattern = patternOf(filter);
   const { grep = '', invert } = pattern?.search ?? {};
   expect([pattern?.matches(line), expressionOf(grep, undefined).test(line) !== invert]).toEqual([

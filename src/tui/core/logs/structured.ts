@@ -2,7 +2,7 @@
 
 type Fields = Readonly<Record<string, unknown>>;
 
-/** A longer line stays as it is, because each frame reads the visible lines again. */
+/** Longer lines are left unformatted, because visible lines are reparsed on every frame. */
 const lineMaxLength = 16_384;
 
 const names = {
@@ -12,7 +12,7 @@ const names = {
   time: ['time', 'ts', 't', 'timestamp', '@timestamp', '@t', 'asctime'],
 } as const;
 
-/** The numbers of pino and bunyan. */
+/** The numeric log levels of pino and bunyan. */
 const numbered: Fields = { 10: 'trace', 20: 'debug', 30: 'info', 40: 'warn', 50: 'error', 60: 'fatal' };
 
 function parsed(text: string): unknown {
@@ -25,7 +25,7 @@ function parsed(text: string): unknown {
 
 /** Undefined unless the whole line consists of pairs. */
 function logfmtFields(text: string): Fields | undefined {
-  // Each frame asks for each visible line, and most have no pair.
+  // Fast path: this runs for every visible line on every frame, and most lines are not logfmt.
   if (!/^[\w.@-]+=/.test(text)) return undefined;
   const pairs = [...text.matchAll(/([\w.@-]+)=("(?:[^"\\]|\\.)*"|[^\s"]*)(?:\s+|$)/gy)];
   if (pairs.length < 2 || pairs.reduce((sum, [whole]) => sum + whole.length, 0) < text.length)

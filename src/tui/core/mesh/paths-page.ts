@@ -1,4 +1,4 @@
-/** The list of the paths between the hosts of the mesh. */
+/** Lists the network paths between mesh hosts. */
 
 import type { RouteOutput } from '../../../api/endpoints.ts';
 import type { MeshPath } from '../../../api/mesh/path-routes.ts';

@@ -1,4 +1,4 @@
-/** The keys for the charts of the past: a part of the table in ../actions.ts. */
+/** Keys for metric history charts. Part of the table in ../actions.ts. */
 
 import type { Action } from '../action.ts';
 import { ofRows } from '../page-groups.ts';

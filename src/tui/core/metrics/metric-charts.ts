@@ -1,4 +1,4 @@
-/** Turns the series of an answer into charts with one value for each step. */
+/** Converts metric history into charts with one value per step. */
 import { type MetricHistory, minuteMs, type Point } from '../../../api/metrics/history-shapes.ts';
 import { totalOf } from '../../../api/metrics/points.ts';
 import { formatBytes } from '../../../base/core/text.ts';
@@ -8,13 +8,13 @@ import type { MetricSubject } from '../subject.ts';
 
 export interface MetricChart {
   readonly title: string;
-  /** The oldest first. Undefined: not measured. */
+  /** Oldest first. Undefined for steps with no data. */
   readonly values: readonly (number | undefined)[];
   /** The top of the scale. */
   readonly top: number;
   readonly role: Role;
   readonly format: (value: number) => string;
-  /** More about one step, such as the limit. */
+  /** Extra detail for a step, such as the limit. */
   more?(step: number): string;
 }
 
@@ -34,7 +34,7 @@ function pointsByStep(history: MetricHistory, { kind, name }: MetricSubject): Po
 
 type Rate = 'cpuPercent' | 'rxBytesPerS' | 'txBytesPerS';
 
-/** Of all instances together. One that ran for a part of the step counts for that part. */
+/** Sums a rate over all instances, weighting each by how much of the step it ran for. */
 function together(points: readonly Point[], rate: Rate): number | undefined {
   const known = points.filter((point) => point[rate] !== undefined);
   if (known.length === 0) return undefined;
@@ -50,7 +50,7 @@ const count = (value: number): string =>
       : String(Math.round(value));
 const duration = (ms: number): string => (ms < 1_000 ? `${Math.round(ms)}ms` : `${(ms / 1_000).toFixed(1)}s`);
 
-/** @param least the lowest top of the scale. With a lower one, noise would look like work */
+/** @param least the lowest allowed y-axis maximum, which keeps noise from looking like load */
 function chart(
   title: string,
   role: Role,

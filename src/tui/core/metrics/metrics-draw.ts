@@ -1,4 +1,4 @@
-/** Draws the charts of the past one below the other, with one axis of time and the marks on it. */
+/** Draws stacked history charts with a shared time axis and event markers. */
 import { type Mark, type MetricHistory, minuteMs } from '../../../api/metrics/history-shapes.ts';
 import { formatClock, formatTime } from '../columns-format.ts';
 import type { DrawContext, PageContext } from '../page.ts';
@@ -8,13 +8,13 @@ import type { Role, Theme } from '../screen/theme.ts';
 import type { TextLine } from '../text-line.ts';
 import { type MetricChart, stepsOf } from './metric-charts.ts';
 
-/** The scale and the axis at the left. */
+/** Width of the y-axis and its labels. */
 export const labelColumns = 7;
 
 export interface Picture {
   readonly history: MetricHistory;
   readonly charts: readonly MetricChart[];
-  /** The step whose values stand in the titles. */
+  /** The selected step, whose values appear in the titles. */
   readonly step: number;
   /** What is missing, and why. */
   readonly notes: readonly TextLine[];
@@ -36,7 +36,7 @@ export const minuteText = (at: number, { settings }: PageContext): string =>
 export const markLine = ({ at, text }: Mark, context: PageContext): string =>
   `${minuteText(at, context)}  ${text}`;
 
-/** Where the steps are. When they do not all fit, the oldest lie left of the axis and are not drawn. */
+/** Maps steps to columns. If they do not all fit, the oldest fall left of the axis and are not drawn. */
 interface Axis {
   readonly width: number;
   xOf(step: number): number;
@@ -75,7 +75,10 @@ export function drawMetrics(canvas: Canvas, picture: Picture, context: DrawConte
     canvas.text(0, y + 1 + line, clip(text, canvas.columns, theme.glyphs.more), theme.attr(role));
 }
 
-/** The last marks up to the chosen step. Always as many lines, so that the charts do not move with the cursor. */
+/**
+ * Lists the latest markers up to the selected step. The line count is fixed, so the charts do not shift as the cursor
+ * moves.
+ */
 function markLines({ history, step }: Picture, kinds: number, context: PageContext): TextLine[] {
   const count = Math.min(kinds, context.size.rows < 30 ? 2 : 3);
   const earlier = history.marks.filter(({ at }) => stepOf(history, at) <= step);
@@ -98,7 +101,7 @@ function drawTitle(canvas: Canvas, chart: MetricChart, step: number, theme: Them
   canvas.text(x + 3, 0, `max ${chart.format(highest)}`, theme.attr('dim'));
 }
 
-/** A step that nobody measured stays empty, and zero is a line. A dotted line stands above each mark. */
+/** Draws the bars: blank for missing data, a flat line for zero, and a dotted line above each marker. */
 function drawBars(
   canvas: Canvas,
   chart: MetricChart,
@@ -123,7 +126,7 @@ function drawBars(
   }
 }
 
-/** Each time begins at its step. The cursor is a `^`, and hides a time that is in its way. */
+/** Draws the time labels, each starting at its step. The `^` cursor hides any label it would overlap. */
 function drawTimes(canvas: Canvas, { history, step }: Picture, axis: Axis, context: DrawContext): void {
   const { theme, settings } = context;
   const { since, until, stepMs } = history;

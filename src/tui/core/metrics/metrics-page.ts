@@ -20,7 +20,7 @@ const spans = [
   { name: 'month', minutes: 43_200, typed: '720h', everyMs: 300_000 },
 ] as const;
 
-/** Minutes that people can count in. */
+/** Round step sizes, in minutes. */
 const roundSteps = [1, 2, 5, 10, 15, 20, 30, 60, 120, 180, 240, 360, 480, 720, 1_440];
 
 interface State {
@@ -33,7 +33,7 @@ interface State {
   readonly history?: MetricHistory | undefined;
   readonly charts: readonly MetricChart[];
   readonly error?: ErrorBody | undefined;
-  /** The time of the cursor. Absent: the newest step with a value. */
+  /** The cursor's time. Defaults to the newest step with a value. */
   readonly at?: number | undefined;
 }
 
@@ -156,7 +156,7 @@ function notesOf({ history, error }: State, context: PageContext): TextLine[] {
   ];
 }
 
-/** Without a chart: why there is none. */
+/** Explains why there are no charts. */
 function emptyLines(state: State, context: PageContext): TextLine[] {
   const { history, subject, error } = state;
   const notes = notesOf(state, context);

@@ -16,7 +16,7 @@ const members = [
 const said = (facts: ReturnType<typeof storeFacts>): string[] =>
   facts.map(({ key, text }) => `${key}: ${text}`);
 
-test('sizes, latencies, and the sizes on the others', () => {
+test('shows etcd size, write latencies and the size on other servers', () => {
   expect(
     said(
       storeFacts({ server: 'a', own: { ...own, fsyncP99Ms: 4, commitP99Ms: 12.6 }, problem: '', members }),
@@ -28,14 +28,14 @@ test('sizes, latencies, and the sizes on the others', () => {
   ]);
 });
 
-test('what is wrong is told in its colour', () => {
+test('highlights a nearly full database, slow writes and alarms', () => {
   const full = { ...own, dbBytes: 1_900 * MiB, fsyncP99Ms: 64, alarms: ['NOSPACE'] };
   const facts = storeFacts({ server: 'a', own: full, problem: '', members: [] });
   expect(facts.map(({ role }) => role)).toEqual(['bad', 'warn', 'bad']);
   expect(said(facts)).toContain('etcd alarms: NOSPACE');
 });
 
-test('a member that tells nothing, an outside etcd, and a server that does not know the question', () => {
+test('reports a member that is down and a server that lacks the endpoint', () => {
   expect(said(storeFacts({ server: 'a', problem: 'it is down', members }))).toEqual([
     'etcd: a: it is down',
     'etcd size: a 40M, b 41M',

@@ -1,7 +1,4 @@
-/**
- * The page `:brain`: the servers and their leader, problems, the losses that the cluster would survive, etcd, settings,
- * and the latest changes.
- */
+/** The `:brain` page: servers and leader, problems, fault tolerance, etcd, settings and recent changes. */
 
 import type { StoreMetrics } from '../../../api/status/doctor-shapes.ts';
 import type { Status } from '../../../api/status/status-shapes.ts';
@@ -20,7 +17,7 @@ import { textPage } from '../text-page.ts';
 
 /** When a sync of the log takes longer than this, elections and writes are slow. `skep doctor` uses the same limit. */
 const slowSyncMs = 33;
-/** From this share of its quota on, the size of etcd is marked. When the quota is full, etcd takes no more writes. */
+/** The etcd size is highlighted from this fraction of its quota. At the quota, etcd rejects writes. */
 const fullShare = 0.8;
 
 interface Fact {
@@ -174,7 +171,7 @@ function survivalFacts({ survives }: Status): readonly Fact[] {
   return [said('host', cellCount, cell, worstCells), said('zone', zoneCount, zone, worstZones)];
 }
 
-/** Which server the cluster adds or removes now, and how the last such change ended. */
+/** Describes the pending membership change and the outcome of the last one. */
 function quorumFacts({ quorum }: Status, now: Millis): readonly Fact[] {
   if (quorum === undefined) return [];
   const line = quorumLine(quorum, now);

@@ -10,7 +10,7 @@ import type { PageFactories } from '../pages.ts';
 import { rowsPage } from '../rows-page.ts';
 import { localColumn } from '../table.ts';
 
-/** Each time, every cell asks its engine. */
+/** Polls rarely, because each request makes every cell query its engine. */
 const everyMs = 15_000;
 
 const columns = [

@@ -1,4 +1,4 @@
-/** The problems by cause: each with what it broke, and a row for each way out. */
+/** Lists problems grouped by cause, each with its effects and a row per fix. */
 
 import { fixCost } from '../../../api/status/fix-costs.ts';
 import { kindOfCode } from '../../../api/status/problem-codes.ts';
@@ -38,7 +38,7 @@ const columns = [
   localColumn('cost', 'COST', 1, [7, 60]),
 ];
 
-/** The ways out must stay in sight. The pane of the next row has the other effects. */
+/** Limits the effects so the fixes stay visible. The rest appear in the next row's details pane. */
 const effectsShown = 5;
 
 function subjectOf({ code, subject, count }: Problem): Subject | undefined {
@@ -73,7 +73,7 @@ function problemRow(problem: Problem, parent: string | undefined, context: PageC
   };
 }
 
-/** A command that the server names runs only after the operator has seen it. */
+/** Builds a confirmation dialog, so a command suggested by the server never runs unreviewed. */
 function planOf(way: Way, command: readonly string[], pages: PageFactories): Page {
   const [noun, verb = '', name = ''] = command;
   if (noun === 'volume' && verb === 'takeover' && command.length === 3)
@@ -127,7 +127,7 @@ function groupRows(
     const command = way.command && commandText(way.command);
     const cost = fixCost(way);
     return {
-      // The text may have an age, and the cursor must not slip to another way.
+      // The text may contain a changing age, so using it as the key could move the cursor to another fix.
       key: `${parent} ${command ?? at}`,
       parent,
       values: {
@@ -173,7 +173,7 @@ const common = {
   command: (row: Row | undefined) => String(row?.values['command'] ?? 'skep status'),
 } as const;
 
-/** The oldest servers send only sentences. */
+/** The oldest servers only send problems as plain strings. */
 const groupsOf = ({ problemList, problems }: Status): ProblemGroup[] =>
   problemGroups(
     problemList ??
@@ -210,7 +210,7 @@ export const problemsCommand: Command = {
   run: ({ pages }) => [{ do: 'open', page: problemsPage(pages) }],
 };
 
-/** @param refusal what the server said when it was asked for the cell */
+/** @param refusal the server's error for the cell request */
 const awayPage = (id: string, refusal: string, pages: PageFactories): Page =>
   rowsPage<Status>({
     ...common,
@@ -237,7 +237,7 @@ const awayPage = (id: string, refusal: string, pages: PageFactories): Page =>
     },
   });
 
-/** A host that is away answers no questions. While it is, a page about it shows what it broke and the ways out. */
+/** A host that is down cannot be queried, so its pages show the resulting problems and fixes instead. */
 export function orAway(pages: PageFactories, subject: Subject, present: Page, away?: Page): Page {
   if (subject.kind !== 'cell') return present;
   const own = present.wants.filter(({ id }) => id === 'cell');

@@ -1,4 +1,4 @@
-/** The entries that several kinds share in the table of thing-actions.ts. */
+/** Action table entries shared by several resource kinds. */
 
 import { instanceName } from '../../../model/instance-name.ts';
 import type { ActionId } from '../actions.ts';
@@ -10,22 +10,22 @@ import type { Target } from '../subject.ts';
 import { chartOf, logRequestOf, lrpsOf, type Resource } from './resource.ts';
 
 export interface Acting<T> {
-  /** The marked things, or else the one. */
+  /** The marked resources, or the selected one if none are marked. */
   readonly all: readonly T[];
   readonly pages: PageFactories;
   readonly context: PageContext;
 }
 
-/** What one action does with one thing. Hints ask this for each frame, so the work belongs into the result. */
+/** Returns an action's handler for a resource. Hints call this on every frame, so defer any work to the handler. */
 export interface ResourceEntry<T> {
   (resource: T, acting: Acting<T>): Does;
-  /** How many marked things it takes. Absent: one. */
+  /** Maximum number of marked resources the action accepts. Defaults to 1. */
   readonly most?: number;
 }
 
 export type Entries<T> = Readonly<Partial<Record<ActionId, ResourceEntry<T>>>>;
 
-/** Each one needs its own streams, its own console or its own requests. */
+/** Limits bulk actions that need separate streams, consoles or requests per resource. */
 const severalMax = 20;
 
 const upTo = <T>(most: number, entry: ResourceEntry<T>): ResourceEntry<T> => Object.assign(entry, { most });
@@ -40,7 +40,7 @@ export const dialog =
   (resource, { pages }) =>
     asks(() => make(resource, pages));
 
-/** One plan for all marked things. */
+/** Opens one plan dialog for all marked resources. */
 export const plan = (
   name: `${'scale' | 'restart' | 'stop' | 'delete' | 'drain' | 'cordon' | 'uncordon'}Dialog`,
 ) =>
@@ -84,7 +84,7 @@ export const metrics: ResourceEntry<Resource> = (resource, { pages }) => {
   return subject ? opens(() => pages.metrics(subject)) : `metrics are not collected for ${resource.name}`;
 };
 
-/** A longer filter is refused. */
+/** Longer filters are rejected. */
 const patternMaxLength = 280;
 
 function filtered(names: readonly string[], list: (pattern: string) => Page): Does {
@@ -130,7 +130,7 @@ export const cellOf = upTo<Resource>(Infinity, ({ name }, { all, pages }) => {
 
 type How = Pick<ConsoleRequest, 'kind' | 'full'>;
 
-/** Consoles in instances, tasks or hosts. Several stand side by side in panes. */
+/** Opens consoles in instances, tasks or hosts. Multiple consoles open side by side in panes. */
 export const consoles = (how: How) =>
   upTo<Resource>(severalMax, (_, { all }) => () => {
     const [open, ...beside] = all.map(
@@ -144,7 +144,7 @@ export const consoles = (how: How) =>
     return open ? [{ do: 'console', open, ...(beside.length > 0 && { beside }) }] : [];
   });
 
-/** A console in an instance of its service that runs. */
+/** Opens a console in a running instance of the resource's service. */
 export const consoleOfService =
   (how: How): ResourceEntry<Resource> =>
   (resource) => {

@@ -1,4 +1,4 @@
-/** Actions of things that have no key, and stand in the menu: a part of the table in ../actions.ts. */
+/** Resource actions that have no key and appear in the menu. Part of the table in ../actions.ts. */
 import { type Action, change } from '../action.ts';
 
 export const menuActions = {

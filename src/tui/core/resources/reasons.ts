@@ -1,4 +1,4 @@
-/** Why a thing is as it is, or what happened to it at a time. Both the page and the pane show this text. */
+/** Explains a resource's current state, or what happened to it at a given time. Used by both the page and the pane. */
 
 import { applicationReasons } from '../applications/application-lines.ts';
 import { whyText } from '../details/describe-page.ts';
@@ -23,7 +23,7 @@ import {
 } from './resource.ts';
 
 const everyMs = 2_000;
-/** Each story makes cells search their files. */
+/** Limits the number of timelines, because each makes cells search their files. */
 const storiesMax = 12;
 
 export const reasonText = (resource: Resource, at: number | undefined): TextSpec =>
@@ -60,7 +60,7 @@ function presentText(resource: Resource): TextSpec {
   }
 }
 
-/** `T` is the answer of `want`. */
+/** `T` is the response type of `want`. */
 function polled<T>(
   resource: Resource,
   want: Want,
@@ -81,7 +81,7 @@ function polled<T>(
   };
 }
 
-/** Applications, volumes and routes have the stories of their services. */
+/** Applications, volumes and routes show the timelines of their services. */
 function pastText(resource: Resource, at: number): TextSpec {
   if (resource.kind === 'schedule') return storyText({ kind: 'schedule', name: resource.name, at });
   if ('subject' in resource) {

@@ -1,6 +1,6 @@
 /**
- * The actions of each kind of thing, on whichever page it is. Keys, hints, help, the menu, `:` and the reference read
- * this table. The order is that of the hints.
+ * The actions for each resource kind on any page, in hint order. Keys, hints, help, the menu, `:` and the reference all
+ * use this table.
  */
 
 import { hostShellIsOff } from '../../../api/cells/host-shell.ts';
@@ -209,7 +209,7 @@ const hostShell =
     return values['hostShell'] === false ? problemText(hostShellIsOff(name)) : entry(resource, acting);
   };
 
-/** What its containers wrote. The page of logs follows LRPs and not cells, so the command runs in a pane. */
+/** Shows a host's container logs. The logs page follows LRPs, not cells, so this runs the command in a pane. */
 const hostLogs: ResourceEntry<Host> = ({ name }, { context: { settings } }) =>
   runs(
     'logs',
@@ -327,7 +327,7 @@ export const resourceActions: { readonly [K in ResourceKind]: Entries<Resources[
   schedule,
 };
 
-/** Hints that say more on one kind. */
+/** More specific hints for particular kinds. */
 export const resourceHints: { readonly [K in ResourceKind]?: Page['hintWords'] } = {
   host: { enter: 'inspect', shellFull: 'host shell' },
   volume: { owner: 'services' },

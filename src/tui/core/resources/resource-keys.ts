@@ -1,4 +1,4 @@
-/** Looks up what keys do with the chosen things. */
+/** Resolves key handlers for the selected resources. */
 import { type ActionId, actions } from '../actions.ts';
 import { takesOneRow } from '../keys.ts';
 import type { Does, Keys, Page, PageContext } from '../page.ts';
@@ -10,7 +10,9 @@ import { resourceActions } from './resource-actions.ts';
 export const kindsWith = (action: ActionId): readonly ResourceKind[] =>
   (Object.keys(resourceActions) as ResourceKind[]).filter((kind) => action in resourceActions[kind]);
 
-/** Actions that take several things work on the marked ones. The others work on `thing`, and say so. */
+/**
+ * Bulk actions apply to the marked resources. Other actions apply to `resource` and report that they take a single row.
+ */
 export function resourceKeys(
   resource: Resource,
   marked: readonly Resource[],
@@ -34,12 +36,12 @@ export function resourceKeys(
     if (all.length <= most) return entry(first, { all, pages, context });
     return most === 1 ? takesOneRow : `this action works on at most ${most} rows: press Space to unmark one`;
   };
-  // Each entry gets only things of its own kind.
+  // Each entry only receives resources of its own kind.
   const entries = Object.entries(resourceActions[resource.kind]) as [ActionId, ResourceEntry<Resource>][];
   return Object.fromEntries(entries.map(([action, entry]) => [action, does(action, entry)]));
 }
 
-/** The keys of the selected row come first, and replace those of its thing. */
+/** The selected row's keys come first and override those of its resource. */
 export function pageKeys(
   { keys = {}, resource, marked = [] }: Page,
   pages: PageFactories,
@@ -51,7 +53,7 @@ export function pageKeys(
 
 const one = (kind: ResourceKind): string => `${/^[ai]/.test(kind) ? 'an' : 'a'} ${kind}`;
 
-/** Why an action does nothing with this thing. */
+/** Explains why an action does not apply to this resource. */
 export function notFor(action: ActionId, resource: Resource | undefined): string {
   const [first, ...more] = kindsWith(action);
   const { hint } = actions[action];

@@ -1,4 +1,4 @@
-/** What a row or a page is about. thing-actions.ts says what can be done with each kind. */
+/** The resource that a row or page represents. `resourceActions` defines the actions for each kind. */
 import type { ApplicationRow } from '../../../api/applications/application-shapes.ts';
 import type { Named } from '../../../api/names.ts';
 import type { RouteView } from '../../../api/routes/edge-routes.ts';
@@ -12,14 +12,14 @@ import { type MetricSubject, type Subject, seriesOf, subjectName, type Target } 
 
 interface Called<K extends string> {
   readonly kind: K;
-  /** As commands take it. */
+  /** The name as used in commands. */
   readonly name: string;
 }
 
 export interface Resources {
   readonly application: Called<'application'> & { readonly application: ApplicationRow };
   readonly service: Called<'service'> & Target;
-  /** Its subject is the service or the instance that has it. */
+  /** A sidecar's subject is the service or instance it belongs to. */
   readonly sidecar: Called<'sidecar'> & Target & { readonly sidecar: string };
   readonly instance: Called<'instance'> & Target;
   readonly task: Called<'task'> & Target;
@@ -42,7 +42,7 @@ export const resourceOf = (subject: Subject, values: Target['values'] = {}): Sub
   values,
 });
 
-/** For the kinds that need nothing but their names. */
+/** Builds a resource for the kinds that only need a name. */
 export function resourceNamed({ kind, name, index, isAway }: Named): SubjectResource {
   if (kind === 'host') return resourceOf({ kind: 'cell', id: name }, isAway ? { state: 'lost' } : {});
   if (kind === 'task') return resourceOf({ kind, guid: name });
@@ -76,7 +76,7 @@ export const scheduleResource = (schedule: ScheduleView): Resource => ({
   schedule,
 });
 
-/** An older server names only the services that exist, and not where they run. */
+/** Older servers only list the existing services, not where they run. */
 export const membersOf = ({
   name,
   members,
@@ -85,7 +85,7 @@ export const membersOf = ({
   members ??
   versions.map(({ service }) => ({ service, guid: lrpNameOf(name, service), cells: [], sidecars: [] }));
 
-/** The LRPs that it has, belongs to, or leads to. */
+/** Returns the LRPs that a resource contains, belongs to or routes to. */
 export function lrpsOf(resource: Resource): readonly string[] {
   switch (resource.kind) {
     case 'application':
@@ -115,7 +115,7 @@ function logTargets(resource: Resource, at: number | undefined): readonly LogReq
   return lrpsOf(resource).map((lrp) => ({ lrp }));
 }
 
-/** The output of these things. Undefined: they have none. */
+/** Returns the log request for these resources, or undefined if they have no logs. */
 export function logRequestOf(resources: readonly Resource[], at?: number): LogRequest | undefined {
   const all = resources.flatMap((resource) => logTargets(resource, at));
   const [target, ...beside] = new Map(all.map((one) => [JSON.stringify(one), one])).values();
@@ -135,7 +135,7 @@ export function logRequestOf(resources: readonly Resource[], at?: number): LogRe
   );
 }
 
-/** Undefined: no series is kept about it. */
+/** Returns undefined if the resource has no metric history. */
 export function chartOf(resource: Resource): MetricSubject | undefined {
   if ('subject' in resource) return seriesOf(resource.subject);
   return resource.kind === 'volume' || resource.kind === 'route'

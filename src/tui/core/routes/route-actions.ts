@@ -1,4 +1,4 @@
-/** The keys of the page of routes: a part of the table in ../actions.ts. */
+/** Keys for the routes page. Part of the table in ../actions.ts. */
 
 import type { Action } from '../action.ts';
 import { ofRows } from '../page-groups.ts';

@@ -1,4 +1,4 @@
-/** Adds a route, moves its clients to other LRPs, or removes it. */
+/** Dialogs for adding, retargeting and removing a route. */
 import type { RouteView } from '../../../api/routes/edge-routes.ts';
 import { parseRouteTarget, settingsOf, targetsText, typedName } from '../../../api/routes/route-text.ts';
 import { withPort } from '../../../model/address.ts';

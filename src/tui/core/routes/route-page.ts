@@ -1,4 +1,4 @@
-/** One route: where a request ends, and the metrics of each LRP and instance. */
+/** The route page: a request trace, and metrics for each LRP and instance. */
 
 import { edgeLines, type Part, partColumns, partsOf, typedName } from '../../../api/routes/route-text.ts';
 import { answerOf, gap, heading, problemLines, tableLines } from '../details/lines.ts';

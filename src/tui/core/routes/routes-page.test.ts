@@ -20,7 +20,7 @@ function open(...guids: string[]) {
   return page;
 }
 
-test('a broken route comes first, with its reason in place of the figures', () => {
+test('lists a broken route first, with its error instead of metrics', () => {
   expect(open().screen()).toMatch(
     /b\.test +api:80 +1\/1 +api was removed.*\n.*a\.test .* 120 +3 +14 .*2027-03-01/,
   );
@@ -29,7 +29,7 @@ test('a broken route comes first, with its reason in place of the figures', () =
 test.each([
   ['delete', '', { query: { name: 'a.test' } }],
   ['routeTargets', 'v2=5', { body: { name: 'a.test', targets: [{ guid: 'v2', weight: 5 }] } }],
-] as const)('%s asks first, about the route of this LRP', (action, typed, input) => {
+] as const)("%s opens a confirmation dialog for the LRP's route", (action, typed, input) => {
   const [effect] = open('web').send({ kind: 'action', action });
   if (effect?.do !== 'dialog') throw new Error('nobody is asked');
   const keys = typed === '' ? [] : [...typed.split(''), 'tab'];

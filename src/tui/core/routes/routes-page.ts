@@ -1,4 +1,4 @@
-/** Lists routes with their requests. You can follow one to its instances, and add, change or remove one. */
+/** Lists routes with their traffic. You can trace a route to its instances, and add, change or remove routes. */
 
 import type { RouteList, RouteView } from '../../../api/routes/edge-routes.ts';
 import {
@@ -35,7 +35,7 @@ const columns: readonly ViewColumn[] = [
   localColumn('why', 'CERTIFICATE', 1, [11, 80]),
 ];
 
-/** @param guids empty: the routes to all LRPs */
+/** @param guids the target LRPs, or empty for all routes */
 export const routesPage = (guids: readonly string[], filter = ''): Page =>
   rowsPage<RouteList>(
     {

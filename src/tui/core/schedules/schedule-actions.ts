@@ -1,4 +1,4 @@
-/** The keys of the pages of schedules: a part of the table in ../actions.ts. */
+/** Keys for the schedule pages. Part of the table in ../actions.ts. */
 
 import { change } from '../action.ts';
 

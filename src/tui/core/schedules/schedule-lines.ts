@@ -1,4 +1,4 @@
-/** What pages and panes say about a schedule. */
+/** Formats a schedule's details for pages and panes. */
 import type { ScheduleView } from '../../../api/schedules/schedule-routes.ts';
 import { jobText, nextText, rulesText, runText } from '../../../api/schedules/schedule-text.ts';
 import { lastBadRun } from '../../../model/schedule.ts';

@@ -1,4 +1,4 @@
-/** The list of schedules, and the runs of one. */
+/** The schedule list and a schedule's run history. */
 
 import type { RouteOutput } from '../../../api/endpoints.ts';
 import type { RunView, ScheduleView } from '../../../api/schedules/schedule-routes.ts';

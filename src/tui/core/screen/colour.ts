@@ -1,7 +1,4 @@
-/**
- * The colours behind palette numbers, as in xterm. They serve to find similar colours for simple terminals, and to
- * check that the themes are readable.
- */
+/** RGB values of the xterm palette, used to approximate colours on limited terminals and to check theme contrast. */
 
 export type Rgb = readonly [red: number, green: number, blue: number];
 
@@ -80,14 +77,14 @@ function hueOf(rgb: Rgb): number | undefined {
   return (sector * 60 + 360) % 360;
 }
 
-/** How different two colours look, weighted as the eye does ("redmean"): 0 to about 765. */
+/** Perceptual colour distance ("redmean"), from 0 to about 765. */
 export function distanceOf([r1, g1, b1]: Rgb, [r2, g2, b2]: Rgb): number {
   const mean = (r1 + r2) / 2;
   const [r, g, b] = [r1 - r2, g1 - g2, b1 - b2];
   return Math.sqrt((2 + mean / 256) * r * r + 4 * g * g + (2 + (255 - mean) / 256) * b * b);
 }
 
-/** The contrast of WCAG 2: from 1 (same colour) to 21 (black on white). */
+/** The WCAG 2 contrast ratio, from 1 (same colour) to 21 (black on white). */
 export function contrastOf(a: Rgb, b: Rgb): number {
   const [light, dark] = [luminanceOf(a), luminanceOf(b)].sort((x, y) => y - x) as [number, number];
   return (light + 0.05) / (dark + 0.05);

@@ -59,8 +59,8 @@ const strokes: fc.Arbitrary<Stroke> = fc.oneof(
   ),
 );
 
-describe('whatever is drawn', () => {
-  test('a row is as wide as the frame: no half of a wide character is left', () => {
+describe('for any drawing operations', () => {
+  test("rows keep the frame's width and contain no split wide characters", () => {
     fc.assert(
       fc.property(fc.array(strokes, { maxLength: 15 }), (all) => {
         const frame = createFrame(columns, rows);
@@ -79,7 +79,7 @@ describe('whatever is drawn', () => {
     );
   });
 
-  test('nothing outside of the canvas is touched, but the other half of a wide character', () => {
+  test('nothing outside the canvas changes, except the other half of a wide character', () => {
     fc.assert(
       fc.property(rects, rects, fc.array(strokes, { maxLength: 8 }), (outer, inner, all) => {
         const frame = createFrame(columns, rows);
@@ -115,7 +115,7 @@ test('a wide character that begins left of the canvas leaves a blank half', () =
   expect(frame.characters).toEqual([' ', 'b', 'c']);
 });
 
-test('a half that is written over takes the other half with it', () => {
+test('overwriting half of a wide character clears the other half', () => {
   const frame = createFrame(4, 1);
   const canvas = canvasOf(frame);
   canvas.text(0, 0, '世界', attr);
@@ -125,7 +125,7 @@ test('a half that is written over takes the other half with it', () => {
   expect(frameText(frame)).toBe(' xy');
 });
 
-test('the cursor is where it was put last, and nowhere outside', () => {
+test('positions the cursor relative to the canvas and ignores positions outside it', () => {
   const frame = createFrame(4, 2);
   const canvas = canvasOf(frame).within({ x: 1, y: 1, columns: 2, rows: 1 });
   canvas.cursor(5, 0);

@@ -60,7 +60,7 @@ export interface Frame {
   cursor?: { readonly x: number; readonly y: number };
 }
 
-/** The empty cells of the last frame. To copy them is a hundred times faster than to make new ones. */
+/** Cached blank cells. Copying the array is a hundred times faster than building it. */
 let lastBlanks: readonly string[] = [];
 
 function blanks(count: number): string[] {
@@ -170,7 +170,7 @@ function clippedCanvas(frame: Frame, area: Rect): Canvas {
   };
 }
 
-/** When one half of a wide character is overwritten, the other half must go, too. */
+/** Clears the other half of a wide character that is partly overwritten. */
 function severWide(frame: Frame, at: number, x: number): void {
   if (frame.characters[at] === '' && x > 0) frame.characters[at - 1] = ' ';
   else if (x + 1 < frame.columns && frame.characters[at + 1] === '') frame.characters[at + 1] = ' ';

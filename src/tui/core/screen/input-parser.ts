@@ -1,7 +1,7 @@
 /**
- * Cuts the input of a terminal into keys and pastes. It reads one character at a time, so the input may arrive in any
- * pieces. It drops unknown sequences and the replies of the terminal. Every buffer has a limit. The caller decides how
- * long to wait for the rest of a sequence.
+ * Parses terminal input into keys and pastes, one character at a time, so chunk boundaries do not matter. Unknown
+ * sequences and terminal replies are dropped, and all buffers are bounded. The caller decides how long to wait for an
+ * incomplete sequence.
  */
 import type { Key } from './key.ts';
 import { keyOfCharacter, keyOfCsi, keyOfLinuxFunction, keyOfSs3, withAlt } from './key-table.ts';
@@ -13,18 +13,18 @@ export type InputEvent =
   | { readonly kind: 'mouse'; readonly mouse: Mouse };
 
 /**
- * What is not finished yet. `escape`: an Escape key, or the beginning of a sequence. `reply`: an answer of the
- * terminal.
+ * The kind of incomplete input. `escape` is the Escape key or the start of a sequence, and `reply` is a terminal
+ * response.
  */
 export type Unfinished = 'escape' | 'sequence' | 'reply' | 'paste';
 
 export interface InputParser {
-  /** Takes decoded text, exactly as it came. */
+  /** Parses a chunk of decoded input. */
   push(text: string): readonly InputEvent[];
-  /** Ends what is unfinished. A single ESC was the key Escape. A paste without an end is what has come so far. */
+  /** Flushes incomplete input. A lone ESC becomes the Escape key, and an unterminated paste is emitted as is. */
   flush(): readonly InputEvent[];
   readonly unfinished: Unfinished | undefined;
-  /** How many characters are buffered. This has a limit for any input. */
+  /** Number of buffered characters. Bounded for any input. */
   readonly held: number;
 }
 
@@ -190,7 +190,7 @@ class Parser implements InputParser {
     }
     const key = keyOfSs3(parameters, character, this.#sequence + character);
     if (key !== undefined) return this.#emit(key);
-    // No terminal sends this. Somebody typed Escape, O and this key.
+    // No terminal sends this sequence, so the user typed Escape, O and this key.
     if (parameters === '') this.#emitIntroducer();
     else this.#drop();
     this.#inGround(character);
@@ -198,8 +198,8 @@ class Parser implements InputParser {
 
   #inString(character: string): void {
     if (this.#reply === '' && !(replyStarts[this.#sequence[1] ?? ''] ?? '').includes(character)) {
-      // No reply begins like this. Somebody typed Escape and two letters. Otherwise, all that is typed next would be
-      // dropped as a reply.
+      // No reply starts like this, so the user typed Escape and two letters. Treating it as a reply would swallow the
+      // following input.
       this.#emitIntroducer();
       return this.#inGround(character);
     }
@@ -209,7 +209,7 @@ class Parser implements InputParser {
     else if (character === '\x07' || character === '\x18' || character === '\x1a') this.#ground();
   }
 
-  /** Takes the part of the text that belongs to the paste, and returns the rest. */
+  /** Consumes the text that belongs to the paste and returns the rest. */
   #pushPaste(text: string): string {
     const from = Math.max(0, this.#paste.length - pasteEnd.length);
     this.#paste += text;
@@ -243,14 +243,14 @@ class Parser implements InputParser {
   }
 
   #emitAlt(character: string): void {
-    // There were two ESC. The first was a key.
+    // Of two consecutive ESC characters, the first was the Escape key.
     if (this.#alt) this.#emitEscape();
     const key = keyOfCharacter(character);
     if (key === undefined) this.#emitEscape();
     this.#emit(key === undefined ? undefined : withAlt(key));
   }
 
-  /** The sequence was no key. But an ESC before it was one. */
+  /** Discards a sequence that is not a key, but still emits a preceding Escape. */
   #drop(): void {
     if (this.#alt) this.#emitEscape();
     this.#ground();
@@ -311,7 +311,7 @@ function isCsiFinal(sequence: string, character: string): boolean {
   return character >= '@' && character <= '~';
 }
 
-/** Never cuts a character into halves. */
+/** Avoids splitting a surrogate pair. */
 function pieceLength(text: string): number {
   const code = text.charCodeAt(pastePieceMaxLength - 1);
   return code >= 0xd800 && code < 0xdc00 ? pastePieceMaxLength - 1 : pastePieceMaxLength;

@@ -70,7 +70,7 @@ const controls: Readonly<Record<string, string>> = {
   '\0': 'ctrl-space',
   '\b': 'backspace',
   '\t': 'tab',
-  // Keys that were typed before the UI started come with this character for Enter.
+  // Enter arrives as a newline if it was typed before the UI started.
   '\n': 'enter',
   '\r': 'enter',
   '\x1b': 'escape',
@@ -94,7 +94,7 @@ export function keyOfCharacter(character: string): Key | undefined {
   return { name: character === ' ' ? 'space' : character, text: character, bytes: character };
 }
 
-/** The same key with Alt, or right after an Escape. Nobody can tell these apart. */
+/** Adds Alt to a key. This is indistinguishable from pressing the key right after Escape. */
 export function withAlt(key: Key): Key {
   const name = addModifiers(key.name, { alt: true });
   return { name, text: '', bytes: `\x1b${key.bytes}`, afterEscape: key };
@@ -129,7 +129,7 @@ function csiName(parameters: string, final: string): string | undefined {
   if (!/^\d*(;\d+)?$/.test(parameters)) return undefined;
   const [number = '', modifier] = parameters.split(';');
   if (final === '~') return modified(numbers[number], modifier);
-  // In rxvt, the last character tells the modifier.
+  // In rxvt, the final character encodes the modifier.
   if (final === '$') return modified(numbers[number], '2');
   if (final === '^') return modified(numbers[number], '5');
   if (final === '@') return modified(numbers[number], '6');
@@ -146,7 +146,7 @@ interface Modifiers {
   readonly ctrl?: boolean;
 }
 
-/** The modifier of xterm is 1 plus: 1 for shift, 2 for alt, 4 for control, 8 for meta. */
+/** xterm encodes modifiers as 1 plus a bitmask: 1 for Shift, 2 for Alt, 4 for Ctrl, 8 for Meta. */
 function modified(name: string | undefined, modifier = '1'): string | undefined {
   const bits = Number(modifier) - 1;
   if (name === undefined || bits < 0 || bits > 15) return undefined;

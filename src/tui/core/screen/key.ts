@@ -23,7 +23,7 @@ export interface Size {
   readonly rows: number;
 }
 
-// How people read keys in hints, help and documentation: `^D` for ctrl-d, `Enter`.
+// Display names for keys in hints, help and docs, such as `^D` for ctrl-d and `Enter`.
 
 const names: Readonly<Record<string, string>> = {
   enter: 'Enter',
@@ -43,7 +43,7 @@ const names: Readonly<Record<string, string>> = {
   pagedown: 'PgDn',
 };
 
-/** The short form, for the line of hints. */
+/** Returns a key's short name, for hints. */
 export function keyName(key: string): string {
   const [, modifier, rest] = /^(ctrl|shift|alt)-(.+)$/.exec(key) ?? [];
   if (modifier === undefined || rest === undefined) return names[key] ?? key.replace(/^f(?=\d)/, 'F');

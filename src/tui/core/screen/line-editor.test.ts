@@ -1,4 +1,4 @@
-/** One line being typed: every key, whole characters, history with what was typed kept, and no control character. */
+/** Tests the line editor: editing keys, graphemes, history with drafts, and control characters. */
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { keyOf } from '../../../../test/kit/tui/page-driver.ts';
@@ -31,23 +31,23 @@ test.each([
   [['space'], 'one two three |'],
 ])('%j', (keys, wanted) => expect(shown(press(lineEditor('one two three'), ...keys))).toBe(wanted));
 
-test('takes whole characters, however they are made', () => {
+test('treats each grapheme cluster as one character', () => {
   const editor = typeText(lineEditor(), 'a👩‍👩‍👧e\u0301');
   expect(editor.cursor).toBe(3);
   expect(press(editor, 'backspace', 'backspace').text).toBe('a');
 });
 
-test('a paste loses its line ends and controls, and is refused when it is too long', () => {
+test('replaces line breaks and control characters in a paste, and rejects an oversized one', () => {
   expect(typeText(lineEditor(), 'rm -rf /\n\u001b[2Jx\u2028').text).toBe('rm -rf / [2Jx ');
   expect(typeText(lineEditor('a'), 'x'.repeat(3_000)).text).toBe('a');
 });
 
-test('what means nothing to it is left to others', () => {
+test('returns undefined for keys it does not handle', () => {
   for (const name of ['enter', 'escape', 'tab', 'f5', 'pageup'])
     expect(typeKey(lineEditor('a'), keyOf(name))).toBeUndefined();
 });
 
-test('history: up and down, and what was being typed comes back', () => {
+test('Up and Down browse the history and restore the draft', () => {
   const editor = press(lineEditor('', ['first', 'second']), 't', 'y');
   expect(press(editor, 'up').text).toBe('second');
   expect(press(editor, 'up', 'up', 'up').text).toBe('first');
@@ -60,7 +60,7 @@ const line = fc
   })
   .map((characters) => characters.join(''));
 
-test('the cursor is always seen, and no control character is drawn', () => {
+test('keeps the cursor visible and never draws control characters', () => {
   fc.assert(
     fc.property(line, fc.nat(80), fc.integer({ min: 3, max: 30 }), (text, lefts, columns) => {
       const whole = lineEditor(text);
@@ -82,26 +82,26 @@ describe('the prompt', () => {
       rows: (kind) => viewData[kind].slice(0, 30),
       home: (pages) => pages.list({ kind: 'cells' }),
     });
-  test('Escape brings the filter that held before', () => {
+  test('Escape restores the previous filter', () => {
     const app = drive();
     app.press('/');
     app.type('rack-1');
     app.press('enter', '/', 'backspace', '2', 'escape');
     expect(app.model.stack.at(-1)?.page.filter).toBe('rack-1');
   });
-  test('Backspace in an empty prompt leaves it', () => {
+  test('Backspace closes an empty prompt', () => {
     const app = drive();
     app.press(':', 'backspace');
     expect(app.model.prompt).toBeUndefined();
   });
-  test('a paste is text, never keys', () => {
+  test('treats a paste as text, not as key presses', () => {
     const app = drive();
     app.press(':');
     app.send({ kind: 'paste', text: 'quit\nq' });
     expect(app.model.prompt?.editor.text).toBe('quit q');
     expect(app.effects).toEqual([]);
   });
-  test('without one, a paste does nothing at all', () => {
+  test('ignores a paste when no prompt is open', () => {
     const app = drive();
     app.send({ kind: 'paste', text: 'rq:quit\n' });
     expect([app.model.dialogs.length, app.model.stack.length, app.effects.length]).toEqual([0, 1, 0]);

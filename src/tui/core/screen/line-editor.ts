@@ -1,13 +1,13 @@
 /**
- * One line of text that somebody is typing, with a cursor and a history. blessed's own text fields are not used,
- * because they type some characters twice and break others.
+ * A single-line text input with a cursor and history. blessed's text fields are not used, because they duplicate some
+ * characters and corrupt others.
  */
 import type { Canvas } from './frame.ts';
 import type { Key } from './key.ts';
 import { glyphsOf, widthOf } from './text.ts';
 import type { Theme } from './theme.ts';
 
-/** Longer input is cut. No name, filter or command is so long. */
+/** Input that would exceed this length is ignored. No name, filter or command is this long. */
 const lineMaxLength = 2_000;
 
 export interface LineEditor {
@@ -30,7 +30,7 @@ const segmenter = new Intl.Segmenter('en', { granularity: 'grapheme' });
 export const graphemes = (text: string): string[] =>
   Array.from(segmenter.segment(text), ({ segment }) => segment);
 
-/** The editor after a key. Undefined when the key does nothing here, such as `enter`, `escape` or `tab`. */
+/** Applies a key. Returns undefined for unhandled keys, such as `enter`, `escape` or `tab`. */
 export function typeKey(editor: LineEditor, key: Key): LineEditor | undefined {
   const all = graphemes(editor.text);
   const { cursor } = editor;
@@ -103,7 +103,7 @@ function wordEnd(all: readonly string[], cursor: number): number {
   return at;
 }
 
-/** Shows an earlier line. Below the newest one, the new line comes back. */
+/** Recalls a history entry. Moving past the newest restores the draft. */
 function fromHistory(editor: LineEditor, at: number): LineEditor {
   if (at < 0 || at > editor.history.length) return editor;
   const draft = editor.at === editor.history.length ? editor.text : editor.draft;
@@ -112,9 +112,9 @@ function fromHistory(editor: LineEditor, at: number): LineEditor {
 }
 
 /**
- * Draws the line and puts the terminal's cursor on its place. A long line scrolls, so that the cursor is visible.
- * @param ghost stands behind the text
- * @param role the style of the text: `cursorRow` when the next typed character replaces the whole text
+ * Draws the line and positions the terminal cursor, scrolling long lines to keep it visible.
+ * @param ghost dimmed text shown after the input
+ * @param role the text style: `cursorRow` if the next keystroke replaces the whole text
  */
 export function drawLine(
   editor: LineEditor,

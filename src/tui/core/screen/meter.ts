@@ -4,7 +4,7 @@ import { diskBadPercent, diskWarnPercent } from '../../../api/cells/host-inspect
 import type { Canvas } from './frame.ts';
 import type { Role, Theme } from './theme.ts';
 
-/** The number, and the space before it. */
+/** Width of the number, including its leading space. */
 const numberColumns = 5;
 
 export const levelRole = (percent: number): 'ok' | 'warn' | 'bad' =>
@@ -14,7 +14,7 @@ interface Meter {
   readonly x: number;
   readonly columns: number;
   readonly percent: number;
-  /** Absent: green, yellow or red by the percentage. */
+  /** Defaults to green, yellow or red, depending on the percentage. */
   readonly role?: Role | undefined;
 }
 

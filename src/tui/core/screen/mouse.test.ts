@@ -1,4 +1,4 @@
-/** The mouse on pages and in consoles, as the terminal reports it. Off, it means nothing. */
+/** Tests mouse input on pages and in consoles, and that it is ignored when disabled. */
 import { describe, expect, test } from 'vitest';
 import { driveTui, type TuiApp } from '../../../../test/kit/tui/tui-app.ts';
 import { now, viewData } from '../../../../test/kit/tui/tui-data.ts';
@@ -15,11 +15,11 @@ const open = (mouse = true): TuiApp =>
 const click = (app: TuiApp, x: number, y: number): void => app.bytes(`\x1b[<0;${x};${y}M\x1b[<0;${x};${y}m`);
 const row = ({ model }: TuiApp) => model.stack.at(-1)?.page.outline?.row?.key;
 const lines = (app: TuiApp): readonly string[] => frameText(app.draw()).split('\n');
-/** Of the line with that text, counted from 1 as terminals do. */
+/** Returns the 1-based row number of the line that contains `text`. */
 const lineWith = (app: TuiApp, text: string): number =>
   lines(app).findIndex((line) => line.includes(text)) + 1;
 
-test('is off until it is switched on, and is told how text is selected then', () => {
+test('ignores clicks while disabled, and explains text selection when enabled', () => {
   const app = open(false);
   const first = row(app);
   click(app, 5, lineWith(app, 'host-04'));
@@ -40,14 +40,14 @@ describe('on a list', () => {
     expect(app.model.stack.at(-1)?.page.title).toBe('host host-04');
   });
 
-  test('a click on nothing does nothing', () => {
+  test('ignores clicks on empty space', () => {
     const app = open();
     const first = row(app);
     for (const y of [2, 3, 30]) click(app, 90, y);
     expect([row(app), app.model.stack.length, app.model.dialogs.length]).toEqual([first, 1, 0]);
   });
 
-  test('a click on a name of the second line opens that list, also from a page of logs', () => {
+  test('clicking a tab opens its list, even from a logs page', () => {
     const app = open();
     const title = (): string | undefined => app.model.stack.at(-1)?.page.title;
     const names = lines(app)[1] ?? '';
@@ -71,7 +71,7 @@ describe('on a list', () => {
     expect([row(app), at()]).toEqual([first, 36]);
   });
 
-  test('the line above the pane goes where it is dragged', () => {
+  test('dragging the divider resizes the pane', () => {
     const app = open();
     const bar = lineWith(app, '_ hide');
     app.bytes(`\x1b[<0;5;${bar}M\x1b[<32;5;${bar - 4}M`);
@@ -82,7 +82,7 @@ describe('on a list', () => {
 });
 
 describe('in consoles', () => {
-  test('a click gives the focus, and the border between two goes where it is dragged', () => {
+  test('clicking focuses a pane, and dragging moves the border between panes', () => {
     const app = open();
     app.press(':');
     app.type('shell web/0');

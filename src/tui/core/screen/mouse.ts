@@ -1,4 +1,4 @@
-/** Reads what a terminal reports of its mouse: `CSI < button ; column ; row M`, with `m` when a button is released. */
+/** Parses terminal mouse reports: `CSI < button ; column ; row M`, or `m` for a release. */
 export interface Mouse {
   readonly kind: 'press' | 'drag' | 'release' | 'wheelUp' | 'wheelDown';
   /** The top left corner is 0,0. */

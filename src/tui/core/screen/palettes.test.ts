@@ -7,12 +7,12 @@ import { asciiGlyphs, type Role, roles, unicodeGlyphs } from './theme.ts';
 const coloured = themeNames.filter((name) => name !== 'mono');
 const severities = ['ok', 'warn', 'bad', 'idle'] as const;
 const severityPairs = severities.flatMap((a, at) => severities.slice(at + 1).map((b) => [a, b] as const));
-/** Roles that are read as text; a border is not. */
+/** The roles used for text, which excludes borders. */
 const textRoles = roles.filter((role) => role !== 'border');
 
-/** What the terminal's own colours are taken to be. */
+/** The assumed default colours of the terminal. */
 const black: Rgb = [0, 0, 0];
-/** As dark themes really are: Solarized's and the like are lighter than black. */
+/** A realistic dark background. Themes such as Solarized are lighter than black. */
 const darkGrey: Rgb = [30, 30, 30];
 const white: Rgb = [255, 255, 255];
 const ownOf = (name: ThemeName): { ground: Rgb; text: Rgb } =>
@@ -51,7 +51,7 @@ const sameLook = (a: Style, b: Style): boolean =>
   !a.inverse === !b.inverse;
 
 describe.each(coloured)('%s', (name) => {
-  test('has a style for every role, in numbers that the terminal has', () => {
+  test('styles every role with colours that the terminal supports', () => {
     for (const colours of [8, 16, 256] as const) {
       const palette = paletteOf(name, colours);
       for (const role of roles)
@@ -61,7 +61,7 @@ describe.each(coloured)('%s', (name) => {
     }
   });
 
-  test('can be read: text has a contrast of 4.5 and more', () => {
+  test('has a text contrast of at least 4.5', () => {
     const palette = paletteOf(name, 256);
     const poor = textRoles.filter((role) => {
       const { text, ground } = seen(palette[role], name);
@@ -70,7 +70,7 @@ describe.each(coloured)('%s', (name) => {
     expect(poor).toEqual([]);
   });
 
-  test('tells severities apart, in 256 colours', () => {
+  test('distinguishes severities with 256 colours', () => {
     const palette = paletteOf(name, 256);
     const close = severityPairs.filter(
       ([a, b]) => distanceOf(seen(palette[a], name).text, seen(palette[b], name).text) < 100,
@@ -78,7 +78,7 @@ describe.each(coloured)('%s', (name) => {
     expect(close).toEqual([]);
   });
 
-  test('tells severities apart with few colours: by another look than text and each other', () => {
+  test('distinguishes severities with 8 and 16 colours', () => {
     for (const colours of [8, 16] as const) {
       const palette = paletteOf(name, colours);
       expect(severityPairs.filter(([a, b]) => sameLook(palette[a], palette[b]))).toEqual([]);
@@ -90,7 +90,7 @@ test.each([
   ['deuteranopia', 'deuteranopia'],
   ['deuteranopia', 'protanopia'],
   ['tritanopia', 'tritanopia'],
-] as const)('%s tells severities apart to eyes with %s', (name, blindness) => {
+] as const)('the %s theme distinguishes severities under simulated %s', (name, blindness) => {
   const palette = paletteOf(name, 256);
   const distances = severityPairs.map(([a, b]) => {
     const [first, second] = [a, b].map((role) =>
@@ -101,7 +101,7 @@ test.each([
   expect(distances.filter(({ distance }) => distance < 80)).toEqual([]);
 });
 
-test('without colours every theme is mono, and mono has none', () => {
+test('every theme falls back to the colourless mono palette without colour support', () => {
   for (const name of themeNames) {
     const palette = paletteOf(name, 0);
     for (const role of roles) expect([palette[role].fg, palette[role].bg]).toEqual([undefined, undefined]);
@@ -109,7 +109,7 @@ test('without colours every theme is mono, and mono has none', () => {
   expect(paletteOf('mono', 256)).toBe(paletteOf('dark', 0));
 });
 
-test('what needs a sign besides colour has one, without UTF-8 too', () => {
+test('severity, focus and errors are distinguishable without colour or UTF-8', () => {
   for (const glyphs of [unicodeGlyphs, asciiGlyphs])
     expect(new Set(Object.values(glyphs.severity)).size).toBe(severities.length);
   const { buttonFocused, button, cursorRow, text, flashError, flashInfo } = paletteOf('mono', 0);
@@ -118,11 +118,11 @@ test('what needs a sign besides colour has one, without UTF-8 too', () => {
   expect(sameLook(flashError, flashInfo)).toBe(false);
 });
 
-test('a theme that there is not is the dark one', () => {
+test('an unknown theme falls back to dark', () => {
   expect(paletteOf('nonsense', 256)).toBe(paletteOf('dark', 256));
 });
 
-test('colours are reduced to what looks most like them', () => {
+test('maps colours to the nearest one in a smaller palette', () => {
   expect([203, 114, 75, 231, 16].map((colour) => nearestColour(colour, 16))).toEqual([9, 2, 12, 15, 0]);
   expect(nearestColour(12, 8)).toBe(4);
 });

@@ -34,7 +34,7 @@ interface Accents {
   /** `one` and `other` only have to look different, for example for two instances in one log. */
   readonly one: Style;
   readonly other: Style;
-  /** For a change that cannot be undone: the colour behind the text, and the text. */
+  /** Background and foreground for irreversible changes. */
   readonly danger: Style;
 }
 
@@ -88,7 +88,7 @@ const paletteWith = ({ ok, warn, bad, key, marked, one, other, danger }: Accents
   ...nameStyles([one, other]),
 });
 
-/** @param colours for: works, needs a look, is broken, one thing, another thing, and the ground of `danger` */
+/** @param colours the colours for ok, warn and bad, two accents, and the `danger` background */
 const accents = (
   [ok, warn, bad, one, other, ground]: readonly [number, number, number, number, number, number],
   onGround: number,

@@ -3,12 +3,12 @@ import stringWidth from 'string-width';
 import { describe, expect, test } from 'vitest';
 import { clip, fit as filled, glyphsOf, widthOf, wrap } from './text.ts';
 
-/** What joins its neighbours, what is wide, what is not to be printed. */
+/** Combining, wide and unprintable characters. */
 const parts = [
   ['a', ' ', '\t', '\x1b', '\x07', '\x9b', '世', '한', 'é', '🐝', '👩', '✅'],
   ['\u1100', '\u1161', '\u11a8', '\u0301', '\u200d', '\ufe0f', '\u0915', '\u094d', '\u0d4e', '\u{1f1e6}'],
 ].flat();
-/** Everything that could come out of a workload or a name. */
+/** Arbitrary text, as found in workload output or names. */
 const texts = fc.oneof(
   fc.string({ unit: 'binary', maxLength: 40 }),
   fc.string({ unit: 'grapheme', maxLength: 40 }),
@@ -20,7 +20,7 @@ const drawn = (text: string): string =>
     .join('');
 
 describe('glyphs of any text', () => {
-  test('hold no control character, no mark and nothing of no width', () => {
+  test('contain no control, combining or zero-width characters', () => {
     fc.assert(
       fc.property(texts, (text) => {
         for (const { character } of glyphsOf(text))
@@ -30,7 +30,7 @@ describe('glyphs of any text', () => {
     );
   });
 
-  test('are as wide as they say, alone and together', () => {
+  test('report their actual width, individually and combined', () => {
     fc.assert(
       fc.property(texts, (text) => {
         const glyphs = glyphsOf(text);
@@ -41,7 +41,7 @@ describe('glyphs of any text', () => {
     );
   });
 
-  test('are the same when they are drawn again', () => {
+  test('are unchanged by a second conversion', () => {
     fc.assert(
       fc.property(texts, (text) => {
         expect(drawn(drawn(text))).toBe(drawn(text));
@@ -65,7 +65,7 @@ test.each([
   expect(drawn(text)).toBe(expected);
 });
 
-test('a text is clipped to its cells, with a sign that it was', () => {
+test('clips text to a width and adds an ellipsis', () => {
   expect(clip('hello', 5)).toBe('hello');
   expect(clip('hello!', 5)).toBe('hell…');
   expect(clip('世界世界', 5)).toBe('世界…');
@@ -73,7 +73,7 @@ test('a text is clipped to its cells, with a sign that it was', () => {
   expect(clip('x', 0)).toBe('');
 });
 
-test('clipped and fitted texts have the width that was asked for', () => {
+test('clipped and padded text fits the requested width', () => {
   fc.assert(
     fc.property(
       texts,
@@ -88,7 +88,7 @@ test('clipped and fitted texts have the width that was asked for', () => {
   );
 });
 
-test('lines are wrapped at spaces, and never wider than there is room', () => {
+test('wraps lines at spaces without exceeding the width', () => {
   expect(wrap('one two three', 7)).toEqual(['one two', 'three']);
   expect(wrap('unbreakable', 5)).toEqual(['unbre', 'akabl', 'e']);
   expect(wrap('a\nb', 5)).toEqual(['a', 'b']);

@@ -7,10 +7,10 @@ import stringWidth from 'string-width';
 
 /** Replaces a character that cannot be drawn safely. */
 const placeholder = '·';
-/** Made at its first use, because that takes 10 ms. */
+/** Created lazily, because it takes 10 ms. */
 let segmenter: Intl.Segmenter | undefined;
 
-/** Longer text is cut first. Nobody reads more than this on a screen. */
+/** Longer text is truncated first, since it could not be read on a screen anyway. */
 const textMaxLength = 16_384;
 
 /** One character, and how many cells it takes: 1 or 2. */
@@ -59,8 +59,8 @@ function graphemesOf(text: string): Intl.Segments {
 }
 
 /**
- * The end of the characters that may belong together, or `at` when the character there stands alone. To look for such
- * groups is a hundred times slower than to look up one character, so it is done only where characters may join.
+ * Returns the end of a run of characters that may combine, or `at` for a standalone character. Segmentation is a
+ * hundred times slower than a lookup, so it is limited to these runs.
  */
 function complexEnd(text: string, at: number, length: number): number {
   if (isSimple(text, at) && (at + 1 >= length || isSimple(text, at + 1))) return at;
@@ -78,7 +78,7 @@ const complex = 1;
 const narrowKind = 2;
 const wideKind = 3;
 const hidden = 4;
-/** What is known about each code unit. 0: nothing yet. */
+/** Cached kind of each code unit, or 0 if it has not been computed. */
 const kinds = new Uint8Array(0x10000);
 
 function kindOf(code: number): number {
@@ -106,7 +106,7 @@ function findKind(code: number): number {
 
 const glyphCache = new Map<number, Glyph>();
 
-/** The glyph of a code unit that joins no other. */
+/** Returns the glyph for a non-combining code unit. */
 function simpleGlyph(code: number): Glyph {
   const cached = glyphCache.get(code);
   if (cached !== undefined) return cached;
@@ -130,11 +130,11 @@ function glyphsOfSegment(segment: string): readonly Glyph[] {
   if (width === 1) return [narrow(segment)];
   // These emoji take two cells in terminals, but only one in blessed.
   if (width === 2 && isEastAsian(code)) return [{ character: segment, width: 2 }];
-  // A character without width becomes visible, too, because two different names must not look the same.
+  // Zero-width characters are made visible too, so different names never look the same.
   return [narrow(placeholder)];
 }
 
-/** Letters, numbers, signs and spaces. They join their neighbours only if a neighbour is of another kind. */
+/** Letters, numbers, punctuation, symbols and spaces. These only combine with characters from other categories. */
 const standsAlone = /^[\p{L}\p{N}\p{P}\p{S}\p{Zs}]$/u;
 
 /** Characters for which terminals and blessed use different widths. */
@@ -175,7 +175,7 @@ export function widthOf(text: string): number {
   return glyphsOf(text).reduce((sum, { width }) => sum + width, 0);
 }
 
-/** Cuts the text to this many cells. A text that was cut ends in `more` ('…', or '~' without UTF-8). */
+/** Truncates text to `columns` cells, ending it with `more` ('…', or '~' without UTF-8). */
 export function clip(text: string, columns: number, more = '…'): string {
   if (columns <= 0) return '';
   if (text.length <= columns && isPlain(text)) return text;
@@ -193,9 +193,7 @@ export function clip(text: string, columns: number, more = '…'): string {
 
 const drawn = (glyphs: readonly Glyph[]): string => glyphs.map(({ character }) => character).join('');
 
-/**
- * Cuts the text or fills it with spaces, so that it takes exactly this many cells. `end` puts the spaces on the left.
- */
+/** Truncates or pads text to exactly `columns` cells. `end` right-aligns it. */
 export function fit(text: string, columns: number, align: 'start' | 'end' = 'start', more = '…'): string {
   const clipped = clip(text, columns, more);
   const space = ' '.repeat(Math.max(0, columns - widthOf(clipped)));

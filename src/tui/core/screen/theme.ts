@@ -1,6 +1,6 @@
 /**
- * The look of the UI: a style for each role, and signs for terminals with and without UTF-8. Pages name a role, never a
- * colour. Colour is never the only sign of a state: a word or a sign shows it too.
+ * The UI theme: a style per role, and glyphs for terminals with and without UTF-8. Pages refer to roles, never colours.
+ * State is always conveyed by a word or symbol as well as by colour.
  */
 import type { Severity } from '../../../api/views/view-columns.ts';
 import { type Attr, attrOf, type Style } from './frame.ts';
@@ -28,14 +28,12 @@ export const roles = [
   'key',
   'hint',
   'input',
-  /** Text that a search or a filter has found. */
+  /** A search or filter match. */
   'match',
   'flashInfo',
   'flashWarn',
   'flashError',
-  /**
-   * The frame and the buttons of a change that cannot be undone; also the frame of panes that all get what is typed.
-   */
+  /** The frame and buttons of an irreversible change, and the frame of panes with synchronized input. */
   'danger',
   'button',
   'buttonFocused',
@@ -62,7 +60,7 @@ export function roleOfName(name: string): Role {
 
 export type Palette = Readonly<Record<Role, Style>>;
 
-/** Signs that look different on terminals without UTF-8. */
+/** Symbols that differ on terminals without UTF-8. */
 export interface Glyphs {
   readonly unicode: boolean;
   /** Whether the terminal can show Braille characters. Line charts are made of them. */

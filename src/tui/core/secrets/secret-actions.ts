@@ -1,4 +1,4 @@
-/** The keys of the page of secrets and files: a part of the table in ../actions.ts. */
+/** Keys for the secrets and files page. Part of the table in ../actions.ts. */
 import type { Action } from '../action.ts';
 
 export const secretActions = {

@@ -1,4 +1,4 @@
-/** What the keys do with a secret or file. `skep secret set` asks for a value in a pane, so no page ever holds one. */
+/** Key handlers for secrets and files. `skep secret set` prompts for the value in a pane, so no page ever holds it. */
 
 import type { SecretView } from '../../../api/secrets/secret-routes.ts';
 import { inUse } from '../../../api/secrets/secret-text.ts';
@@ -9,7 +9,7 @@ import { asks, copies, prompts, runs } from '../keys.ts';
 import { call, type Keys, type Page } from '../page.ts';
 import { problemText } from '../subject.ts';
 
-/** @param version the selected one */
+/** @param version the selected version */
 export function secretKeys(secret: SecretView, version: number): Keys {
   const { kind, name, versions } = secret;
   const refusal = inUse(secret);
@@ -18,7 +18,7 @@ export function secretKeys(secret: SecretView, version: number): Keys {
       version === versions[0].number
         ? `version ${version} is already the latest: select another one`
         : asks(() => returnDialog(secret, version)),
-    // At a prompt people would type the value, and the history of commands would keep it.
+    // Use a pane for secrets: a value typed at the prompt would end up in the command history.
     setSecret: kind === 'secret' ? runs('secret', 'set', name) : prompts(`file set ${name} --from-file `),
     showFile:
       kind === 'file' ? runs('file', 'cat', name, String(version)) : 'secret values cannot be displayed',

@@ -28,7 +28,7 @@ function opened(driver: PageDriver, ...all: ActionId[]): Page {
   throw new Error(`nothing was opened: ${JSON.stringify(effect)}`);
 }
 
-test('a secret that an LRP did not get comes first, with the reason and the remedy', () => {
+test('lists a secret that failed to roll out first, with the reason and the fix', () => {
   const screen = filled(secretsPage()).screen();
   expect(screen).toMatch(/db +secret +2 .*web \(still on version 1\).*\n.*app\.conf/);
   expect(screen).toMatch(/because its update failed.*\n.*skep update web --secret db/);
@@ -36,7 +36,7 @@ test('a secret that an LRP did not get comes first, with the reason and the reme
   expect(filled(secretsPage(), { rows: [] }).screen()).toContain(':secret set NAME');
 });
 
-test('only what nobody uses can be removed', () => {
+test('only unused secrets and files can be removed', () => {
   const list = filled(secretsPage());
   expect(act(list, 'delete')).toMatchObject({
     do: 'flash',
@@ -45,7 +45,7 @@ test('only what nobody uses can be removed', () => {
   expect(drivePage(opened(list, 'down', 'delete')).screen()).toContain('skep file rm app.conf');
 });
 
-test('it returns to the selected version', () => {
+test('rolls back to the selected version', () => {
   const versions = filled(opened(filled(secretsPage()), 'enter'));
   expect(act(versions, 'returnSecret')).toMatchObject({
     text: expect.stringContaining('version 2 is already the latest'),

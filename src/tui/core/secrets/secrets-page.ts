@@ -1,4 +1,4 @@
-/** The list of secrets and files, and the versions of one. Neither has a value. */
+/** Lists secrets and files, or the versions of one. Values are never shown. */
 
 import type { RouteOutput } from '../../../api/endpoints.ts';
 import type { SecretView } from '../../../api/secrets/secret-routes.ts';
@@ -34,7 +34,7 @@ export const secretsCommand: Command = {
   run: () => [{ do: 'open', page: secretsPage() }],
 };
 
-/** @param of the page lists its versions. Absent: it lists all secrets and files */
+/** @param of the secret or file whose versions to list. If omitted, lists all secrets and files */
 export const secretsPage = (of?: SecretId): Page =>
   rowsPage<RouteOutput<'listSecrets'>>({
     kind: 'secrets',
@@ -57,7 +57,7 @@ export const secretsPage = (of?: SecretId): Page =>
     }),
   });
 
-/** Who uses it, or why an LRP keeps an old version and what helps. */
+/** Lists the secret's users, or explains why an LRP is on an old version and how to fix it. */
 function detailsOf(secret: SecretView): TextLine[] {
   const behind = secret.users.find(({ state }) => state === 'behind');
   if (behind) return behindLines(secret, behind).map((text) => ({ text, role: 'warn' }));

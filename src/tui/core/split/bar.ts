@@ -9,7 +9,7 @@ interface Bar {
   readonly name: string;
   readonly views: readonly string[];
   readonly view: string;
-  /** The column where the line between left and right crosses this one. */
+  /** The column where the vertical divider crosses the bar. */
   readonly wall: number | undefined;
   readonly context: DrawContext;
   readonly hints?: typeof paneHints;

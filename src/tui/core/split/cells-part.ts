@@ -1,4 +1,4 @@
-/** Each host and what it uses. A host that has a problem shows its reason instead. */
+/** Lists each host's resource usage, or its problem if it has one. */
 import type { ViewRow } from '../../../api/views/view-shapes.ts';
 import { rowsOf } from '../facts.ts';
 import { byHealth, reasonOf, severityOf } from '../lists/view-state.ts';
@@ -31,7 +31,7 @@ interface Widths {
   readonly bar: number;
 }
 
-/** The fixed columns: ` ✓ `, `  98%  ` behind each bar, and the number at the end. */
+/** Fixed-width columns: ` ✓ `, ` 98% ` after each bar, and the count at the end. */
 const signColumns = 3;
 const percentColumns = 7;
 const runsColumns = 5;
@@ -94,5 +94,5 @@ function drawCell(canvas: Canvas, row: ViewRow, widths: Widths, context: DrawCon
   canvas.text(canvas.columns - runsColumns, 0, fit(String(runs), runsColumns - 1, 'end'), theme.attr('text'));
 }
 
-/** The metrics of this cell are old or missing. */
+/** True if the cell's metrics are stale or missing. */
 const isAway = ({ state }: ViewRow['values']): boolean => state === 'lost' || state === 'engine down';

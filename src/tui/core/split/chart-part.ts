@@ -1,4 +1,4 @@
-/** The charts of one hour, in a pane. */
+/** A pane with one hour of metric charts. */
 
 import { answerOf } from '../details/lines.ts';
 import { chartsOfHistory } from '../metrics/metric-charts.ts';
@@ -9,7 +9,7 @@ import { chartOf, type Resource } from '../resources/resource.ts';
 import { waitingText } from '../waiting.ts';
 import type { Part } from './part.ts';
 
-/** Undefined: no series is kept about it. */
+/** Returns undefined if the resource has no metric history. */
 export function chartPart(resource: Resource, at: number | undefined): Part | undefined {
   const subject = chartOf(resource);
   if (subject === undefined) return undefined;
@@ -25,7 +25,7 @@ export function chartPart(resource: Resource, at: number | undefined): Part | un
         return 1;
       }
       const charts = all.slice(0, Math.max(1, Math.floor((canvas.rows - 1) / 2)));
-      // In a low pane, marks would take the room of the bars.
+      // In a short pane, markers would crowd out the bars.
       const shown = canvas.rows < 16 ? { ...history, marks: [] } : history;
       const area = canvas.within({ x: 1, y: 0, columns: canvas.columns - 1, rows: canvas.rows });
       drawMetrics(

@@ -8,7 +8,7 @@ const event = (at: number, values: ViewRow['values']): ViewRow => ({
   values: { at: at * minute, cell: '', actor: '', ...values },
 });
 
-test('what happens again is one line, at the time when it began, and who did it stands first', () => {
+test('collapses repeated events at their first occurrence, and puts the actor first', () => {
   const crashed = {
     type: 'instance.crashed',
     message: 'exited with 3; last output: starting | no such file',
@@ -42,6 +42,6 @@ test.each([
   ['application.ended', 'deployed revision 1', 'shop deployed revision 1'],
   ['application.ended', 'revision 2 failed: web crashed', 'shop revision 2 failed: web crashed'],
   ['volume.takeover', 'now on h2', 'shop failover: now on h2'],
-])('%s is not shown by its code: %s', (type, message, text) => {
+])('describes %s without its type code: %s', (type, message, text) => {
   expect(latestLines([event(1, { type, subject: 'shop', message })])).toMatchObject([{ text }]);
 });

@@ -1,4 +1,4 @@
-/** The latest events and who caused them. An event that happens again and again takes one line. */
+/** The latest events and who caused them. Repeated events are collapsed into one line. */
 import { personOf } from '../../../api/status/event-text.ts';
 import type { ViewRow } from '../../../api/views/view-shapes.ts';
 import { roughSpan } from '../../../base/core/words.ts';
@@ -11,14 +11,14 @@ import type { Canvas } from '../screen/frame.ts';
 import { clip, wrap } from '../screen/text.ts';
 import type { Part } from './part.ts';
 
-/** Enough to fill a screen after equal events are joined. */
+/** Enough to fill a screen after repeated events are collapsed. */
 const count = 60;
-/** Events that only follow from others, or that do not concern the workloads. */
+/** Hidden event types: side effects of other events, and those unrelated to workloads. */
 const quiet = '^(instance\\.(placed|running|retired|kept|evacuating)|console|auth|domain|backup\\.saved)';
 const dayMs = 86_400_000;
 const whenColumns = 5;
 
-/** @param subject absent: the events of all subjects */
+/** @param subject omit to show events for all subjects */
 export const latestPart = (subject?: string): Part => ({
   wants: [
     viewWant(
@@ -37,12 +37,12 @@ export interface LatestLine {
   /** When it happened for the first time. */
   readonly at: number;
   readonly text: string;
-  /** How often it happened, if more than once. This text is never cut. */
+  /** The repeat count, if more than one. Never truncated. */
   readonly times: string;
   readonly isTrouble: boolean;
 }
 
-/** @param rows rows of the list of events */
+/** @param rows rows from the events list */
 export function latestLines(rows: readonly ViewRow[]): readonly LatestLine[] {
   return joinedEvents(rows.map(eventOf))
     .toSorted((a, b) => b.at - a.at)
@@ -84,7 +84,7 @@ function drawLatest(canvas: Canvas, lines: readonly LatestLine[], context: DrawC
 
   for (const { at, text, times, isTrouble } of lines) {
     if (y >= canvas.rows) break;
-    // An event's point is often at its end, so it gets a second row.
+    // The key detail is often at the end of a message, so allow a second row.
     const [first = '', ...rest] = y + 1 < canvas.rows ? wrap(text, Math.max(1, room - times.length)) : [text];
     const last = clip(rest.join(' ') || first, room - times.length, theme.glyphs.more) + times;
 

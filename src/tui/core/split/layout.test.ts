@@ -12,7 +12,7 @@ const divisions: fc.Arbitrary<Division | undefined> = fc.option(
   { nil: undefined },
 );
 
-test('at any size, each cell of the page belongs to one part, but where the dividers cross', () => {
+test('at any size, the parts cover the page and only overlap where the dividers cross', () => {
   fc.assert(
     fc.property(sizes, divisions, (size, division) => {
       const { bar, wall, ...parts } = splitLayout(size, division);

@@ -6,46 +6,46 @@ import { bodyOf } from '../app/app-model.ts';
 import type { Rect } from '../screen/frame.ts';
 import type { Size } from '../screen/key.ts';
 
-/** The number of rows of a page on a terminal with 30 lines. */
+/** The page height on a 30-line terminal. */
 const paneRows = bodyOf({ columns: 80, rows: 30 }).rows;
 const sideColumns = 180;
 /** The share of a wide terminal that the list gets. */
 const listShare = 0.6;
-/** The list and the pane both keep at least this many rows when the operator moves the line between them. */
+/** Minimum height of the list and the pane when the operator moves the divider. */
 const rowsMin = 4;
 
-/** How high the list is. */
+/** The height of the list. */
 export interface Division {
   readonly rows: number;
-  /** The operator has moved the line. Until then, the list gets at most half of the page. */
+  /** Whether the operator has moved the divider. Until then, the list gets at most half the page. */
   readonly isMoved: boolean;
 }
 
 export interface SplitLayout {
   readonly list: Rect;
-  /** The line between the list and the pane. It names the views, and is as wide as the page. */
+  /** The full-width divider between the list and the pane, which shows the view tabs. */
   readonly bar?: Rect;
   readonly pane?: Rect;
-  /** The line between left and right. */
+  /** The vertical divider. */
   readonly wall?: Rect;
-  /** The area at the right of the list. */
+  /** The area to the right of the list. */
   readonly side?: Rect;
-  /** The area at the right of the pane. */
+  /** The area to the right of the pane. */
   readonly corner?: Rect;
 }
 
-/** For a list whose pane matters on a small screen too. */
+/** Pane sizing for lists that need their pane even on a small screen. */
 export interface PaneRoom {
-  /** How many lines the pane gets on a screen of 24, at least. */
+  /** Minimum pane height on a 24-line screen. */
   readonly rows: number;
-  /** From this width on, the cluster stands beside the list. Absent: never. */
+  /** Minimum width for showing the cluster overview beside the list. If unset, it is never shown. */
   readonly sideFrom?: number;
 }
 
 export const hasRoomForPane = ({ rows }: Size, room?: PaneRoom): boolean =>
   rows >= (room ? 2 * room.rows + rowsMin : paneRows);
 
-/** @param division absent: the page has no pane */
+/** @param division omit if the page has no pane */
 export function splitLayout({ columns, rows }: Size, division?: Division, room?: PaneRoom): SplitLayout {
   const isWide = columns >= (room ? (room.sideFrom ?? Infinity) : sideColumns);
   const left = isWide ? Math.round(columns * listShare) : columns;

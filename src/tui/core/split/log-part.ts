@@ -17,12 +17,12 @@ import { noticeMs } from '../waiting.ts';
 import type { Part } from './part.ts';
 import { textPart } from './text-part.ts';
 
-/** How many lines of each instance to begin with: enough for a large pane. */
+/** Initial number of lines per instance, enough for a large pane. */
 const tail = 50;
 /** ` 22:05:36 ` */
 const timeColumns = 10;
 
-/** Each service needs streams of its own, and the pane opens them whenever the cursor rests. */
+/** Limits the number of services, because each needs its own streams whenever the cursor stops on the row. */
 export const fitsPane = (resource: Resource): boolean => lrpsOf(resource).length <= 12;
 
 interface Which {

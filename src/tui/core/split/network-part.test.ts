@@ -29,7 +29,7 @@ const sample = (rxBytesPerS: number, txBytesPerS: number) => {
   } as const;
 };
 
-test('the traffic of all instances together, and a dash while one of them is not measured', () => {
+test('sums the traffic of all instances, and shows a dash while any sample is missing', () => {
   const part = networkPart(lrp(2));
   if (part === undefined) throw new Error('there is no part');
   expect(part.wants.map((want) => want.kind === 'stats' && want.target)).toEqual([
@@ -47,7 +47,7 @@ test('the traffic of all instances together, and a dash while one of them is not
   ]);
 });
 
-test('not of more instances than can be asked, nor of a cell', () => {
+test('is omitted for cells and for LRPs with too many instances', () => {
   expect(networkPart(lrp(8))?.wants).toHaveLength(8);
   expect(networkPart(lrp(100_000))).toBeUndefined();
   expect(networkPart({ subject: { kind: 'cell', id: 'host-a' }, values: {} })).toBeUndefined();

@@ -1,4 +1,4 @@
-/** What the selected row receives and sends now, summed over all its instances. */
+/** The selected row's current network traffic, summed over its instances. */
 import { formatRate } from '../details/chart.ts';
 import { type Facts, samplesOf } from '../facts.ts';
 import type { StatsTarget, Want } from '../page.ts';
@@ -39,7 +39,7 @@ function targetsOf({ subject, values }: Target): readonly StatsTarget[] {
   }
 }
 
-/** Shows dashes until all instances are measured, because a part of the sum would look like less traffic. */
+/** Shows dashes until every instance has a sample, because a partial sum would understate the traffic. */
 function trafficOf(facts: Facts, wants: readonly Want[]) {
   const containers = wants.flatMap(({ id }) =>
     facts.problems[id] ? [] : (samplesOf(facts, id).at(-1)?.containers[0] ?? []),

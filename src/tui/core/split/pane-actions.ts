@@ -1,4 +1,4 @@
-/** The keys of the pane below a list: a part of the table in ../actions.ts. */
+/** Keys for the pane below a list. Part of the table in ../actions.ts. */
 import { tables } from '../page-groups.ts';
 
 export const paneActions = {

@@ -1,4 +1,4 @@
-/** Beside the pane: why something has a problem, and what helps. The view `why` has the whole answer. */
+/** A summary of a problem's cause and fixes, shown beside the pane. The `why` view has the details. */
 
 import { atText } from '../../../api/moments.ts';
 import { helpLines } from '../../../api/status/shortfall.ts';
@@ -57,7 +57,7 @@ function helpsOf(why: Why, { subject, values }: Target, context: DrawContext): r
   ];
 }
 
-/** Nothing when the action has no key, because the operator removed it. */
+/** Returns no line if the operator has unbound the action. */
 function keyLine(action: ActionId, does: string, { keysOf }: DrawContext): readonly TextLine[] {
   const [key] = keysOf?.(action) ?? actions[action].keys;
   return key === undefined ? [] : [{ text: `${keyName(key)}  ${does}` }];

@@ -1,4 +1,4 @@
-/** The requests of each route, the busiest first. */
+/** Request metrics per route, busiest first. */
 
 import type { RouteView } from '../../../api/routes/edge-routes.ts';
 import { formatCount } from '../columns-format.ts';

@@ -17,9 +17,9 @@ const tall = { columns: 132, rows: 40 };
 
 interface World extends PageDriver {
   act(...actions: ActionId[]): void;
-  /** The cursor has rested since the last move. */
+  /** Fires the timers that wait for the cursor to stop. */
   rest(): void;
-  /** The ids of what the panes ask for. */
+  /** Returns the IDs of the panes' feeds. */
   asked(): readonly string[];
 }
 
@@ -55,13 +55,13 @@ const logLine = (text: string, source = 'auth/0'): LogLine => ({
   text,
 });
 
-describe('what is asked for', () => {
-  test('the rows first, and about the first of them as soon as they are there', () => {
+describe('data requests', () => {
+  test("requests the rows first, then the first row's pane data", () => {
     const page = viewPage({ kind: 'lrps' }, stubPages);
     expect(page.wants.map(({ id }) => id)).toEqual(['rows']);
     expect(open().asked()).toEqual(['pane auth logs']);
   });
-  test('nothing more while the cursor moves through 200 rows; then about the last one, once', () => {
+  test('requests pane data only once the cursor stops moving', () => {
     const world = open(Array.from({ length: 200 }, (_, at) => lrp(`app-${String(at).padStart(3, '0')}`)));
     for (let at = 1; at < 200; at += 1) {
       world.act('down');
@@ -74,7 +74,7 @@ describe('what is asked for', () => {
     world.rest();
     expect(world.asked()).toEqual(['pane app-199 logs']);
   });
-  test('nothing about what was there when the list is empty, and again once there is something', () => {
+  test('clears the pane when the list empties and restores it when rows return', () => {
     const world = open();
     const show = (rows: readonly ViewRow[]): void => {
       const message = answerView(rows, { kind: 'lrps', window: { start: 0, count: 500 } });
@@ -92,20 +92,20 @@ describe('what is asked for', () => {
     show(some);
     expect(world.asked()).toEqual(['pane auth logs']);
   });
-  test('only what the open view shows', () => {
+  test('requests data only for the open view', () => {
     const world = open();
     world.act('paneNext');
     expect(world.asked()).toEqual(['pane auth why']);
     world.act('panePrevious');
     expect(world.asked()).toEqual(['pane auth logs']);
   });
-  test('nothing while the pane is hidden, on a small terminal, or of lists without one', () => {
+  test('requests nothing if the pane is hidden, the terminal is small or the list has no pane', () => {
     const settings = { readOnly: false, theme: 'dark', times: 'age', wide: false, hidesPane: true } as const;
     expect(open(some, { settings }).asked()).toEqual([]);
     expect(open(some, { size: { columns: 80, rows: 19 } }).asked()).toEqual([]);
     expect(open(some, {}, 'events').asked()).toEqual([]);
   });
-  test('on a wide terminal also the cluster, each question once', () => {
+  test('also requests the cluster overview on a wide terminal, without duplicates', () => {
     const size = { columns: 200, rows: 47 };
     const world = open(some, { size });
     expect(world.asked()).toEqual([
@@ -134,7 +134,7 @@ describe('what is asked for', () => {
       'pane mailer why',
     ]);
   });
-  test('of a lost cell what happened to it: nobody can be asked about it', () => {
+  test("requests a lost cell's events instead of querying the cell", () => {
     const lost = {
       key: 'host-e',
       values: { cell: 'host-e', state: 'lost', health: 'bad', why: 'no answer' },
@@ -144,20 +144,20 @@ describe('what is asked for', () => {
     expect(world.asked()).toEqual(['pane host-e events']);
     expect(world.screen()).toContain('host-e: no answer');
   });
-  test('the reason first of what has never run', () => {
+  test('opens the why view first for an LRP that has never run', () => {
     const unplaced = lrp('search', { state: 'degraded', running: 0, unclaimed: 1, desired: 1 });
     expect(open([unplaced]).asked()).toEqual(['pane search why']);
   });
 });
 
 describe('the pane', () => {
-  test('is below a list of three, with its name, its views and its keys', () => {
+  test('appears below the list with its name, views and key hints', () => {
     const rows = open().screen().split('\n');
     expect(rows[5]).toMatch(
       /^── auth ── \[logs\] {2}why {2}usage {2}instances {2}chart ─+ Tab next {2}@ time {2}_ hide ──$/,
     );
   });
-  test('keeps what it had when its feed breaks, and says why', () => {
+  test('keeps its content and shows the error when its feed fails', () => {
     const world = open();
     world.send({
       kind: 'data',
@@ -169,14 +169,14 @@ describe('the pane', () => {
     expect(world.screen()).toContain('/0  ready');
     expect(world.screen()).toContain('may be stale: no server answers');
   });
-  test('shows nothing that comes late about another row', () => {
+  test('ignores late data for a previously selected row', () => {
     const world = open();
     world.act('down');
     world.rest();
     world.send({ kind: 'data', want: 'pane auth logs', data: { kind: 'logs', lines: [logLine('late')] } });
     expect(world.screen()).not.toContain('late');
   });
-  test('names no instance where there is one, and breaks lines at words', () => {
+  test('omits the label for a single instance and wraps at word boundaries', () => {
     const world = open([lrp('auth', { desired: 1 })], { size: { columns: 60, rows: 40 } });
     const text = `${'word '.repeat(23)}end`;
     world.send({ kind: 'data', want: 'pane auth logs', data: { kind: 'logs', lines: [logLine(text)] } });
@@ -188,12 +188,12 @@ describe('the pane', () => {
     expect(shown[0]).toMatch(/^ \d\d:05:36 word( word)+$/);
     expect(shown.at(-1)).toMatch(/^ {10}word.* end$/);
   });
-  test('hides and comes back, and the list takes its place', () => {
+  test('sets hidesPane when it is hidden', () => {
     const world = open();
     world.act('paneHide');
     expect(world.effects.at(-1)).toEqual({ do: 'setting', change: { hidesPane: true } });
   });
-  test('moves its line by keys only', () => {
+  test('moves the divider on key presses, but not when rows are added', () => {
     const world = open();
     const barOf = (): number =>
       world

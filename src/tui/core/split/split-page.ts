@@ -15,7 +15,7 @@ import { type Division, hasRoomForPane, type PaneRoom, type SplitLayout, splitLa
 import type { Part } from './part.ts';
 import { clusterParts, cornerParts, firstView, type PaneView, partOf, viewsOf } from './views.ts';
 
-/** The panes ask for data only when the cursor has not moved for this long. */
+/** Debounce delay between a cursor move and the panes' data requests. */
 const restMs = 300;
 
 interface SplitState {
@@ -23,17 +23,17 @@ interface SplitState {
   /** The time that the operator has set. */
   readonly at?: number | undefined;
   readonly list: Page;
-  /** Where the line between list and pane is. Undefined until the list has rows. */
+  /** Position of the divider between list and pane. Undefined until the list has rows. */
   readonly division?: Division | undefined;
   readonly layout: SplitLayout;
   /** The row that the cursor was on last, and how often the cursor has moved. */
   readonly cursor?: string | undefined;
   readonly moves: number;
-  /** The mouse is dragging the line above the pane. */
+  /** Whether the divider is being dragged with the mouse. */
   readonly isDragged?: boolean;
   /** What the pane shows: the row on which the cursor stopped last. */
   readonly target?: Row | undefined;
-  /** The view that the operator chose with Tab. Undefined: the view that tells most about the row. */
+  /** The view selected with Tab. Defaults to the most useful view for the row. */
   readonly view?: PaneView | undefined;
   /** The data of the panes, by the ids of their wants. */
   readonly facts: Facts;
@@ -71,7 +71,7 @@ interface Step {
 
 const only = (state: SplitState): Step => ({ state, effects: [] });
 
-// Which panes there are, and which data they ask for.
+// Panes and their data requests.
 
 const viewsIn = ({ target, at }: SplitState): readonly PaneView[] => (target ? viewsOf(target, at) : []);
 
@@ -85,11 +85,11 @@ function viewOf(state: SplitState): PaneView {
 interface Slot {
   readonly area: Rect;
   readonly parts: readonly Part[];
-  /** Every id of a want begins with this. */
+  /** The prefix of this slot's want IDs. */
   readonly scope: string;
 }
 
-/** Each id names its subject. So late data about another row is not taken for data about this one. */
+/** IDs include the row key, so late data for another row is ignored. */
 const scopeOf = ({ key }: Row, at: number | undefined): string =>
   `pane ${key} ${at === undefined ? '' : `${at} `}`;
 const clusterScope = 'cluster ';
@@ -97,7 +97,7 @@ const clusterScope = 'cluster ';
 function slotsOf(state: SplitState): readonly Slot[] {
   const { layout, target, at, list } = state;
   const slots: Slot[] = [];
-  // The cluster beside the list waits until the list has its rows, because on a slow line the list matters more.
+  // Load the cluster overview after the rows, because the list matters more on a slow connection.
   if (layout.side !== undefined && list.outline?.rows !== undefined)
     slots.push({ area: layout.side, parts: clusterParts(list.kind), scope: clusterScope });
   if (target === undefined) return slots;
@@ -116,7 +116,7 @@ function slotWants(state: SplitState): readonly Want[] {
   return [...wants.values()];
 }
 
-// What the page does with events.
+// Event handling.
 
 function stepOf(state: SplitState, event: PageEvent, context: PageContext): Step {
   if (event.kind === 'data' && isOurs(event.want)) {
@@ -144,8 +144,8 @@ function passedOn(state: SplitState, event: PageEvent, context: PageContext): St
 }
 
 /**
- * The first rows decide where the line is, and the pane shows the first row at once. Later the cursor has to stop
- * first.
+ * The initial rows position the divider and fill the pane immediately. After that, the pane waits for the cursor to
+ * stop.
  */
 function afterList(state: SplitState, list: Page): Step {
   const { row, rows } = list.outline ?? {};
@@ -164,7 +164,7 @@ function afterList(state: SplitState, list: Page): Step {
   };
 }
 
-/** The list is empty, so the pane has nothing to show. The line stays in its place only while a filter is set. */
+/** Clears the pane when the list is empty. The divider keeps its position only while a filter is set. */
 function emptied(state: SplitState): SplitState {
   if (state.target === undefined && state.cursor === undefined) return state;
   const division = state.list.filter === '' ? undefined : state.division;
@@ -172,7 +172,7 @@ function emptied(state: SplitState): SplitState {
   return { ...state, division, facts, cursor: undefined, target: undefined };
 }
 
-/** Rows that the UI makes come from several answers, so the line gives way to the later ones. */
+/** Locally built rows arrive in several responses, so move the divider down to fit the later ones. */
 function grown(state: SplitState, rows: number): SplitState {
   const { room, division } = state;
   return room && division && !division.isMoved && rows > division.rows
@@ -191,7 +191,7 @@ function rested(state: SplitState): SplitState {
   };
 }
 
-/** The row under the cursor may have new values. */
+/** Picks up new values for the row under the cursor. */
 const refreshed = (state: SplitState): SplitState =>
   state.list.outline?.row?.key === state.target?.key ? rested(state) : state;
 
@@ -208,7 +208,7 @@ const listContext = <C extends PageContext>({ layout }: SplitState, context: C):
   size: { columns: layout.list.columns, rows: layout.list.rows },
 });
 
-/** Tells the list when its size has changed. */
+/** Notifies the list when its size changes. */
 function fitted(state: SplitState, context: PageContext): Step {
   const next = withLayout(state, context);
   const [now, before] = [next.layout.list, state.layout.list];
@@ -226,7 +226,7 @@ function paneActions({ division, room }: SplitState, { size, settings }: PageCon
   return settings.hidesPane === true ? ['paneHide'] : paneKeys;
 }
 
-/** The line above the pane shows these keys, so the last line need not. */
+/** The bar above the pane already shows these keys, so omit them from the hint line. */
 const quietActions = ({ layout }: SplitState): readonly ActionId[] =>
   layout.bar === undefined ? [] : paneKeys;
 
@@ -264,14 +264,14 @@ function moved(state: SplitState, step: 1 | -1, context: PageContext): Step {
 const isOutside = ({ layout: { list } }: SplitState, { x, y }: Mouse): boolean =>
   x >= list.columns || y >= list.rows;
 
-/** Moves the line to where the mouse is. Clicks elsewhere do nothing. */
+/** Drags the divider to the mouse position. Other clicks are ignored. */
 function dragged(state: SplitState, { kind, y }: Mouse, context: PageContext): Step {
   if (kind === 'drag' && state.isDragged === true)
     return fitted({ ...state, division: { rows: y, isMoved: true } }, context);
   return only({ ...state, isDragged: kind === 'press' && y === state.layout.bar?.y });
 }
 
-// The screen.
+// Drawing.
 
 function drawSplit(state: SplitState, canvas: Canvas, context: DrawContext): void {
   const now = withLayout(state, { ...context, size: canvas });
@@ -288,7 +288,7 @@ function drawSplit(state: SplitState, canvas: Canvas, context: DrawContext): voi
 
 const borderOf = ({ theme }: DrawContext): Attr => theme.attr('border');
 
-/** Each part gets at most half of the room that is left. The last part gets all of it. */
+/** Each part gets at most half of the remaining space, and the last part gets the rest. */
 function drawSlot({ parts, scope }: Slot, canvas: Canvas, facts: Facts, context: DrawContext): void {
   const known = factsUnder(facts, scope, '');
   let y = 0;
@@ -304,7 +304,7 @@ function drawSlot({ parts, scope }: Slot, canvas: Canvas, facts: Facts, context:
   if (problem !== '') drawProblem(canvas, problem, context);
 }
 
-/** Draws the problem over the last row. The data above it may be old. */
+/** Draws a stale-data warning over the last row. */
 function drawProblem(canvas: Canvas, problem: string, { theme }: DrawContext): void {
   const y = canvas.rows - 1;
   canvas.fill({ x: 0, y, columns: canvas.columns, rows: 1 }, ' ', theme.attr('text'));

@@ -1,4 +1,4 @@
-/** Text in a pane: its beginning, as far as it fits. */
+/** Shows text in a pane, truncated to fit. */
 
 import { plural } from '../../../base/core/text.ts';
 import type { Facts } from '../facts.ts';
@@ -15,7 +15,7 @@ const keyColumns = 14;
 interface TextParts {
   readonly wants: readonly Want[];
   lines(facts: Facts, context: DrawContext): readonly TextLine[];
-  /** How many cells stay empty at the left. */
+  /** Left indent, in columns. */
   readonly indent: number;
   /** The key that shows the whole text. */
   readonly more: string;

@@ -1,7 +1,4 @@
-/**
- * What each instance uses and has used, the heaviest first. All charts have the same scale, so that an unusual one
- * stands out.
- */
+/** Current and recent resource usage per instance, highest first. All charts share a scale, so outliers stand out. */
 
 import {
   type UsageQuery,
@@ -21,7 +18,7 @@ import type { Part } from './part.ts';
 
 /** From this percentage of its memory limit on, an instance may soon be killed. */
 const memoryWarn = 90;
-/** Charts go up to at least this percentage. Otherwise noise would look like work. */
+/** The lowest y-axis maximum, in percent, which keeps noise from looking like load. */
 const cpuTop = 10;
 const spanMs = usageValuesMax * usageEveryMs;
 const chartMin = 10;
@@ -59,7 +56,7 @@ interface Columns {
   readonly memoryChart: number;
 }
 
-/** The columns that are always there: the sign, the numbers, and the gaps, as in ` ✓ `, `  CPU%  `, `   MEM  MEM%`. */
+/** Width of the fixed columns: the status icon, numbers and gaps, as in ` ✓ `, ` CPU% `, ` MEM MEM%`. */
 const fixedColumns = 3 + 2 + 8 + 14;
 
 function columnsOf(columns: number, rows: readonly UsageRow[], names: readonly string[]): Columns {

@@ -38,7 +38,7 @@ const resourceViews: Readonly<Record<ResourceKind, readonly PaneView[]>> = {
 
 const pastViews: readonly PaneView[] = ['logs', 'why', 'chart'];
 
-/** At a past time, only the views that can show it. */
+/** Returns a row's views. For a past time, only views that support it are included. */
 export function viewsOf({ resource, details }: Row, at: number | undefined): readonly PaneView[] {
   if (resource === undefined) return ['details'];
   const own = resourceViews[resource.kind];
@@ -46,7 +46,7 @@ export function viewsOf({ resource, details }: Row, at: number | undefined): rea
   return details ? ['details', ...own] : own;
 }
 
-/** Something that has never run has no output. Then the view `why` comes first. */
+/** Returns the default view. A workload that has never run has no logs, so it starts with `why`. */
 export function firstView(row: Row, at: number | undefined): PaneView {
   const [first = 'details'] = viewsOf(row, at);
   const hasNoOutput = isWaiting(row.values) || (row.resource !== undefined && !fitsPane(row.resource));
@@ -63,8 +63,7 @@ export const clusterParts = (kind: PageKind): readonly Part[] =>
   kind === 'cells' ? [latestPart()] : [cellsPart, kind === 'apps' ? requestsPart : latestPart()];
 
 /**
- * Beside the pane: what the pane itself does not show. For a row with a problem, that is the reasons; for others, their
- * metrics.
+ * The parts beside the pane, which complement its view: the reasons for an unhealthy row, or metrics for a healthy one.
  */
 export function cornerParts(
   view: PaneView,
@@ -118,7 +117,7 @@ function resourcePart(view: PaneView, resource: Resource, at: number | undefined
   }
 }
 
-/** A lost cell cannot answer questions any more. */
+/** A lost cell cannot be queried. */
 const isLost = ({ subject, values }: Target): boolean =>
   subject.kind === 'cell' && values['state'] === 'lost';
 

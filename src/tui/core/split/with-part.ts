@@ -1,4 +1,4 @@
-/** A page that leaves some of the screen to a part, which is drawn from the same data. */
+/** Wraps a page so that it shares the screen, and its data, with a part. */
 
 import { type Facts, factsFor, factsWith, noFacts } from '../facts.ts';
 import type { Page, PageContext } from '../page.ts';
@@ -11,7 +11,7 @@ export interface Shared {
   readonly part: Part;
 }
 
-/** Undefined: the page gets the whole screen. */
+/** Splits the screen, or returns undefined to give the page all of it. */
 type Share = (facts: Facts, context: PageContext, page: Page) => Shared | undefined;
 
 const inside = <C extends PageContext>(context: C, shared: Shared | undefined): C =>

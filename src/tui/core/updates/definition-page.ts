@@ -1,4 +1,4 @@
-/** One definition of an LRP: what it changed, and everything that it says. */
+/** Shows one definition of an LRP: what it changed, and its full content. */
 
 import { personOf } from '../../../api/status/event-text.ts';
 import { differencesOf, differenceText } from '../../../api/updates/definition-diff.ts';

@@ -78,7 +78,7 @@ function rowOf({ number, at, by, image, message, failed, isWanted, instances }: 
   return { key: String(number), values: { number, at, by: personOf(by), image, state, message: said } };
 }
 
-/** Absent: nothing is to be said about it. */
+/** Returns undefined for a definition with no state. */
 function severityOf({ values }: ViewRow): Severity | undefined {
   const { state } = values;
   return state === 'running' ? 'ok' : state === 'failed' ? 'bad' : state === '' ? undefined : 'warn';

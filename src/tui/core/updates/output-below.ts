@@ -1,4 +1,4 @@
-/** Below the text of an update: the newest output of the new instances, because it says why an update fails. */
+/** Shows the new instances' latest logs below the update details, since they explain why an update fails. */
 
 import { factsUnder } from '../facts.ts';
 import type { Page, PageContext } from '../page.ts';
@@ -8,10 +8,10 @@ import type { Shared } from '../split/with-part.ts';
 
 /** A page with fewer rows shows only the text. */
 const fromRows = 27;
-/** The text gets at most this part of the page. */
+/** Maximum fraction of the page used for the text. */
 const textShare = 0.6;
 
-/** @param definition undefined: no instance runs it yet */
+/** @param definition undefined if no instance runs the new definition yet */
 export function outputBelow(
   guid: string,
   definition: number | undefined,
@@ -22,7 +22,7 @@ export function outputBelow(
   if (definition === undefined || rows < fromRows) return undefined;
   const y = Math.min(text.lines(context).length + 1, Math.floor(rows * textShare));
   const log = logPart(resourceOf({ kind: 'lrp', guid }), { definition });
-  // Each definition has its own id, so that late lines of another one are not taken for its own.
+  // Each definition gets its own ID, so late lines from another one are ignored.
   const scope = `output ${definition} `;
   return {
     page: { x: 0, y: 0, columns, rows: y },

@@ -1,4 +1,4 @@
-/** Plans a rollback to the last working version, without a visit to the history. */
+/** Plans a rollback to the last working version without opening the history. */
 
 import { definitionBefore } from '../../../api/updates/definition-diff.ts';
 import type { ProcessGuid } from '../../../model/ids.ts';

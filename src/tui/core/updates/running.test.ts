@@ -1,4 +1,4 @@
-/** What the header says of updates, and how long it remembers their results. */
+/** Tests how the header shows updates and how long it keeps their results. */
 import { describe, expect, test } from 'vitest';
 import { driveTui } from '../../../../test/kit/tui/tui-app.ts';
 import { clusterNow, clusterRows, clusterStatusOf } from '../../../../test/kit/tui/tui-cluster.ts';
@@ -39,7 +39,7 @@ describe('the header', () => {
     expect(aside()).toMatch(shown);
   });
 
-  test('keeps a result until somebody has opened its page', () => {
+  test('keeps a result until its page has been opened', () => {
     const { app, tell, calm, aside } = open();
     tell({ phase: 'watching', done: 6 });
     calm();
@@ -58,7 +58,7 @@ describe('the header', () => {
     expect(app.model.stack.at(-1)?.page.crumb).toBe('update(shop-api)');
   });
 
-  test('forgets a result when the next update of the LRP has begun', () => {
+  test("clears a result when the LRP's next update starts", () => {
     const { tell, calm, aside } = open();
     tell();
     calm();
@@ -69,8 +69,8 @@ describe('the header', () => {
   });
 });
 
-describe('lists name definitions', () => {
-  test('while an update goes on, and only then', () => {
+describe('lists during an update', () => {
+  test('show the definition column only while an update is in progress', () => {
     const { tell, calm, lines } = open('instances');
     calm();
     expect(lines()[2]).not.toContain('DEF');
@@ -80,7 +80,7 @@ describe('lists name definitions', () => {
     expect(lines().find((line) => line.includes('shop-api/5'))).toMatch(/ 3\b/);
   });
 
-  test('not of instances whose LRP is not being updated', () => {
+  test('omit the definition for instances of other LRPs', () => {
     const { tell, app, lines } = open('instances');
     app.send({ kind: 'status', status: { ...updatingStatus(), changes: [] }, skewMs: 0 });
     tell();
@@ -91,7 +91,7 @@ describe('lists name definitions', () => {
     expect(lines().find((line) => line.includes('shop-api/5'))).toMatch(/71\s*(│|$)/);
   });
 
-  test('the row of the LRP says how far it is', () => {
+  test("show the progress in the LRP's row", () => {
     const { tell, lines } = open();
     tell();
     expect(lines().find((line) => line.includes('✓ shop-api '))).toContain('3 of 6 updated');

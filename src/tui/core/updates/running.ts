@@ -3,13 +3,13 @@ import type { RunningChange, Status } from '../../../api/status/status-shapes.ts
 
 /** An update that has ended while the UI was open. */
 export interface EndedUpdate extends RunningChange {
-  /** The operator has opened its page since then. */
+  /** Whether the operator has opened the update's page since it ended. */
   readonly isSeen: boolean;
   /** When the UI saw it end, by the cluster's clock. */
   readonly endedAt: number;
 }
 
-/** Nobody looks through more results than this. */
+/** Maximum number of results to keep. */
 const endedMax = 20;
 
 const isUpdate = ({ kind }: Pick<RunningChange, 'kind'>): boolean => kind === 'update' || kind === 'rollback';
@@ -25,10 +25,7 @@ export const updateOf = (status: Status | undefined, guid: string): RunningChang
 /** Whether the change is shown as the result of an update, and not as something in progress. */
 export const isResult = (change: RunningChange): boolean => isUpdate(change) && isOver(change);
 
-/**
- * Remembers the results of updates. A server tells about an update only for a while after its end, and only if something
- * went wrong.
- */
+/** Records update results. The server only reports a finished update briefly, and only if something went wrong. */
 export function endedAfter(
   ended: readonly EndedUpdate[],
   before: Status | undefined,
@@ -50,13 +47,13 @@ export function endedAfter(
 const has = (changes: readonly RunningChange[], { name, at }: RunningChange): boolean =>
   changes.some((each) => each.name === name && each.at === at);
 
-/** The operator looks at the page of this LRP. */
+/** Marks this LRP's update results as seen. */
 export const seenAt = (ended: readonly EndedUpdate[], guid: string): readonly EndedUpdate[] =>
   ended.some(({ name, isSeen }) => name === guid && !isSeen)
     ? ended.map((each) => (each.name === guid ? { ...each, isSeen: true } : each))
     : ended;
 
-/** `update web 3/6`, `web goes back 2/6`, `update web done`. */
+/** `update web 3/6`, `web rolling back 2/6`, `update web done`. */
 export function changeText({ kind, name, done, of, problem, phase }: RunningChange): string {
   const what = name === '' ? kind : `${kind} ${name}`;
   const count = `${done}/${of}`;

@@ -5,7 +5,7 @@ import { fieldText } from '../../../api/updates/definition-diff.ts';
 import { fit, widthOf } from '../screen/text.ts';
 import type { TextLine } from '../text-line.ts';
 
-/** Where the columns stand. Each side begins with a sign and a blank. */
+/** Column widths. Each side starts with a status icon and a space. */
 export interface Sides {
   readonly names: number;
   readonly side: number;
@@ -13,10 +13,10 @@ export interface Sides {
 
 const namesMin = 8;
 const namesMax = 24;
-/** The sign of an instance and the blank behind it. */
+/** Width of an instance's status icon and the space after it. */
 export const signColumns = 2;
 
-/** @param names what stands in the first column */
+/** @param names the labels in the first column */
 export function sidesOf(columns: number, names: readonly string[]): Sides {
   const widest = Math.max(namesMin, ...names.map((name) => widthOf(name) + 1));
   const room = Math.min(namesMax, widest, Math.floor(columns / 3));
@@ -41,10 +41,10 @@ export function differenceLines(differences: readonly Difference[], sides: Sides
   });
 }
 
-/** How much of the equal beginning stays in front of the first difference. */
+/** Characters of the common prefix to keep before the first difference. */
 const contextChars = 10;
 
-/** Versions differ at their end. If a text does not fit, its equal beginning is left out. */
+/** Trims the common prefix of texts that do not fit, since versions differ at the end. */
 export function cutAlike(before: string, after: string, columns: number): readonly [string, string] {
   const longest = Math.max(before.length, after.length);
   if (longest <= columns || before === '' || after === '') return [before, after];

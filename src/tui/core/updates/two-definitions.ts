@@ -1,6 +1,4 @@
-/**
- * While an LRP is being updated, its instances run two definitions. Only then, lists say which one each instance runs.
- */
+/** Shows each instance's definition in lists, but only during an update, when two are running. */
 import { listColumns, type ViewColumn } from '../../../api/views/view-columns.ts';
 import type { ViewKind, ViewRow } from '../../../api/views/view-shapes.ts';
 import type { PageContext } from '../page.ts';
@@ -14,7 +12,7 @@ const definition = listColumns.instances
   .filter(({ id }) => id === 'definition')
   .map((column) => ({ ...column, priority: 2 }));
 
-/** The columns, with that of the definitions behind the reasons, so that no other column moves. */
+/** Inserts the definition column after the reason column, so the other columns do not move. */
 export function withDefinitions(
   columns: readonly ViewColumn[],
   { kind, scope = {} }: ListRequest,
@@ -26,14 +24,14 @@ export function withDefinitions(
   return at === 0 ? [...columns, ...definition] : columns.toSpliced(at, 0, ...definition);
 }
 
-/** The row of an instance whose LRP is not being updated names no definition. */
+/** Blanks the definition of an instance whose LRP is not being updated. */
 export function withoutDefinition(row: ViewRow | undefined, { status }: Known): ViewRow | undefined {
   if (typeof row?.values['definition'] !== 'number') return row;
   const guid = instanceNamed(row.key)?.guid ?? '';
   return updateOf(status, guid) === undefined ? { ...row, values: { ...row.values, definition: 0 } } : row;
 }
 
-/** What the row of an LRP says about its update when nothing is wrong. */
+/** The update progress shown in a healthy LRP's row. */
 export function updateNote(kind: ViewKind, { key }: ViewRow, { status }: Known): string {
   const update = kind === 'lrps' ? updateOf(status, key) : undefined;
   if (update === undefined) return '';

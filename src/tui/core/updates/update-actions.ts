@@ -1,4 +1,4 @@
-/** The keys for updates and for the history of an LRP: a part of the table in ../actions.ts. */
+/** Keys for updates and LRP history. Part of the table in ../actions.ts. */
 
 import type { Action } from '../action.ts';
 import { ofRows } from '../page-groups.ts';

@@ -7,7 +7,7 @@ import { updatesOf } from './running.ts';
 
 const open = (page: Page): readonly Effect[] => [{ do: 'open', page }];
 
-/** The update in progress, the oldest first. Else the newest that has ended while the UI was open. */
+/** Returns the oldest update in progress, or else the latest to end while the UI was open, preferring unseen ones. */
 function latestUpdate({ status, ended = [] }: AppModel): string | undefined {
   return (updatesOf(status)[0] ?? ended.findLast(({ isSeen }) => !isSeen) ?? ended.at(-1))?.name;
 }

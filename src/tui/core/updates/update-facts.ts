@@ -1,4 +1,4 @@
-/** What the page of an update asks for, and what it knows. */
+/** The feeds and derived data of the update page. */
 import { definitionBefore } from '../../../api/updates/definition-diff.ts';
 import type { DefinitionView, RolloutView } from '../../../api/updates/rollout-routes.ts';
 import type { ViewRow } from '../../../api/views/view-shapes.ts';
@@ -26,7 +26,7 @@ export interface UpdateFacts {
   /** The update that is in progress, or that ended a short while ago. */
   readonly rollout: RolloutView | undefined;
   readonly before: DefinitionView | undefined;
-  /** The definition of the update. Without an update, the one that runs. */
+  /** The update's target definition, or the running one if there is no update. */
   readonly after: DefinitionView | undefined;
   readonly rows: readonly ViewRow[];
 }

@@ -1,4 +1,4 @@
-/** The text on the page of an update: how far it is, what it changes, and each instance, old and new side by side. */
+/** The text of the update page: progress, changes, and old and new instances side by side. */
 
 import { personOf } from '../../../api/status/event-text.ts';
 import { differencesOf } from '../../../api/updates/definition-diff.ts';
@@ -126,9 +126,9 @@ function tableOf(known: UpdateFacts, context: PageContext): readonly TextLine[] 
 function pairsOf({ rollout, before, after, rows }: UpdateFacts): readonly Pair[] {
   const isReturning = rollout?.phase === 'returning';
   const isNew = ({ values }: ViewRow, isReplaced: boolean): boolean => {
-    // A restart has no other definition, so all instances stand in the first column.
+    // A restart has only one definition, so all instances go in the first column.
     if (before === undefined) return false;
-    // Until a replacement has a cell, its record has the number of the instance before.
+    // Until a replacement is placed, its record has the previous instance's definition number.
     if (values['cell'] === '' && isReplaced) return !isReturning;
     return values['definition'] === after?.number;
   };
@@ -142,13 +142,13 @@ function pairsOf({ rollout, before, after, rows }: UpdateFacts): readonly Pair[]
   return pairs.sort((a, b) => a.rank - b.rank || a.index - b.index);
 }
 
-/** Broken instances come first, then those that need a look, then those that are being replaced. */
+/** Failed instances come first, then those with warnings, then those being replaced. */
 function rankOf(row: ViewRow, isReplaced: boolean): number {
   const severity = healthOf(row);
   return severity === 'bad' ? 0 : severity === 'warn' ? 1 : isReplaced ? 2 : 3;
 }
 
-/** The old instance is on its way out, but it still does its work. */
+/** True for an old instance that is being replaced but is still serving. */
 const isLeaving = ({ values }: ViewRow): boolean => values['state'] === 'EVACUATING';
 
 const healthOf = (row: ViewRow): Severity | undefined =>
@@ -156,7 +156,7 @@ const healthOf = (row: ViewRow): Severity | undefined =>
 
 interface Layout {
   readonly sides: Sides;
-  /** Width of the names of cells. */
+  /** Width of the cell name column. */
   readonly cells: number;
   readonly context: PageContext;
 }
@@ -188,7 +188,7 @@ function pairLines({ index, old, fresh }: Pair, layout: Layout): readonly TextLi
   );
 }
 
-/** On a narrow screen, the reason of a new instance that needs a look has lines of its own. */
+/** On a narrow screen, an unhealthy new instance's reason goes on separate lines. */
 function wholeReason(row: ViewRow | undefined, layout: Layout): readonly TextLine[] {
   if (row === undefined || healthOf(row) === 'ok') return [];
   const { sides, context } = layout;
@@ -206,7 +206,7 @@ function reasonText(row: ViewRow, now: Millis): string {
   return row.values['state'] === 'UNCLAIMED' ? waitsToStart : reasonOf('instances', row, now);
 }
 
-/** The cell, and the metrics of the instance. If something is to be said about it, this takes their place. */
+/** Formats an instance's cell and metrics. A reason, if there is one, replaces the metrics. */
 function textOf(row: ViewRow | undefined, { cells, context }: Layout, withReason = true): string {
   if (row === undefined) return '';
   const { values } = row;

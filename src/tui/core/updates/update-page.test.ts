@@ -1,4 +1,4 @@
-/** The pages of an update and of the history: what they say, and what their keys do. */
+/** Tests the content and key bindings of the update and history pages. */
 import { describe, expect, test } from 'vitest';
 import { drivePage } from '../../../../test/kit/tui/page-driver.ts';
 import { leadsTo, stubPages } from '../../../../test/kit/tui/stub-pages.ts';
@@ -36,8 +36,8 @@ function fed(page: Page, change: Partial<RolloutView> = {}, context: Partial<Pag
 const open = (change: Partial<RolloutView> = {}, context: Partial<PageContext> = {}) =>
   fed(updatePage('shop-api', stubPages), change, context);
 
-describe('the update', () => {
-  test('has old and new side by side: what differs, and each instance', () => {
+describe('update page', () => {
+  test('shows old and new settings and instances side by side', () => {
     const text = open().screen();
     expect(text).toMatch(/VERSION 3 +VERSION 4/);
     expect(text).toMatch(/memory +512 MiB +640 MiB/);
@@ -46,7 +46,7 @@ describe('the update', () => {
     expect(text).toMatch(/\/5 +✓ host-c +43 +391M/);
   });
 
-  test('says a reason once, also where it is too long for its column', () => {
+  test('shows a reason only once, even if it is too long for its column', () => {
     expect(
       open({}, { size: { columns: 80, rows: 30 } })
         .screen()
@@ -70,7 +70,7 @@ describe('the update', () => {
     expect(open(change).screen()).toContain(said);
   });
 
-  test('pauses, and continues when it is paused', () => {
+  test('pauses a running update and resumes a paused one', () => {
     const steer = (order: string) => [{ route: 'steerUpdate', input: { params: { order } }, changes: true }];
     expect(open().act('pauseUpdate')).toMatchObject(steer('pause'));
     expect(open({ phase: 'paused' }).act('pauseUpdate')).toMatchObject(steer('continue'));
@@ -78,19 +78,19 @@ describe('the update', () => {
     expect(open({ phase: 'ended' }).act('pauseUpdate')).toMatchObject([{ do: 'flash' }]);
   });
 
-  test('says why the server refused that', () => {
+  test('shows the error if the server rejects pausing or resuming', () => {
     const error = { code: 'ResourceNotFound', message: 'no update of "shop-api" is in progress' } as const;
     const effects = open().driver.send({ kind: 'failed', id: 'steer', error });
     expect(effects).toMatchObject([{ do: 'flash', level: 'error', text: error.message }]);
   });
 
-  test('goes back: it ends, or after its end another update leads to the old definition', () => {
+  test('rollback cancels a running update, or returns to the old definition after it ends', () => {
     expect(leadsTo(open().act('rollback'))[0]).toMatch(/^abortDialog/);
     expect(leadsTo(open({ phase: 'ended' }).act('rollback'))).toEqual(['rollbackDialog ["shop-api",3]']);
     expect(open({ phase: 'returning' }).act('rollback')).toMatchObject([{ do: 'flash' }]);
   });
 
-  test('leads to the output of the new instances, and to the next update', () => {
+  test("opens the new instances' logs and the next update", () => {
     const [logs = ''] = leadsTo(open().act('logs'));
     expect(logs).toContain('{"lrp":"shop-api"},"definition":4');
     expect(open().act('nextUpdate')).toMatchObject([{ text: 'no other update is in progress' }]);
@@ -103,7 +103,7 @@ describe('the update', () => {
   test.each([
     ['replacing', /\/3 +✓ host-d +still serving +! +waiting to start/],
     ['returning', /\/3 +! +waiting to start +✓ host-d +still serving/],
-  ])('has a replacement that waits for a cell on its own side: %s', (phase, shown) => {
+  ])('shows an unplaced replacement in the correct column: %s', (phase, shown) => {
     const { driver, screen } = open({ phase });
     const definition = phase === 'replacing' ? 3 : 4;
     const rows = instances
@@ -118,7 +118,7 @@ describe('the update', () => {
     expect(screen()).toMatch(shown);
   });
 
-  test('may be a restart, which has no other definition', () => {
+  test('shows a restart with a single version', () => {
     const { screen, act } = open({ kind: 'restart', from: undefined, to: undefined });
     expect(screen()).toContain('restart   3 of 6 updated');
     expect(screen()).toMatch(/VERSION 4\n/);
@@ -127,7 +127,7 @@ describe('the update', () => {
     expect(act('pauseUpdate')).toMatchObject([{ do: 'flash' }]);
   });
 
-  test('is still told after the server has forgotten it', () => {
+  test('shows the result after the server has dropped the update', () => {
     const [change] = updatingStatus({ done: 6, phase: 'ended' }).changes ?? [];
     const ended = change === undefined ? [] : [{ ...change, isSeen: false, endedAt: 0 }];
     const { driver, screen } = open({}, { ended });
@@ -137,7 +137,7 @@ describe('the update', () => {
   });
 });
 
-describe('the history', () => {
+describe('history page', () => {
   const history = () => fed(historyPage('shop-api', stubPages));
 
   test('shows what the selected definition changed', () => {
@@ -145,13 +145,13 @@ describe('the history', () => {
     expect(screen()).toMatch(/4 +4m +maria +shop-api:2\.9\.0 +running +search without the old index/);
     expect(screen()).toMatch(/env SEARCH_URL +http:\/\/search:9200/);
     act('down');
-    // Version 2 has failed, so nothing ran it for long.
+    // Version 2 failed, so the comparison skips it.
     expect(screen()).toMatch(/VERSION 1 +VERSION 3/);
     act('bottom');
     expect(screen()).toMatch(/Rolling back to version 1 would change:[^]*VERSION 4 +VERSION 1[^]*2\.9\.0/);
   });
 
-  test('leads back to the selected one, or from the current one to the last that worked', () => {
+  test('rolls back to the selected version, or from the current one to the last working one', () => {
     const { act } = history();
     expect(act('rollback')).toMatchObject([{ do: 'dialog', dialog: { title: 'Roll back shop-api' } }]);
     act('down');
@@ -160,7 +160,7 @@ describe('the history', () => {
     expect(leadsTo(act('enter'))[0]).toMatch(/^definition \["shop-api"/);
   });
 
-  test('is filtered as other lists, and keeps what it shows when the server does not answer', () => {
+  test('supports filtering and keeps its rows when the server is unreachable', () => {
     const { driver, screen } = history();
     driver.send({ kind: 'filter', text: 'tom' });
     expect(screen()).not.toContain('2.9.0 ');
@@ -171,7 +171,7 @@ describe('the history', () => {
     expect(screen()).toContain('tom');
   });
 
-  test('knows of an LRP with one definition only', () => {
+  test('handles an LRP with only one definition', () => {
     const driver = drivePage(historyPage('web', stubPages));
     const value = {
       revision: 1,
@@ -182,7 +182,7 @@ describe('the history', () => {
   });
 });
 
-test('long texts lose what is equal, so that the difference is seen', () => {
+test('cutAlike trims the common prefix of long texts to show the difference', () => {
   const [old, fresh] = cutAlike(`${'a'.repeat(60)}:1.0`, `${'a'.repeat(60)}:1.1`, 20);
   expect([old.length, fresh.length]).toEqual([20, 20]);
   expect([old, fresh]).toEqual([expect.stringMatching(/^…a+:1\.0$/), expect.stringMatching(/^…a+:1\.1$/)]);

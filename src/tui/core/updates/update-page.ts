@@ -1,4 +1,4 @@
-/** The page of an update. It stays current, and still shows the result when the update has ended. */
+/** The live update page, which still shows the result after the update ends. */
 
 import type { ProcessGuid } from '../../../model/ids.ts';
 import type { Facts } from '../facts.ts';
@@ -16,7 +16,7 @@ import { updateLines } from './update-lines.ts';
 
 export function updatePage(guid: string, pages: PageFactories): Page {
   const subject: Subject = { kind: 'lrp', guid };
-  /** Without any new instance, the output of the whole LRP. */
+  /** Falls back to the whole LRP's logs if there are no new instances. */
   const logs =
     (previous: boolean) =>
     (facts: Facts): readonly Effect[] => {
@@ -47,7 +47,7 @@ export function updatePage(guid: string, pages: PageFactories): Page {
   );
 }
 
-/** Undefined while no instance runs it. */
+/** Returns the new definition's number, or undefined until an instance runs it. */
 const newDefinition = ({ after, rows }: UpdateFacts): number | undefined =>
   rows.some(({ values }) => values['definition'] === after?.number) ? after?.number : undefined;
 
@@ -65,7 +65,7 @@ function steered(guid: string, known: UpdateFacts): readonly Effect[] {
   return [call('steer', 'steerUpdate', { params: { guid: guid as ProcessGuid, order } }, true)];
 }
 
-/** While the update is in progress, it returns. After its end, another update leads back to the old definition. */
+/** Cancels an update in progress. If it has ended, offers a new update back to the old definition. */
 function wentBack(guid: string, { rollout, before }: UpdateFacts, pages: PageFactories): readonly Effect[] {
   if (isUpdateInProgress(rollout)) {
     if (rollout.phase === 'returning') return inform(`${guid} is already rolling back`);

@@ -1,4 +1,4 @@
-/** The keys of the pages of volumes: a part of the table in ../actions.ts. */
+/** Keys for the volume pages. Part of the table in ../actions.ts. */
 
 import { change } from '../action.ts';
 

@@ -3,7 +3,7 @@ import { drivePage } from '../../../../test/kit/tui/page-driver.ts';
 import { volumeViews } from '../../../../test/kit/tui/tui-applications.ts';
 import { firstBackupDialog, restoreDialog } from './volume-dialogs.ts';
 
-test('the first backup says which directories a cell accepts', () => {
+test('the first backup dialog explains which directories a cell allows', () => {
   const [screen] = volumeViews.map((volume) => drivePage(firstBackupDialog(volume)).screen());
   expect(screen).toMatch(/\/var\/backups\/skep\/NAME[^]*cell\.backupFolders/);
 });

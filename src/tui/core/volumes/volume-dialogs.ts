@@ -1,4 +1,4 @@
-/** The questions before a volume changes. They say what `skep volume` says. */
+/** Confirmation dialogs for volume changes, with the same wording as `skep volume`. */
 
 import type { CellView, RouteOutput } from '../../../api/endpoints.ts';
 import {
@@ -36,7 +36,10 @@ export const warnings = (texts: readonly string[]): Line[] => texts.map((text) =
 
 const cellsShown = 8;
 
-/** Asks for a cell other than the home. It proposes the one with the standby copy, or else with the most free space. */
+/**
+ * Prompts for a cell other than the volume's home, suggesting the one with the standby copy, or else the most free
+ * space.
+ */
 function withCell(
   title: string,
   volume: VolumeView,
@@ -210,7 +213,7 @@ export const cancelDialog = (volume: VolumeView): Page =>
     done: `the ${jobText(volume)} of ${volume.text} is being cancelled`,
   });
 
-/** The ages in a question must not depend on the clock of this machine. */
+/** Ages in a dialog must not depend on the local clock. */
 const clusterNow = ({ status, now }: PageContext): Millis => status?.now ?? now;
 
 export const takeoverDialog = (id: VolumeId): Page =>
@@ -237,7 +240,7 @@ export const takeoverDialog = (id: VolumeId): Page =>
 
 type Listing = RouteOutput<'listVolumeBackups'>;
 
-/** @param backupId absent: the newest */
+/** @param backupId defaults to the latest backup */
 export function restoreDialog(volume: VolumeView, backupId?: string): Page {
   const title = `Restore ${volume.text}`;
   const params = idOf(volume);
@@ -307,7 +310,7 @@ function restoreQuestion(
   });
 }
 
-/** Returns an LRP to an earlier definition, and its volumes to the data of that time. */
+/** Rolls an LRP back to an earlier definition, and its volumes to the data from that time. */
 export function undoDialog(name: string, to: number): Page {
   const params = { guid: name as ProcessGuid };
   const title = `Roll back to version ${to} of ${name} with its data`;

@@ -1,4 +1,4 @@
-/** What pages and panes say about a volume. */
+/** Formats a volume's details for pages and panes. */
 
 import { mirrorText } from '../../../api/mirror/text.ts';
 import { protectionText } from '../../../api/volumes/volume-copy-text.ts';

@@ -1,4 +1,4 @@
-/** The list of volumes, and the page of one with its older data and its backups. */
+/** The volume list, and the page for one volume with its old copies and backups. */
 
 import type { RouteOutput } from '../../../api/endpoints.ts';
 import { standbyCopyOf } from '../../../api/volumes/standby.ts';
@@ -26,7 +26,7 @@ import { endsOf, offersTakeover, volumeDetails } from './volume-lines.ts';
 const everyMs = 2_000;
 export const volumesWant = poll('volumes', 'listVolumes', { query: {} }, everyMs);
 
-/** For so long, the row tells of a job that has failed. */
+/** How long a failed job is shown in the row. */
 const failureShownMs = 3_600_000;
 
 const figure = (title: string, priority: number, most = 6) => ({
@@ -137,7 +137,7 @@ const backupRow = (volume: VolumeView, { id, at, bytes, writers }: Backup): Row 
   },
 });
 
-/** Until the repository has answered, only the last backup is known. */
+/** Only the latest backup is known until the repository has been read. */
 function backupsOf({ backup, homeState }: VolumeView, { more }: RowsContext) {
   const last = backup?.last ? [backup.last] : [];
   if (backup === undefined || homeState === 'away') return { backups: last };

@@ -1,6 +1,6 @@
 /**
- * The store in memory, for tests and the simulation. Tests can cause its faults: no majority, dropped connections,
- * deleted changes, and a commit whose answer is lost.
+ * The in-memory store for tests and the simulation. Tests can inject quorum loss, dropped connections, compaction and
+ * lost commit responses.
  */
 import type { Clock } from '../../../../src/base/clock.ts';
 import { SkepError } from '../../../../src/base/core/errors.ts';
@@ -12,9 +12,9 @@ import { MemoryStore } from './memory-store.ts';
 const reconnectMs = 50;
 
 export interface MemoryBbs extends Bbs {
-  /** The store behind it. Give it to another `memoryBbs` to have two clients of one store. */
+  /** The underlying store. Pass it to another `memoryBbs` to create a second client. */
   readonly store: MemoryStore;
-  /** While it is not available, every call throws `Unavailable`, and followers are told that their copy may be old. */
+  /** While unavailable, every call throws `Unavailable` and followers are notified that they may be stale. */
   setAvailable(available: boolean): void;
   /** Disconnects the followers for a moment. Then they resume. */
   dropConnections(): void;
@@ -24,7 +24,7 @@ export interface MemoryBbs extends Bbs {
   failNextCommit(when: 'before' | 'after'): void;
 }
 
-/** @param store absent: a new and empty one */
+/** @param store defaults to a new, empty store */
 export function memoryBbs({
   clock,
   store,
@@ -37,7 +37,7 @@ export function memoryBbs({
   let available = true;
   let failing: 'before' | 'after' | undefined;
 
-  /** Every call goes through here and answers a little later, so that no caller relies on an immediate answer. */
+  /** Makes every call asynchronous, so that no caller relies on an immediate response. */
   async function call<T>(options: CallOptions, answer: () => T): Promise<T> {
     options.signal.throwIfAborted();
     await Promise.resolve();
@@ -93,12 +93,12 @@ export function memoryBbs({
   };
 }
 
-/** One observer, and up to which revision it knows the changes. */
+/** An observer and the last revision it has seen. */
 class Follower {
   readonly #store: MemoryStore;
   readonly #observer: BbsObserver;
   readonly #signal: AbortSignal;
-  /** -1: nothing yet. */
+  /** -1 until the first snapshot. */
   #revision = -1;
   #lost: string | undefined;
   #woken = false;
@@ -109,7 +109,7 @@ class Follower {
     this.#signal = signal;
   }
 
-  /** @param lost why there is no connection; undefined: there is one */
+  /** @param lost the reason for the disconnection, or undefined if connected */
   connect(lost: string | undefined): void {
     if (this.#signal.aborted) return;
     if (lost !== this.#lost) this.#observer.onStale(lost);
@@ -117,7 +117,7 @@ class Follower {
     this.wake();
   }
 
-  /** Passes on new changes soon. All commits of one turn come as one batch. */
+  /** Delivers new changes in a microtask, so that commits made together arrive as one batch. */
   wake(): void {
     if (this.#woken) return;
     this.#woken = true;

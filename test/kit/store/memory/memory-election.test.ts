@@ -7,7 +7,7 @@ import { type VirtualClock, virtualClock } from '../../virtual-clock.ts';
 import { type MemoryBbs, memoryBbs } from './memory-bbs.ts';
 import { type MemoryElection, memoryElection } from './memory-election.ts';
 
-/** Every candidate has looked once. */
+/** Long enough for every candidate to poll once. */
 const poll = defaults.raftStatusPollMs;
 const forever = new AbortController().signal;
 const endings: (() => Promise<void>)[] = [];
@@ -46,7 +46,7 @@ function candidate(name: string, clock: VirtualClock, first?: Candidate): Candid
 const write = (bbs: MemoryBbs, fence: Fence): Promise<unknown> =>
   bbs.commit([{ compare: [], puts: [{ key: '/skep/v1/task/t', value: 'x' }] }], { signal: forever, fence });
 
-test('one leads while it lives; the next takes over when it withdraws', async () => {
+test('the leader stays until it withdraws, and then another candidate takes over', async () => {
   const clock = virtualClock();
   const one = candidate('one', clock);
   await clock.advance(poll);
@@ -61,7 +61,7 @@ test('one leads while it lives; the next takes over when it withdraws', async ()
   expect(one.bbs.store.get(leaderKey)?.revision).toBe(two.election.fence?.revision);
 });
 
-test('a paused leader loses its lease, believes on, and writes nothing', async () => {
+test('a paused leader loses its lease without noticing, and its writes are fenced', async () => {
   const clock = virtualClock();
   const one = candidate('one', clock);
   await clock.advance(poll);
@@ -92,7 +92,7 @@ test('leadership can be stolen', async () => {
   await expect(write(one.bbs, one.terms[0]?.fence as Fence)).rejects.toMatchObject({ code: 'Fenced' });
 });
 
-test('a leader cut off from the store gives up when its lease must have run out', async () => {
+test('a leader cut off from the store steps down once its lease must have expired', async () => {
   const clock = virtualClock();
   const one = candidate('one', clock);
   await clock.advance(poll);

@@ -79,7 +79,7 @@ class LeaseCandidate implements MemoryElection {
     }
   }
 
-  /** Writes the leader's record if there is none, or if it has to be stolen. */
+  /** Writes the leader record if there is none, or if this candidate is stealing leadership. */
   async #take(signal: AbortSignal): Promise<Won | undefined> {
     const found = (await this.#bbs.read([leaderKey], { signal })).records[0];
     if (found !== undefined && !this.#stealing) return undefined;
@@ -132,7 +132,7 @@ class LeaseCandidate implements MemoryElection {
     return found?.revision === fence.revision;
   }
 
-  /** Ignores errors of the store. The next poll tries again. */
+  /** Ignores store errors. The next poll retries. */
   async #attempt<T, U>(work: () => Promise<T>, otherwise: U): Promise<T | U> {
     try {
       return await work();

@@ -1,6 +1,6 @@
 /**
- * One store in memory, with revisions, comparisons, leases and a log of changes. Several `memoryBbs` can use the same
- * one. It behaves like etcd, but answers at once.
+ * An in-memory store with revisions, comparisons, leases and a change log. Several `memoryBbs` clients can share it. It
+ * behaves like etcd, but synchronously.
  */
 import type { Clock, Timer } from '../../../../src/base/clock.ts';
 import { SkepError } from '../../../../src/base/core/errors.ts';
@@ -116,7 +116,7 @@ export class MemoryStore {
     return this.#log.slice(known + 1).flatMap((transaction) => transaction.changes);
   }
 
-  /** Calls the listener after each transaction. Returns a function that ends this. */
+  /** Calls the listener after each transaction. Returns a function that unsubscribes it. */
   subscribe(listener: () => void): () => void {
     this.#listeners.add(listener);
     return () => this.#listeners.delete(listener);

@@ -15,7 +15,7 @@ const host = (name: string, addresses: string, change: Partial<HostPlan> = {}): 
   ...change,
 });
 
-test('the advice names the outer address behind 1:1 NAT, else a public one, else the first', () => {
+test('prefers the 1:1 NAT external address, then a public address, then the first', () => {
   const hosts = [
     host('cloud', '192.168.1.2', { outer: '51.15.0.1' }),
     host('rented', '10.0.0.2 51.15.0.2'),
@@ -25,7 +25,7 @@ test('the advice names the outer address behind 1:1 NAT, else a public one, else
   expect(addressesFor(hosts, [], {})).toEqual({ servers: all, edge: all });
 });
 
-test('the heir of an edge host takes the clients, and without one the servers do', () => {
+test("directs clients to an edge host's replacement, or else to the servers", () => {
   const hosts = [host('a', '10.0.0.1'), host('b', '10.0.0.2', { role: 'cell', outer: '51.15.0.2' })];
   expect(addressesFor(hosts, ['old'], { old: 'b' as CellId })).toEqual({
     servers: ['10.0.0.1'],

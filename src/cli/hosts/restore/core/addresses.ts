@@ -1,17 +1,17 @@
-/** Where people outside reach the new hosts, for the advice at the end of a restore. */
+/** Finds the new hosts' external addresses for the next steps printed after a restore. */
 import { isPublicIpv4 } from '../../../../model/ip.ts';
 import { type Heirs, heirOf } from '../../../../model/recovery.ts';
 import type { HostPlan } from '../../core/plan.ts';
 import type { Outcome } from './prose.ts';
 
-/** A host behind 1:1 NAT does not have its outer address. */
+/** Behind 1:1 NAT, the external address is not on any of the host's interfaces. */
 const addressesOf = (hosts: readonly HostPlan[]): string[] =>
   hosts.flatMap(
     ({ outer, address = '', facts }) =>
       outer ?? [address, ...facts.addresses].find(isPublicIpv4) ?? facts.addresses[0] ?? [],
   );
 
-/** @param oldEdge the old hosts that took clients. Without an heir of those, the servers do */
+/** @param oldEdge the old edge hosts. If none has a replacement, the servers take client traffic. */
 export function addressesFor(
   hosts: readonly HostPlan[],
   oldEdge: readonly string[],

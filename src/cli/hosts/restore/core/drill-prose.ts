@@ -1,4 +1,4 @@
-/** The plan and the report of `skep host add --restore --drill`, for people. */
+/** Formats the plan and report of `skep host add --restore --drill`. */
 
 import type { RecoveryView } from '../../../../api/recovery/recovery-routes.ts';
 import { formatBytes, plural, shellWord } from '../../../../base/core/text.ts';
@@ -8,7 +8,7 @@ import type { RestorePlan } from './plan.ts';
 import { momentText, type Outcome } from './prose.ts';
 import type { Saved } from './saved.ts';
 
-/** What the user agrees to. */
+/** The consequences shown before confirmation. */
 export const drillConsequenceLines = ({ drillLacks }: Saved): string[] => [
   'This is a restore drill. It only reads from the backup target and does not contact the live cluster.',
   "  Containers can reach only each other and publish no ports. Routes use certificates from the drill's own CA.",
@@ -19,13 +19,13 @@ export const drillConsequenceLines = ({ drillLacks }: Saved): string[] => [
 
 const contextFlag = (context: string): string => `--context ${shellWord(context)}`;
 
-/** The volumes that somebody has let begin empty. */
+/** Volumes that a user chose to start empty. */
 const emptied = ({ volumes }: Saved, view: RecoveryView): Saved['volumes'] =>
   volumes.filter((one) =>
     view.volumes.some(({ volume, beganEmpty }) => beganEmpty && volume === volumeText(one)),
   );
 
-/** What a real restore would lack too, unless the limits of the drill are the cause. */
+/** Lists failures that a real restore would also hit, unless they are caused by the drill's restrictions. */
 export function drillFaultLines(
   saved: Saved,
   plan: RestorePlan,
@@ -57,7 +57,7 @@ export function drillFaultLines(
 export interface DrillResult {
   readonly view: RecoveryView;
   readonly faults: readonly string[];
-  /** Undefined: an earlier run has done a part. */
+  /** Undefined if this run resumed an earlier one. */
   readonly tookMs: number | undefined;
   readonly context: string;
 }

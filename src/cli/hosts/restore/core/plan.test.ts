@@ -86,7 +86,7 @@ function plan(change: Partial<Saved>, more: Partial<PlanInput> = {}) {
   return { ...made, saved, homes, text: restoreLines(saved, made, 'a', 10 * hour).join('\n') };
 }
 
-test('the plan tells the age of each part, the new homes, and what will be missing', () => {
+test('the plan shows backup ages, destination hosts and what will not be restored', () => {
   const { text, saved } = plan({
     volumes: [volume('data', 2), volume('queue', 'it has no backup')],
     images: [image('linux/x64')],
@@ -104,7 +104,7 @@ test('the plan tells the age of each part, the new homes, and what will be missi
   );
 });
 
-test('volumes that are mounted together get one home, and the others are spread', () => {
+test('colocates volumes that are mounted together and spreads the rest', () => {
   const { homes } = plan({
     volumes: [volume('data', 5), volume('wal', 1), volume('dumps', 1), volume('queue', 2)],
     work: [work('db', { volumes: [['data', 'wal']] }), work('dump', { volumes: [['wal', 'dumps']] })],
@@ -113,7 +113,7 @@ test('volumes that are mounted together get one home, and the others are spread'
 });
 
 test.each(['node.hostname == old1', 'node.labels.disk == ssd'])(
-  '%s is named, and --map keeps it true',
+  'warns about the constraint %s, which --map satisfies',
   (rule) => {
     const change = {
       volumes: [volume('data', 1)],
@@ -133,12 +133,12 @@ test.each(['node.hostname == old1', 'node.labels.disk == ssd'])(
   },
 );
 
-test('--map refuses names that it does not know', () => {
+test('--map rejects unknown host names', () => {
   expect(() => plan({}, { maps: [['old9', 'a']] })).toThrow('host old9 not found in the backup');
   expect(() => plan({}, { maps: [['old1', 'z']] })).toThrow('z is not one of the new hosts');
 });
 
-test('the volume of a host follows its heir, and a second one keeps its name', () => {
+test('renames a per-host volume after the replacement host unless that name is taken', () => {
   const volumes = ['old1', 'old2'].map((home) => volume(`cache.${home}`, 1, { home, isOfHost: true }));
   const { homes, text } = plan(
     { volumes },
@@ -153,7 +153,7 @@ test('the volume of a host follows its heir, and a second one keeps its name', (
   expect(text).toContain('volume cache.old2 is pinned to the old host old2, so no service will mount it');
 });
 
-test('a volume goes where it has room, and too little disk is refused', () => {
+test('places a volume on a host with enough disk space, and fails if there is none', () => {
   const hosts = [host('old1', { freeBytes: 5 * gb }), host('b', { freeBytes: 12 * gb })];
   expect(plan({ volumes: [volume('data', 10)] }, { hosts }).homes).toEqual({ data: 'b' });
   expect(() => plan({ volumes: [volume('data', 10), volume('more', 5)] }, { hosts })).toThrow(
@@ -161,7 +161,7 @@ test('a volume goes where it has room, and too little disk is refused', () => {
   );
 });
 
-test('an image for another CPU is refused, and takes the volumes of its service to a host that fits', () => {
+test("places an image and its service's volumes on a host of the right architecture, or fails", () => {
   const change = {
     images: [image('linux/arm64')],
     volumes: [volume('data', 1)],
@@ -174,7 +174,7 @@ test('an image for another CPU is refused, and takes the volumes of its service 
   expect([mixed.homes, mixed.images[0]?.hosts.map(({ name }) => name)]).toEqual([{ data: 'b' }, ['b']]);
 });
 
-test('a second run orders only what still waits, beside what is back, with the heirs of the first', () => {
+test('a resumed run restores only pending volumes, keeping colocation and the original --map', () => {
   const change = {
     volumes: [volume('data', 500), volume('wal', 1), volume('queue', 1)],
     work: [work('db', { volumes: [['data', 'wal']] })],
@@ -195,13 +195,13 @@ test('a second run orders only what still waits, beside what is back, with the h
   expect(() => plan(change, { begun, maps: [['old1', 'b']] })).toThrow('--map cannot be changed');
 });
 
-test('the plan of an earlier backup says that a new one follows', () => {
+test('warns that restoring an older backup creates a new one', () => {
   const said = (newer: number) => consequenceLines(plan({ newer }).saved).join('\n');
   expect(said(2)).toMatch(/has 2 newer backups\. .*Skep creates a new backup/);
   expect(said(0)).not.toContain('newer');
 });
 
-test('the report gives each volume without data its commands, and names the DNS', () => {
+test('the report lists fixes for volumes without data and the DNS changes to make', () => {
   const made = plan({ volumes: [volume('data', 1), volume('queue', 'it has no backup')] });
   const volumes = ['data', 'queue'].map((name) => ({
     volume: name,
@@ -228,7 +228,7 @@ const emptyView = {
   lrps: [],
 };
 
-test('the report of a drill says what is back, what is wrong, and what it has not tried', () => {
+test('a drill report lists what was restored, what failed and what was not tested', () => {
   const volumes = [volume('data', 2), volume('queue', 'it has no backup')];
   const made = plan({ volumes, drillLacks: ['vpn runs without privileges'] }, { isDrill: true });
   expect(made.move.drillOf).toBe('skep-1');
@@ -247,7 +247,7 @@ test('the report of a drill says what is back, what is wrong, and what it has no
   );
 });
 
-test('a drill names the volumes that began empty, and fails if one has a backup', () => {
+test('a drill lists volumes that started empty and fails if any has a backup', () => {
   const made = plan({ volumes: [volume('data', 2), volume('queue', 'it has no backup')] }, { isDrill: true });
   const report = (...empty: string[]): string => {
     const volumes = ['data', 'queue'].map((name) => ({
@@ -266,7 +266,7 @@ test('a drill names the volumes that began empty, and fails if one has a backup'
   expect(report('queue', 'data')).toMatch(/drill failed[^]*0 of 2 volumes[^]*Volume data started empty/);
 });
 
-test('a drill and a real restore never continue each other', () => {
+test('a drill cannot resume a real restore, or vice versa', () => {
   const begun = (drillOf?: string) => ({
     ...emptyView,
     recovery: { v: 1 as const, at: 1, asOf: 1, heirs: {}, drillOf },
@@ -277,7 +277,7 @@ test('a drill and a real restore never continue each other', () => {
   expect(() => refuseOtherPurpose(begun(), false)).not.toThrow();
 });
 
-test('the plan names skipped backups, and the order protects them', () => {
+test('lists skipped backups in the plan and in the restore request', () => {
   const backup = { id: 'abcd1234', at: hour, volume: 'data', bytes: 1, writers: [] };
   const skipped = [{ ...backup, id: 'beef0001', at: 3 * hour }];
   const made = plan({ volumes: [volume('data', 1, { data: { from, backup, skipped } })] });

@@ -1,4 +1,4 @@
-/** Decides which new host takes the place of which old one, and where each volume and image goes. */
+/** Maps old hosts to their replacements and decides where each volume and image goes. */
 import type { RecoveryView, VolumeOrder } from '../../../../api/recovery/recovery-routes.ts';
 import { SkepError } from '../../../../base/core/errors.ts';
 import { formatBytes, someOf } from '../../../../base/core/text.ts';
@@ -9,9 +9,9 @@ import { type Heirs, heirOf, type Move } from '../../../../model/recovery.ts';
 import { volumeText } from '../../../../model/volume-use.ts';
 import type { Saved, SavedVolume, SavedWork } from './saved.ts';
 
-/** For Skep, Docker and the images of registries. */
+/** Disk space reserved for Skep, Docker and registry images. */
 const reserveBytes = 1_024 ** 3;
-/** As a push does. Other hosts copy the image from these, but only if it is pinned to a digest. */
+/** The same number of copies as a push. Other hosts copy the image from these, but only if it is pinned to a digest. */
 const imageCopies = 2;
 
 export interface NewHost {
@@ -20,48 +20,48 @@ export interface NewHost {
   readonly arch: string;
   readonly isServer: boolean;
   readonly freeBytes: number;
-  /** The targets that are directories, and that it has. */
+  /** The directory backup targets that exist on this host. */
   readonly folders: readonly string[];
 }
 
 export interface VolumePlan extends Omit<SavedVolume, 'home'> {
   readonly oldHome: string | undefined;
-  /** Undefined: it has no backup. */
+  /** The destination host, or undefined if the volume has no backup. */
   readonly home: string | undefined;
-  /** Only what is `waiting` gets an order. An earlier run has ordered the others. */
+  /** Only `waiting` volumes get a restore request. An earlier run handled the rest. */
   readonly state: RecoveryView['volumes'][number]['state'] | 'empty';
 }
 
-/** Something that no new host fits. */
+/** A workload that cannot run on any new host. */
 export interface Misfit {
   readonly work: string;
   /** Such as `node.hostname == db1`. */
   readonly rule: string;
-  /** The old host whose place a new one would have to take. Undefined: that would not help. */
+  /** The old host that `--map` would need to replace, or undefined if mapping would not help. */
   readonly oldHost: string | undefined;
 }
 
 export interface RestorePlan {
   readonly move: Move;
-  /** By their new names. */
+  /** Volumes, under their new names. */
   readonly volumes: readonly VolumePlan[];
   readonly images: readonly { readonly image: Saved['images'][number]; readonly hosts: readonly NewHost[] }[];
   readonly misfits: readonly Misfit[];
-  /** The work whose constraints name another host now. */
+  /** Workloads whose constraints now refer to a different host. */
   readonly remapped: readonly string[];
 }
 
 export interface PlanInput {
   readonly saved: Saved;
   readonly hosts: readonly NewHost[];
-  /** `--map`: the name of an old host, and a new one as the user has named it. */
+  /** `--map` pairs: an old host's name and its replacement, as typed by the user. */
   readonly maps: readonly (readonly [string, string])[];
   readonly isDrill: boolean;
-  /** Of a run that was cut. */
+  /** The progress of an interrupted run. */
   readonly begun: Pick<RecoveryView, 'recovery' | 'volumes'> | undefined;
 }
 
-/** @throws SkepError when the hosts cannot take the backup */
+/** @throws SkepError if the backup cannot be restored on these hosts */
 export function planRestore(input: PlanInput): RestorePlan {
   const { saved, hosts } = input;
   const move = { ...moveOf(saved, heirsOf(input)), ...(input.isDrill && { drillOf: saved.clusterId }) };
@@ -79,7 +79,7 @@ export function planRestore(input: PlanInput): RestorePlan {
   };
 }
 
-/** A host with the name of an old one takes its place, unless the user says otherwise. */
+/** A new host replaces the old host of the same name, unless `--map` overrides this. */
 function heirsOf({ saved, hosts, maps, begun }: PlanInput): Heirs {
   const oldNames = saved.hosts.map(({ name }) => name);
   const chosen = maps.map(([old, typed]) => {
@@ -143,7 +143,7 @@ function summaryOf({ snapshot: id, at, volumes, images }: Saved): Move['backup']
 
 const platformOf = ({ arch }: NewHost): string => `linux/${arch}`;
 
-/** Undefined: the work may run on this host. */
+/** Returns the first requirement the host does not meet, or undefined if the workload can run there. */
 function unmetRule(
   saved: Saved,
   { heirs, labels }: Move,
@@ -161,7 +161,7 @@ function unmetRule(
     const parsed = parseConstraint(withHeirs(text, heirs));
     return parsed !== undefined && !meets(cell, parsed);
   });
-  // Tags were in the settings of the old hosts.
+  // Tags lived in the old hosts' settings, so no new host has them.
   return constraint ?? (work.tags.length > 0 ? `the placement tag ${work.tags[0]}` : undefined);
 }
 
@@ -194,13 +194,14 @@ function planImages({ saved, hosts, begun }: PlanInput, free: Free): RestorePlan
           hint: `specify at least one ${image.platform} host that can access the backup target. Nothing was changed`,
         },
       );
-    // Any cell may need it. After a cut, the cells that have it would count it twice.
+    // Reserve space on every cell that may need the image. Skip this when resuming, to avoid counting a loaded image
+    // twice.
     if (begun === undefined) for (const host of able) free.set(host, (free.get(host) ?? 0) - image.bytes);
     return { image, hosts: image.names.every(isExact) ? able.slice(0, imageCopies) : able };
   });
 }
 
-/** The volumes that something mounts together, which need one home. */
+/** Groups volumes that are mounted together and must share a host. */
 function groupsOf({ volumes, work }: Saved): SavedVolume[][] {
   const groups = new Map(volumes.map((volume) => [volumeText(volume), [volume]]));
   for (const together of work.flatMap((one) => one.volumes)) {
@@ -213,7 +214,7 @@ function groupsOf({ volumes, work }: Saved): SavedVolume[][] {
 const bytesOf = (volumes: readonly Pick<SavedVolume, 'data'>[]): number =>
   volumes.reduce((sum, { data }) => sum + ('backup' in data ? data.backup.bytes : 0), 0);
 
-/** The largest first, because they have the fewest choices. */
+/** Places the largest groups first, since they fit on the fewest hosts. */
 function planVolumes(
   { saved, hosts, begun }: PlanInput,
   { heirs, renames }: Move,
@@ -259,7 +260,7 @@ function planVolumes(
   return plans.sort((a, b) => (volumeText(a) < volumeText(b) ? -1 : 1));
 }
 
-/** @param hosts the best first */
+/** @param hosts candidates in order of preference */
 function takeRoom(hosts: readonly NewHost[], volumes: readonly SavedVolume[], free: Free): NewHost {
   const bytes = bytesOf(volumes);
   const names = someOf(volumes.map(volumeText), 5);

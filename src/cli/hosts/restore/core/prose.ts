@@ -1,4 +1,4 @@
-/** The plan and the report of `skep host add --restore`, for people. */
+/** Formats the plan and report of `skep host add --restore`. */
 
 import type { RecoveryView } from '../../../../api/recovery/recovery-routes.ts';
 import { backupCaveats } from '../../../../api/volumes/backup-text.ts';
@@ -21,12 +21,12 @@ export interface Part {
   readonly at: number | undefined;
   readonly bytes: number | undefined;
   readonly hosts: readonly string[];
-  /** Only of a volume that an earlier run has ordered. */
+  /** Set only for a volume that an earlier run already handled. */
   readonly state?: Exclude<VolumePlan['state'], 'waiting'>;
 }
 
 function volumePart({ data, home, state, ...id }: VolumePlan): Part[] {
-  // A person may have given it other data.
+  // A finished volume may have been filled from another source, so omit the backup's details.
   const backup = (state === 'waiting' || state === 'restoring') && 'backup' in data ? data.backup : undefined;
   const hosts = home === undefined ? [] : [home];
   const part = { part: `volume ${volumeText(id)}`, at: backup?.at, bytes: backup?.bytes, hosts };
@@ -41,7 +41,7 @@ function placeOf({ hosts, state }: Part): string {
   return state === 'empty' ? 'started empty, as requested' : `${names || 'a host'} (already restored)`;
 }
 
-/** What comes back. */
+/** Lists what will be restored. */
 export function partsOf(saved: Saved, { volumes, images }: RestorePlan): Part[] {
   return [
     { part: 'cluster state', at: saved.at, bytes: undefined, hosts: [] },
@@ -55,7 +55,7 @@ export function partsOf(saved: Saved, { volumes, images }: RestorePlan): Part[] 
   ];
 }
 
-/** What does not come back. */
+/** Lists what will not be restored. */
 export function missingOf(saved: Saved, { volumes }: RestorePlan): string[] {
   return [
     ...volumes.flatMap(({ data, state, ...id }) =>
@@ -144,7 +144,7 @@ const oldNamesOf = ({ hosts }: Saved): string =>
     namedMax,
   );
 
-/** What the user agrees to. */
+/** The consequences shown before confirmation. */
 export function consequenceLines(saved: Saved): string[] {
   const lines = [
     `The old hosts must be powered off: ${oldNamesOf(saved)}. Otherwise, they will keep running their services and jobs.`,
@@ -161,9 +161,9 @@ export function consequenceLines(saved: Saved): string[] {
 
 export interface Outcome {
   readonly view: RecoveryView;
-  /** What has failed on the way, each with what to do. */
+  /** Failures during the restore, each with a suggested fix. */
   readonly failures: readonly string[];
-  /** The addresses of the new servers, and of the hosts that take clients. */
+  /** The addresses of the new servers and edge hosts. */
   readonly servers: readonly string[];
   readonly edge: readonly string[];
 }
@@ -185,7 +185,7 @@ function volumeTasks({ volume, text }: RecoveryView['volumes'][number], plan: Re
   ];
 }
 
-/** What keeps the cluster from being as it was. */
+/** Lists the problems that prevent a complete restore. */
 export function faultLines(saved: Saved, plan: RestorePlan, { view, failures }: Outcome): string[] {
   return [
     ...failures,
@@ -204,7 +204,7 @@ export function faultLines(saved: Saved, plan: RestorePlan, { view, failures }: 
   ];
 }
 
-/** What only a person can do, also when all is back. */
+/** Lists the manual steps needed even after a complete restore. */
 export function choreLines(saved: Saved, plan: RestorePlan, { servers, edge }: Outcome): string[] {
   const { siteNames, publicAddresses, users, follows, snapshot } = saved;
   const lines = [

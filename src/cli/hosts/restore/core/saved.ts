@@ -1,8 +1,8 @@
-/** What a restore on new hosts must know of a backup. */
+/** The backup information needed to restore on new hosts. */
 import type { ManifestImage, TargetLogin } from '../../../../model/backup-manifest.ts';
 import type { Backup, Repository } from '../../../../model/volume-backup.ts';
 
-/** The backups of `skep backup to`, or a file of `skep backup save`. */
+/** A target configured with `skep backup to`, or a file from `skep backup save`. */
 export type Source = { readonly target: string; readonly login: TargetLogin } | { readonly file: string };
 
 /** A backup by its id, or the newest one up to a time. `isResumed`: an interrupted restore chose the id, not the user. */
@@ -15,7 +15,7 @@ export interface SavedWork {
   readonly tags: readonly string[];
   readonly arch: string | undefined;
   readonly images: readonly string[];
-  /** For each instance: the volumes that it mounts. */
+  /** The volumes mounted by each instance. */
   readonly volumes: readonly (readonly string[])[];
 }
 
@@ -23,9 +23,9 @@ export interface SavedVolume {
   readonly domain: string;
   readonly name: string;
   readonly home: string | undefined;
-  /** `true`: its name ends with that of its home, because its LRP runs on every cell. */
+  /** True for a per-host volume, whose name ends with the host's name because its LRP runs on every cell. */
   readonly isOfHost: boolean;
-  /** Where its data is, or why it is nowhere. `skipped`: its newer backups, the newest first. */
+  /** The backup to restore, or why there is none. `skipped` lists newer backups, newest first. */
   readonly data:
     | { readonly from: Repository; readonly backup: Backup; readonly skipped?: readonly Backup[] }
     | { readonly lack: string };
@@ -34,7 +34,7 @@ export interface SavedVolume {
 export interface Saved {
   readonly clusterId: string;
   readonly at: number;
-  /** The id of the backup in its target. Undefined: it is a file. */
+  /** The backup's ID in the target, or undefined for a backup file. */
   readonly snapshot: string | undefined;
   /** How many backups in that target are newer. */
   readonly newer: number;
@@ -45,26 +45,26 @@ export interface Saved {
   /** Such as `ann (admin)`. */
   readonly users: readonly string[];
   readonly work: readonly SavedWork[];
-  /** Those that had data. */
+  /** Only volumes that contained data. */
   readonly volumes: readonly SavedVolume[];
   readonly images: readonly (ManifestImage & { readonly from: Repository })[];
   /** Known damage in the repositories that the restore reads. */
   readonly damage?: readonly string[] | undefined;
-  /** Needed images that no registry has, and that the backup lacks. */
+  /** Required images that are in neither a registry nor the backup. */
   readonly lostImages: readonly string[];
-  /** Secrets and logins that the passphrase does not open. */
+  /** Secrets and credentials that the passphrase cannot decrypt. */
   readonly closedSecrets: readonly string[];
   /** Data that no backup holds, such as `host directory /srv/www of shop_web`. */
   readonly uncovered: readonly string[];
-  /** What a drill takes from its services, such as `vpn runs without privileges`. */
+  /** Restrictions that a drill puts on services, such as `vpn runs without privileges`. */
   readonly drillLacks: readonly string[];
-  /** The host names of its routes. */
+  /** The hostnames of the cluster's routes. */
   readonly siteNames: readonly string[];
-  /** Empty: the servers took the clients. */
+  /** Empty if the servers acted as edge hosts. */
   readonly edgeHosts: readonly string[];
   readonly publicAddresses: readonly string[];
   /** A line for each volume whose backup settings may be outdated. */
   readonly revertedSettings: readonly string[];
-  /** The applications that follow a repository. */
+  /** Applications that track a Git repository. */
   readonly follows: readonly string[];
 }

@@ -2,23 +2,23 @@
 import { shellWord } from '../../../../base/core/text.ts';
 import { script, skepScript } from '../../core/scripts.ts';
 
-/** The input is the step. */
+/** Reads the step from stdin. */
 export const stepScript = skepScript('backup', 'step');
 
-/** Prints the free KiB where volumes will lie, and then those of the directories that exist. */
+/** Prints the free space for volumes in KiB, then each of the given directories that exists. */
 export const roomScript = (folders: readonly string[]): string =>
   script(`data=$(setting dataDir); at=\${data:-$root/var/lib/skep}/volumes
 while [ ! -d "$at" ]; do at=$(dirname "$at"); done
 df -Pk "$at" | awk 'NR == 2 { print $4 }'
 for at in ${folders.map(shellWord).join(' ')}; do if [ -d "$at" ]; then echo "$at"; fi; done`);
 
-/** Prints the sets of volumes that lie on the host. */
+/** Lists the volume data sets stored on the host. */
 export const setsScript = script(`data=$(setting dataDir); data=\${data:-$root/var/lib/skep}
 ls -d "$data"/volumes/*/set.json "$(cat "$data/volume-folder" 2>/dev/null || echo "$data/volumes")"/*/set.json 2>/dev/null; true`);
 
 /**
- * It continues when the connection breaks. Skep has given each image that it loaded a tag of its own. These go before the
- * packages, because an engine with images stays.
+ * Keeps running if the connection drops. Removes the images Skep loaded, identified by their `skep-` tags, before the
+ * packages, because an engine that still has images is not uninstalled.
  */
 export const wipeScript = script(`trap '' HUP PIPE
 uninstall() {
@@ -38,12 +38,12 @@ export const forgetClusterScript = script(
   'rm -f "$root/var/lib/skep-install/cluster-id" "$root/var/lib/skep-install/started"',
 );
 
-/** The input is the backup of the store. Prints where it is now. */
+/** Saves the store backup from stdin and prints its path. */
 export const receiveStoreScript = script(
   'mkdir -p "$work" && cat >"$work/cluster.skep-backup" && echo "$work/cluster.skep-backup"',
 );
 
-/** The agent starts again whatever happens, so that the next run can ask it. */
+/** Always restarts the agent, so the next run can query it. */
 const replaceStore = `trap 'rm -f "$work/cluster.skep-backup"' EXIT
 case $(sed -n 's/^init.//p' "$root/var/lib/skep-install/choices") in
   systemd) stop() { systemctl stop skep; }; start() { systemctl start skep; } ;;
@@ -58,8 +58,8 @@ status=$?
 start </dev/null && exit $status`;
 
 /**
- * Replaces the store in a session of its own, so that it survives the connection. It uses the lock and the log of an
- * installation, so the same script follows it. The input is the step. A second call with the same `run` starts nothing.
+ * Replaces the store in its own session so it survives a disconnect. Shares the installer's lock and log, so
+ * `followScript` can track it. Reads the step from stdin and is idempotent per `run`.
  */
 export const startStoreScript = (run: string): string =>
   script(`cd "$work" && step=$(cat) && exec 7>lock || exit

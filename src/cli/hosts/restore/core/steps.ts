@@ -1,4 +1,7 @@
-/** What `skep host add --restore` asks of `skep backup step` on a host. It goes through the input, because it holds keys. */
+/**
+ * The steps that `skep host add --restore` sends to `skep backup step` on a host. They are passed on stdin because they
+ * contain keys.
+ */
 import { z } from 'zod';
 import { type RecoveryView, recoveryRoutes } from '../../../../api/recovery/recovery-routes.ts';
 import { SkepError } from '../../../../base/core/errors.ts';
@@ -8,11 +11,11 @@ import { repositorySchema } from '../../../../model/volume-backup.ts';
 
 export const stepSchema = z.discriminatedUnion('step', [
   /**
-   * Prints the answer of `showRecovery` on one line, and each change until a moment. `cell`: the agent is back with its cell.
-   * `end`: nothing is on its way.
+   * Prints the `showRecovery` response on one line, then again on each change. `cell` waits until the agent's cell is
+   * back, and `end` until nothing is in progress.
    */
   z.object({ step: z.literal('show'), until: z.enum(['now', 'cell', 'end']) }),
-  /** Prints the old servers that answer this host, one on each line. */
+  /** Prints the old servers that respond to this host, one per line. */
   z.object({ step: z.literal('probe'), clusterId: z.string(), servers: z.array(z.string()) }),
   /** Replaces the store, while the agent is stopped. */
   z.object({ step: z.literal('store'), file: z.string(), keys: z.array(z.string()), move: moveSchema }),
@@ -23,7 +26,7 @@ export const stepSchema = z.discriminatedUnion('step', [
     login: targetLoginSchema,
     passphrase: z.string(),
   }),
-  /** Gives the engine of this host an image. */
+  /** Loads an image into this host's engine. */
   z.object({
     step: z.literal('image'),
     from: repositorySchema,
@@ -35,7 +38,7 @@ export const stepSchema = z.discriminatedUnion('step', [
 ]);
 export type Step = z.infer<typeof stepSchema>;
 
-/** @param answering the addresses at which old servers answer */
+/** @param answering the addresses of old servers that still respond */
 export function refuseLiving(answering: readonly string[]): void {
   if (answering.length === 0) return;
   throw new SkepError(
@@ -47,7 +50,7 @@ export function refuseLiving(answering: readonly string[]): void {
   );
 }
 
-/** A drill never becomes the real cluster, and a cluster that was restored in earnest never counts as a drill. */
+/** Prevents resuming a drill as a real restore, or vice versa. */
 export function refuseOtherPurpose({ clusterId, recovery }: RecoveryView, isDrill: boolean): void {
   if (isDrill === (recovery?.drillOf !== undefined)) return;
   throw isDrill
