@@ -68,7 +68,7 @@ describe('logs', () => {
     expect(await textsOf(id, { tail: 100 })).toHaveLength(50);
   });
 
-  notPodman4('show whole lines in the tail, whatever their length', async () => {
+  notPodman4('tail returns complete lines of any length', async () => {
     const id = await containers.run(
       sh(
         'echo first; head -c 17000 /dev/zero | tr "\\0" x; echo; head -c 50000 /dev/zero | tr "\\0" y; echo',
@@ -85,7 +85,7 @@ describe('logs', () => {
   });
 
   // docs/reference/installer.md lists this and Podman's other differences.
-  dockerTest('show what came since a moment, to the millisecond', async () => {
+  dockerTest('return the lines since a given millisecond', async () => {
     const id = await containers.run(sh('for i in 1 2 3 4 5; do echo $i; sleep 0.02; done'));
     await containers.exited(id);
     const all = await linesOf(id);
@@ -104,27 +104,24 @@ describe('logs', () => {
     expect(texts).toEqual(['one', 'two']);
   });
 
-  dockerTest(
-    'follow a flood over several files of the engine: nothing comes twice, and gaps are marked',
-    async () => {
-      const flood =
-        'for i in 0 1 2 3 4 5 6 7; do awk -v i=$i "BEGIN { for (n = i * 40000; n < (i + 1) * 40000; n++) printf \\"%d %0150d\\n\\", n, 0 }"; sleep 0.3; done';
-      const id = await containers.run(sh(flood));
-      const wrong: string[] = [];
-      let [before, gaps] = [-1, 0];
-      for await (const { text, isAfterGap = false } of runtime.logs(id, { follow: true, signal })) {
-        const line = Number.parseInt(text, 10);
-        if (isAfterGap ? line <= before + 1 : line !== before + 1) wrong.push(`${before} then ${line}`);
-        if (isAfterGap) gaps += 1;
-        before = line;
-        // Read more slowly than the workload writes.
-        if (line % 1_000 === 0) await systemClock.sleep(gaps === 0 ? 60 : 1, signal);
-      }
-      expect(wrong).toEqual([]);
-      expect(before).toBe(319_999);
-      expect(gaps).toBeGreaterThan(0);
-    },
-  );
+  dockerTest('follow heavy output across rotated files without duplicates, and mark gaps', async () => {
+    const flood =
+      'for i in 0 1 2 3 4 5 6 7; do awk -v i=$i "BEGIN { for (n = i * 40000; n < (i + 1) * 40000; n++) printf \\"%d %0150d\\n\\", n, 0 }"; sleep 0.3; done';
+    const id = await containers.run(sh(flood));
+    const wrong: string[] = [];
+    let [before, gaps] = [-1, 0];
+    for await (const { text, isAfterGap = false } of runtime.logs(id, { follow: true, signal })) {
+      const line = Number.parseInt(text, 10);
+      if (isAfterGap ? line <= before + 1 : line !== before + 1) wrong.push(`${before} then ${line}`);
+      if (isAfterGap) gaps += 1;
+      before = line;
+      // Read more slowly than the workload writes.
+      if (line % 1_000 === 0) await systemClock.sleep(gaps === 0 ? 60 : 1, signal);
+    }
+    expect(wrong).toEqual([]);
+    expect(before).toBe(319_999);
+    expect(gaps).toBeGreaterThan(0);
+  });
 
   test('following a silent container ends quietly when the signal aborts', async () => {
     const stop = new AbortController();
@@ -284,7 +281,7 @@ describe('a terminated command', () => {
     await eventually(async () => expect(await processes()).not.toMatch(/sleep 4243|\[s(h|leep)\]/));
   });
 
-  dockerTest('leaves nothing in the background, also when it has ended itself', async () => {
+  dockerTest('leaves no background process, even after exiting by itself', async () => {
     const process = await exec(idle, sh('sleep 4244 >/dev/null 2>&1 & echo begun'));
     expect(await outputOf(process)).toEqual({ stdout: 'begun\n', stderr: '' });
     expect(await processes()).toContain('sleep 4244');

@@ -40,7 +40,7 @@ async function push(tag: string): Promise<void> {
 }
 
 hostTest(
-  'a prune keeps what a stopped service or a schedule needs, and what Skep did not bring',
+  'pruning keeps the images of stopped services and schedules, and images that Skep did not pull',
   async () => {
     for (const tag of ['job', 'old', 'stopped']) await push(tag);
     await run('idle skep-test/app:stopped -n 0');
@@ -50,7 +50,7 @@ hostTest(
   },
 );
 
-hostTest('a cell deletes old images before its disk warns', async () => {
+hostTest('a host deletes old images before its disk usage triggers a warning', async () => {
   await push('aged');
   await restartAgent('h2', `sed -i -E 's/"at":[0-9]+/"at":1/g' /var/lib/skep/images.json`);
   await net.settled();
@@ -61,7 +61,7 @@ hostTest('a cell deletes old images before its disk warns', async () => {
   await net.rig.must('h2', 'rm /var/lib/docker/filler');
 });
 
-hostTest('after a flush of its firewall a cell gets nothing, until Docker has restarted', async () => {
+hostTest('nothing is scheduled on a host after a firewall flush, until Docker restarts', async () => {
   await net.rig.must('h2', 'nft flush ruleset');
   await until('network.docker');
   await run('fresh skep-test/busybox:1 --app fresh -n 3');

@@ -41,7 +41,7 @@ rootTest.each([
   expect(check(words)).toMatchObject({ status, stderr: expect.stringContaining(said) });
 });
 
-rootTest('a running cluster cannot get a mesh, and is told how to move', () => {
+rootTest('refuses to add a mesh to a running cluster, and explains how to migrate', () => {
   mkdirSync(join(root, 'var/lib/skep/pki'), { recursive: true });
   writeFileSync(join(root, 'var/lib/skep/pki/host.json'), '{}');
   const { status, stderr } = check('--mesh --endpoint 203.0.113.5');

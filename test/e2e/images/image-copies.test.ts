@@ -56,7 +56,7 @@ hostTest(
 );
 
 hostTest(
-  'when the private registry has stopped, the instance of a lost host heals from another cell',
+  'a replacement instance gets its image from another host while the private registry is down',
   async () => {
     const registry = await registryOn(net.rig, 'h1', ['h1']);
     const image = `${registry.address}/team/shop:1`;

@@ -126,7 +126,7 @@ hostTest('a host with the key of another is refused', async () => {
   await rig.must('h3', 'rm /var/lib/skep/pki/mesh.key');
 });
 
-hostTest('a host says so when nobody answers at the endpoint, and gets in when that is mended', async () => {
+hostTest('a host reports an unresponsive endpoint, and joins once it is fixed', async () => {
   await edit('h1', 's/"endpoint":"10.77.0.11"/"endpoint":"10.77.0.11:7499"/');
   await restartAgent('h1');
   await eventually('h1 has moved', async () => expect((await listed())[0]?.endpoint).toMatch(/:7499/));
@@ -152,7 +152,7 @@ hostTest('a host that returns with an old list learns the new keys, and drops a 
 });
 
 hostTest(
-  'the interface comes back without agent and etcd, and nothing leaves in clear meanwhile',
+  'the interface is restored without the agent or etcd, and no traffic leaks in the meantime',
   async () => {
     for (const host of net.hosts) await net.signalAgent(host, 'KILL');
     await rig.must('h2', 'ip link del skepwg');

@@ -151,7 +151,7 @@ test.skipIf(because(reason ?? noMusl))('programs built with musl resolve service
   expect(stdout.trim().split('\n')).toEqual([service, service, service, unknown, unknown]);
 });
 
-hostTest('a plain name needs no search list, and only its application has it', async () => {
+hostTest('a short name resolves without a search list, and only within its application', async () => {
   const [service] = (await database()).address.split(':');
   for (const server of ['127.0.0.11', '198.19.0.1', '198.19.0.2']) {
     expect(await dbAt(net, { host: 'h2', in: 'visitor' }, server)).toEqual([service, service]);
@@ -159,7 +159,7 @@ hostTest('a plain name needs no search list, and only its application has it', a
   }
 });
 
-hostTest('UDP finds its way too', async () => {
+hostTest('services are reachable over UDP', async () => {
   const { host } = await database();
   const server = await net.start({ host, in: 'db' }, 'udp-talk', 'serve', '5353', 'I am db');
   for (const name of hosts) {
@@ -171,7 +171,7 @@ hostTest('UDP finds its way too', async () => {
   await server.stop();
 });
 
-hostTest('a published port answers on every host, for whom it may', async () => {
+hostTest('a published port responds on every host, to allowed clients only', async () => {
   for (const host of hosts) {
     const at = net.rig.addressOf(host);
     expect(await answers('client', `${at}:8080`, `${at}:8081`, `${at}:8082`)).toEqual([index, '', '']);
@@ -192,7 +192,7 @@ async function closedTargets(): Promise<{ db: Database; fromOutside: string[]; f
   };
 }
 
-hostTest('an operator sees who is connected, and what is in the way', async () => {
+hostTest('an operator can list connections and see what blocks one', async () => {
   await net.at({ host: 'h1', in: 'visitor' }, '(sleep 30 | nc db 5432) >/dev/null 2>&1 &');
   await eventually('the connection is counted', async () => {
     expect(await net.insist(['services', 'shop'])).toMatch(
@@ -256,7 +256,7 @@ hostTest('the doctor and `why URL` name a port at which no packet arrives', asyn
   expect((await net.skep(['why', 'http://web.test/'])).stdout).toContain('h2 cannot reach TCP port 80 on h1');
 });
 
-hostTest('another application on the same host gets in after a restart of Docker, if it may', async () => {
+hostTest('an allowed application on the same host can still connect after Docker restarts', async () => {
   const { host, address } = await database();
   await net.rig.run(['restart-docker', host]);
   await eventually('the friend is answered', async () => {
@@ -334,7 +334,7 @@ hostTest('applications on a shared network reach each other there, and nothing e
   await net.insist(['rm', '-y', ...bodies.map(({ guid }) => guid)]);
 });
 
-hostTest('nobody else gets in', async () => {
+hostTest('all other clients are blocked', async () => {
   const { db, fromOutside, fromStranger } = await closedTargets();
   expect(await answers({ host: 'h1', in: 'friend' }, db.address)).toEqual(['0']);
   for (const host of hosts) {
@@ -350,7 +350,7 @@ hostTest('nobody else gets in', async () => {
   }
 });
 
-hostTest('nor while somebody flushes the firewall', async () => {
+hostTest('clients stay blocked while the firewall is flushed', async () => {
   const { db, fromOutside, fromStranger } = await closedTargets();
   await net.rig.must('client', `ip route replace 198.19.0.0/16 via ${net.rig.addressOf(db.host)}`);
   const stranger = { host: db.host, in: 'stranger' };
@@ -400,7 +400,7 @@ async function underLoad(act: () => Promise<void>, from: readonly string[] = hos
   return reports;
 }
 
-hostTest('no request fails while instances come, move and go', async () => {
+hostTest('no request fails while instances start, move and stop', async () => {
   const params = { guid: 'web' as ProcessGuid };
   const scale = async (count: number): Promise<void> => {
     await net.api().call('updateLrp', { params, body: { instances: count } }, limits);
@@ -420,7 +420,7 @@ hostTest('no request fails while instances come, move and go', async () => {
   for (const report of reports) expect(report.failed, told(report)).toEqual([]);
 });
 
-hostTest('a host that loses its power takes no new connection with it', async () => {
+hostTest('new connections avoid a host that has lost power', async () => {
   const reports = await underLoad(async () => {
     await net.rig.run(['kill', 'h3']);
     await eventually('all run elsewhere', async () => {
