@@ -142,7 +142,7 @@ test.each([
     [tcp, http],
     /failed to make (?:TCP connection to .*:8080|HTTP request to '\/ping')/,
   ],
-])('%s is named in the reason of the crash', async (_name, checks, cause) => {
+])('%s appears in the crash reason', async (_name, checks, cause) => {
   const world = await webOf(answersFor(20_000), { checks });
   await crashed(world);
   expect(web(world).crashReason).toContain('Instance became unhealthy: Liveness check unsuccessful: ');

@@ -77,7 +77,7 @@ export const mirrorSchema = z.object({
   mayFallBack: z.boolean().optional(),
   database: mirroredDatabaseSchema.optional(),
   primary: z.object({ address: z.string(), certificate: mirrorCertificateSchema }).optional(),
-  /** How followers run. */
+  /** The image and memory limit for follower containers. */
   container: containerSchema.optional(),
   /** No service uses the volume, so followers are stopped. */
   isUnused: z.boolean().optional(),

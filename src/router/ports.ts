@@ -30,7 +30,7 @@ export interface Newcomer {
   /** Chosen before the container is created, so forwarding is in place before it runs. */
   readonly exposed: readonly LocalPort[];
   readonly resolver?: Resolver | undefined;
-  /** The MAC address of a bound container. For `Places`, the address to use if it gets bound. */
+  /** The MAC address bound to the container's IP address. `Places` uses it only if binding applies. */
   readonly mac?: string | undefined;
   /** Keeps the container out of unbound networks, if this host supports binding. */
   readonly needsBinding?: boolean | undefined;

@@ -26,7 +26,7 @@ export interface Testbed {
   readonly packages: readonly string[];
   /** Run the rows in one process on the same hosts, until one aborts. Otherwise each row gets new hosts. */
   readonly isShared?: boolean;
-  /** Creates the hosts that a row runs in. Returns the command prefix for running there. */
+  /** Creates the hosts for a scenario. Returns the command prefix for running there. */
   enter?(): Promise<readonly string[]>;
   /** The hosts that must be quiet after each row. Defaults to those of the rig. */
   readonly quietHosts?: readonly Host[];

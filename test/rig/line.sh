@@ -3,7 +3,7 @@
 #
 #   eth0 of the host -- lan [ router, in $RIG-HOST-line ] wan -- delay.py -- p-HOST of the switch
 #
-# The file "line" in the host's folder says its kind: see set_line. Behind NAT the router has the host's address,
+# The host's "line" file stores the connection type: see set_line. Behind NAT the router has the host's address,
 # and the host has 192.168.N.2. The router loses its power with the host, and so forgets its mappings.
 # shellcheck disable=SC2154 # rig.sh sets the variables
 

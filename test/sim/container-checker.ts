@@ -26,6 +26,7 @@ export class ContainerChecker {
   readonly #seen = new Map<SimHost, number>();
   /** By instance guid: the containers that were created for it. Undefined is the main one. */
   readonly #made = new Map<string, Set<string | undefined>>();
+  /** How often each task's action was started, across all hosts. */
   readonly #taskStarts = new Map<string, number>();
 
   constructor(options: ContainerCheckerOptions) {

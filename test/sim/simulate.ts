@@ -57,6 +57,7 @@ export interface SimulationResult {
 const healMaxMs = 240_000;
 /** The longest the brain and a cell may take to schedule a waiting instance after a task frees capacity. */
 const reactMs = 3_000;
+/** How long the cluster must stay in its desired state. */
 const calmMs = 65_000;
 /** An instance counts as unhealthy for a few minutes after a crash, and a flapping alert needs up to 15 more. */
 const alertsMaxMs = 30 * 60_000;

@@ -33,18 +33,27 @@ test.each([
   ['in the header', 300_000, 7],
   ['in the header', 300_000, 2 ** 20],
   ['too large for the header', 3_000_000, 513],
-])('maps IDs %s to container IDs: root %d, in chunks of %d', async (_what, root, chunkBytes) => {
-  // The content of this file looks like headers, and must not change.
-  const inner = packed(root + 1, root + 100_001, 'empty');
-  writeFileSync(join(cwd, 'inner'), inner);
-  const archive = await shifted(packed(root + 100, root + 100_102, long, 'empty', 'inner'), root, chunkBytes);
-  expect(
-    tar(['-tv'], archive)
-      .toString()
-      .match(/ \d+\/\d+ /g),
-  ).toEqual(Array(3).fill(' 100/102 '));
-  expect(tar(['-xO'], archive).equals(Buffer.concat([Buffer.from('text'.repeat(20_000)), inner]))).toBe(true);
-});
+])(
+  'maps host IDs to container IDs when they are %s (root UID %d, %d-byte chunks)',
+  async (_what, root, chunkBytes) => {
+    // The content of this file looks like headers, and must not change.
+    const inner = packed(root + 1, root + 100_001, 'empty');
+    writeFileSync(join(cwd, 'inner'), inner);
+    const archive = await shifted(
+      packed(root + 100, root + 100_102, long, 'empty', 'inner'),
+      root,
+      chunkBytes,
+    );
+    expect(
+      tar(['-tv'], archive)
+        .toString()
+        .match(/ \d+\/\d+ /g),
+    ).toEqual(Array(3).fill(' 100/102 '));
+    expect(tar(['-xO'], archive).equals(Buffer.concat([Buffer.from('text'.repeat(20_000)), inner]))).toBe(
+      true,
+    );
+  },
+);
 
 test('leaves unmapped owners and a truncated archive unchanged', async () => {
   const cut = packed(0, 1_000, long).subarray(0, 1_100);

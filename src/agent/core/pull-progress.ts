@@ -55,7 +55,7 @@ const doneStatuses: ReadonlySet<unknown> = new Set(['Pull complete', 'Already ex
 
 export function pullMeter(): PullMeter {
   const layers = new Map<string, Layer>();
-  /** The last count of each layer in each state. */
+  /** The last reported byte count, keyed by layer and status. */
   const counts = new Map<string, number | undefined>();
   let hasAdvanced = false;
   return {

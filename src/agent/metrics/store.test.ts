@@ -110,7 +110,7 @@ test('drops the oldest rows when the buffer is full, and reports their time', as
   expect((await read(store, { name: 'web/0' })).gaps[1]).toContain('the last at 2026-11-01T00:00:00.000Z');
 });
 
-/** Days in which the host and `web/0` ran all the time. */
+/** Creates `days` full days of metric files for the host and `web/0`. */
 function filesOf(days: number) {
   const files = fakeMetricFiles();
   for (let day = 0; day < days; day++)

@@ -249,7 +249,7 @@ test('reports host port exhaustion as the crash reason', async () => {
   await world.stopAgent();
 });
 
-test('rejects a privileged container unless the operator allows it', async () => {
+test('rejects a privileged container by default', async () => {
   const world = await cellWorld();
   world.servers.desire({ guid: 'web', image: 'app', privileged: true });
   world.servers.claim('web');

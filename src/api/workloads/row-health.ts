@@ -54,7 +54,7 @@ export interface RowFacts {
   readonly lostWith: LostWith;
   /** The cell's pull progress for the image, or undefined if it is not pulling it. */
   pullOn(cellId: CellId | undefined, image: string): string | undefined;
-  /** The steps that run in an instance or in the attempt of a task. */
+  /** Describes the current step of an instance or task attempt, if any. */
   stepOn(cellId: CellId | undefined, instanceGuid: string | undefined): string | undefined;
   /** Memory usage as a percentage of the limit. Null if unlimited or unknown. */
   memoryOf(lrp: ActualLrp): number | null;

@@ -64,7 +64,7 @@ export class UiClients {
     return renewal;
   }
 
-  /** Never rejects: a renewal reports its own errors. */
+  /** Retries each renewal in the background and schedules the next check. Renewals report their own errors. */
   #look(): void {
     this.#notes.clear();
     for (const renewal of this.#renewals.values()) {

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { PrefixKeys } from './prefix-keys.ts';
 
-/** `{action}` for actions, the rest as typed. */
+/** Parses the chunks, rendering actions as `{action}` and other input unchanged. */
 function shown(chunks: readonly string[]): string {
   const keys = new PrefixKeys();
   const pieces = chunks.flatMap((chunk) => keys.take(new TextEncoder().encode(chunk)));

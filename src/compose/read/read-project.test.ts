@@ -221,7 +221,7 @@ describe('several files', () => {
     expect((service as Record<string, unknown>)[first.split(':')[0]!]).toEqual(value);
   });
 
-  test('values keep their lines through anchors, extends, include and overrides', () => {
+  test('tracks source lines through anchors, extends, include and overrides', () => {
     const texts = {
       'app/compose.yml':
         'include: [db/db.yml]\nx-a: &a\n  user: a\n  tty: true\nservices:\n  web:\n    <<: *a\n    tty: false\n    extends: {file: ../lib/base.yml, service: base}\n    cap_add: !reset []',

@@ -15,21 +15,24 @@ test.each([
   ['pulled with Podman', 'podman', other, other, []],
   ['built on a host with an older agent', 'docker', undefined, other, [image]],
   ['pulled with overlay2', 'docker', other, undefined, []],
-])('an image %s', async (_name, engine, repoDigest, inRegistry, unique) => {
-  const world = await shop();
-  const cell = knowingCell('a');
-  await world.put(presenceKey(cell.cellId), { ...cell, engine: { ...cell.engine, name: `${engine} 1` } });
-  world.images.set(`a ${image}`, { id, isFromRegistry: true, ...(repoDigest && { repoDigest }) });
-  if (inRegistry) world.registry.add(`own.test/app@${inRegistry}`);
-  await runLrp(world, { guid: 'web', image });
+])(
+  'backs up an image only if it was built locally: %s',
+  async (_name, engine, repoDigest, inRegistry, unique) => {
+    const world = await shop();
+    const cell = knowingCell('a');
+    await world.put(presenceKey(cell.cellId), { ...cell, engine: { ...cell.engine, name: `${engine} 1` } });
+    world.images.set(`a ${image}`, { id, isFromRegistry: true, ...(repoDigest && { repoDigest }) });
+    if (inRegistry) world.registry.add(`own.test/app@${inRegistry}`);
+    await runLrp(world, { guid: 'web', image });
 
-  const onlyOnHost = imagesOnlyOn(world.context, cell.cellId, world.server.life.signal);
-  await world.backUpTo();
-  await world.backUpNow();
+    const onlyOnHost = imagesOnlyOn(world.context, cell.cellId, world.server.life.signal);
+    await world.backUpTo();
+    await world.backUpNow();
 
-  expect((await world.manifests())[0]?.images.flatMap(({ names }) => names)).toEqual(unique);
-  expect(await onlyOnHost).toEqual(unique);
-});
+    expect((await world.manifests())[0]?.images.flatMap(({ names }) => names)).toEqual(unique);
+    expect(await onlyOnHost).toEqual(unique);
+  },
+);
 
 test('a local build is backed up although another host pulled an image of the same name', async () => {
   const world = await shop();

@@ -11,7 +11,7 @@ export async function withUnreachablePeers<
   signal: AbortSignal,
 ): Promise<(T & { unreachablePeers?: string[]; arePeersUnchecked?: boolean })[]> {
   const healthy = servers.filter(isHealthyVoter).map(({ server }) => server);
-  // Fewer than three tolerate no failure anyway.
+  // With fewer than three healthy voters, the cluster cannot tolerate a failure anyway.
   if (peerLinks === undefined || healthy.length < 3) return servers;
 
   return await Promise.all(

@@ -38,7 +38,7 @@ test('a mute may name a schedule', async () => {
   expect((await world.call('muteAlerts', { body: { target: 'night', forMs: minute } })).notes).toEqual([]);
 });
 
-test('a missed run is one alert', async () => {
+test('a missed run raises one alert', async () => {
   const { incidents } = await atNight('05:00');
   expect(incidents()).toMatchObject([{ ...failed, title: 'job night was missed' }]);
 });

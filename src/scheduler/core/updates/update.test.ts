@@ -72,7 +72,7 @@ describe('the old instances keep serving when the new definition fails', () => {
     expect(problem(play)?.text).toBe('the replacement of web/0 was not ready within 300 s');
   });
 
-  test('because it fits no cell', () => {
+  test('because no cell has enough memory for it', () => {
     const play = new LrpPlay(roomy);
     play.update({}, {}, { memoryMb: 4_000 });
     play.decide().after(1_000).decide();

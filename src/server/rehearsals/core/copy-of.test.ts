@@ -94,7 +94,7 @@ test.each([
   [{ kind: 'host', source: '/var', readOnly: true }, false],
   [{ kind: 'host', source: '/', readOnly: true }, false],
   [{ kind: 'volume', volume: 'nfs', readOnly: true }, false],
-])('keeps the mount %j: %s', (mount, stays) => {
+])('keeps only mounts that are safe in a rehearsal: %j (kept: %s)', (mount, stays) => {
   const mounts = [{ ...mount, path: '/here' }];
   const { copy, lacks } = copied({ mounts, sidecars: [{ name: 'side', image: 'side', mounts }] });
   for (const one of [copy, copy.sidecars?.[0]]) expect(one?.mounts).toEqual(stays ? mounts : undefined);
