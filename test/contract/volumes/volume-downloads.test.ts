@@ -105,7 +105,7 @@ test('a download of changes has only those files, with their hard links, and fol
   ]);
 
   const out = join(cell.root, 'out');
-  expect(fs.readdirSync(out, { recursive: true }).sort()).toEqual([
+  expect(fs.readdirSync(out, { recursive: true, encoding: 'utf8' }).sort()).toEqual([
     '-é',
     'link',
     'up',

@@ -74,7 +74,7 @@ test('a failover that becomes blocked says why, and is alerted again', async () 
   await stage.advance(30_000);
   const alerted = incident()?.outages ?? [];
 
-  await standby.engine.fault('down');
+  standby.engine.fault('down');
   await stage.advance(25_000);
   expect(await headline()).toMatch(/is down\. blog cannot fail over: /);
   expect(incident()?.outages?.filter((key) => !alerted.includes(key))).toContain(

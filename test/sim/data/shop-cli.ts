@@ -41,7 +41,8 @@ export async function runSkep(shop: Shop, line: string): Promise<CliResult> {
       response.writeHead(status, { 'content-type': 'application/json' }).end(JSON.stringify(value));
     enqueue(() => respond(shop, directory, request)).then(
       (value) => send(200, value),
-      ({ code = 'Internal', message, hint }: SkepError) => send(409, { error: { code, message, hint } }),
+      ({ code = 'Internal', message, hint }: Partial<SkepError>) =>
+        send(409, { error: { code, message, hint } }),
     );
   });
   const socket = join(directory, 'api.sock');

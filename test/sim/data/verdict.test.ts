@@ -141,3 +141,14 @@ test('the verdict says when volumes are on different hosts', async () => {
     notes: [expect.stringContaining('skep app move blog')],
   });
 });
+
+test('a service that is pinned by its bind mount has one obstacle, with the fix', async () => {
+  const blog = await blogScene();
+  const mounts = [{ kind: 'host', source: '/srv/log', path: '/log' } as const];
+  const placement = { sticky: true, constraints: ['node.id == c1'] };
+  const { failover } = await blog.plan(blogSpec({ web: { mounts, placement } }));
+
+  expect(failover?.obstacles).toMatchObject([
+    { hint: expect.stringContaining('bindsAsVolumes: [/srv/log]') },
+  ]);
+});

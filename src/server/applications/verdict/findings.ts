@@ -191,6 +191,9 @@ function restartFindings(
             hint: 'let a second host meet its placement constraints',
           };
 
+    // Skep pins a service to the host of its writable bind mount, which is already listed.
+    if (placement.sticky && writtenOnCell(lrp, {})) return [];
+
     const refusal = refusals?.get(guid);
     if (refusal !== undefined) {
       const { nearest, message, change = 'add a host', cause } = refusal;
@@ -202,11 +205,8 @@ function restartFindings(
       return { text: `no other host can run ${guid}: ${reason}`, hint };
     }
 
-    // A writable bind mount makes a service sticky, and is already listed.
     if (placement.sticky)
-      return writtenOnCell(lrp, {})
-        ? []
-        : { text: `${guid} is sticky, so it waits for its host`, hint: 'remove "sticky" from its x-skep' };
+      return { text: `${guid} is sticky, so it waits for its host`, hint: 'remove "sticky" from its x-skep' };
 
     return [...externalVolumeFindings(state, lrp), ...spareHostFindings(state, parts, service, lost)];
   });
