@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { buildProgram } from '../test/kit/program.ts';
 
 export interface Bundle {
-  /** Node and the bundle. */
+  /** The command that runs Skep: the paths of Node and the bundle. */
   readonly program: readonly string[];
   /** The compile cache directory, as the launcher sets it up. */
   readonly cacheFolder: string;

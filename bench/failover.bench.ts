@@ -40,7 +40,7 @@ const faults = {
 } as const;
 type Fault = keyof typeof faults;
 
-/** In seconds after the fault. */
+/** The timings of one failover, in seconds after the fault. */
 interface Failover {
   readonly acknowledged: number;
   readonly placed: number;

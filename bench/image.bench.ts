@@ -63,7 +63,7 @@ async function measureSize(name: string, bytes: number, { say }: BenchOptions): 
     await rig.must(builder, `docker push -q ${image}`);
     await onCells(`docker pull -q ${image}`);
   });
-  // It sends the whole image each time, so later changes cost it the same.
+  // `docker save` sends the whole image each time, so later changes would take just as long.
   const docker = await contend('docker', images.slice(0, 2), say, (image) =>
     Promise.all(cells.map((to) => rig.must(builder, `docker save ${image} | ssh ${to} docker load`))),
   );

@@ -113,7 +113,7 @@ async function removeAll(contender: Contender, service: string): Promise<void> {
   });
 }
 
-/** In seconds after the cut. */
+/** Times the recovery from a lost host, in seconds after the host was cut off. */
 async function watchLoss(
   contender: Contender,
   victim: string,

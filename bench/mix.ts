@@ -6,7 +6,7 @@
 import type { CellPresence } from '../src/model/cell.ts';
 import { type DesiredLrp, desiredLrpSpecSchema, desireLrp } from '../src/model/desired-lrp.ts';
 
-/** The whole plan; --quick takes a tenth. */
+/** The size of the full workload. --quick uses a tenth of it. */
 export const fullUnits = 1_000;
 export const instancesPerUnit = 250;
 /** The creation time of every record in the mix. */

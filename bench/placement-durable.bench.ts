@@ -77,7 +77,7 @@ async function measureBrain(endpoint: string, units: number, say: BenchOptions['
   }
 }
 
-/** Cells, LRPs and an UNCLAIMED record for every instance. */
+/** Fills the store with cells, LRPs and an UNCLAIMED record for every instance. */
 async function load(bbs: EtcdBbs, units: number): Promise<void> {
   const domain = { v: 1, name: 'default', ttlSeconds: 0, updatedAt: mixBuiltAt } as const;
   const puts: Put[] = [{ key: domainKey(domain.name), value: encode('domain', domain) }];

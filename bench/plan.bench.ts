@@ -78,7 +78,7 @@ async function measureReading(samples: number, { say }: BenchOptions) {
   if (peer === undefined) say('there is no `docker compose` on the PATH, so nothing is compared');
   const folder = mkdtempSync(join(tmpdir(), 'skep-plan-'));
   const bundle = await buildBundle();
-  // As the launcher does.
+  // Use a compile cache, as the launcher does.
   const env = { ...process.env, NODE_COMPILE_CACHE: bundle.cacheFolder };
   const timed = ([program = '', ...words]: readonly string[]): number => {
     const startedAt = performance.now();

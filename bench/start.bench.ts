@@ -116,7 +116,7 @@ async function skepHere(): Promise<Contender> {
   return { who: 'skep', up: () => scale(count), down: () => scale(0) };
 }
 
-/** Docker's own API, `width` containers at a time. */
+/** A baseline that starts containers directly through the Docker API, `width` at a time. */
 function byHand(width: number): Contender {
   const up = (): Promise<unknown> => {
     let next = 0;

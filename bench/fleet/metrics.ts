@@ -22,7 +22,7 @@ const rounds = 3;
 interface Measuring {
   readonly fleet: Fleet;
   readonly client: Client;
-  /** The server's process. */
+  /** The server's process ID. */
   readonly pid: number;
   readonly units: number;
   /** The revision of the last change. */

@@ -18,7 +18,7 @@ const retryMs = 500;
 type Answer = Extract<ServerMessage, { type: 'response' }>;
 
 export class SimulatedCell {
-  /** Instance guids that it was assigned. */
+  /** The guids of the instances assigned to this cell. */
   readonly claimed = new Set<string>();
   /** The instances whose `started` report was accepted. */
   readonly running = new Set<string>();

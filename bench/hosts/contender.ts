@@ -39,7 +39,7 @@ export interface Contender {
 }
 
 export interface Updater extends Contender {
-  /** What a proxy would send requests to now. */
+  /** The instances that a proxy would currently route requests to. */
   served(service: string, at: string): Promise<readonly Served[]>;
   /** Starts a rolling update to a new environment: one instance at a time, start-first, a second apart. */
   update(service: string, at: string): Promise<void>;
@@ -86,7 +86,7 @@ export const whenWhole = (contenders: readonly Contender[]): Promise<unknown> =>
     contenders.map((contender) => insist(`${contender.name} is whole`, () => contender.checkWhole())),
   );
 
-/** Whether a web server answers there. */
+/** Whether a web server responds successfully at this address and port. */
 export async function answers(address: string, port: number): Promise<boolean> {
   try {
     const response = await fetch(`http://${address}:${port}/`, { signal: AbortSignal.timeout(1_000) });

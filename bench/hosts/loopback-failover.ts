@@ -54,7 +54,7 @@ async function killLeader(cluster: E2eCluster, guid: string): Promise<number> {
   }
 }
 
-/** When the store first shows the instance as claimed. */
+/** Resolves with the time at which the store first shows the instance as claimed. */
 function claimOf(bbs: ReturnType<typeof etcdBbs>, guid: string, signal: AbortSignal): Promise<number> {
   return new Promise((resolve, reject) => {
     const isClaim = (key: string, value: string | undefined): boolean =>

@@ -20,10 +20,10 @@ interface Allocation {
   readonly AllocatedResources: { readonly Shared: { readonly Ports: readonly { Value: number }[] | null } };
 }
 
-/** Started at every boot of the host. */
+/** A script that runs each time the host boots. */
 const hook = '/etc/rig-boot.d/nomad';
 
-/** Undefined when it is not on the PATH. */
+/** The path of the `nomad` binary, or undefined if it is not on the PATH. */
 export const nomadProgram = (process.env['PATH'] ?? '')
   .split(delimiter)
   .map((folder) => join(folder, 'nomad'))
@@ -181,7 +181,7 @@ chmod 700 ${hook}; sync /opt/nomad`,
         const votes = await voters(host);
         if (votes.length < servers.length || ready.length < hosts.length)
           throw new Error(`${votes.length} servers, ${ready.length} clients`);
-        // It fails while a server lags behind.
+        // This request fails while any server is lagging.
         await ask(host, 'GET', '/operator/autopilot/health');
       }
     },

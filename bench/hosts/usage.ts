@@ -6,7 +6,7 @@ import { rootOf } from './rig.ts';
 const pathOf = (host: string, program: string, file: string): string =>
   `${rootOf(host)}/proc/${readFileSync(`${rootOf(host)}/run/${program}.pid`, 'utf8').trim()}/${file}`;
 
-/** Linux counts in hundredths of a second. */
+/** Linux reports CPU time in hundredths of a second. */
 const secondsOf = (ticks: readonly (string | undefined)[]): number =>
   ticks.reduce((sum, one) => sum + Number(one), 0) / 100;
 

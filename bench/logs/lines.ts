@@ -3,7 +3,7 @@ import { seededRng } from '../../src/base/core/rng.ts';
 
 export const containers = 20;
 
-/** The lines of each container. Each container has one kind. */
+/** Generates log lines for each container, one kind of line per container. */
 export function madeUpLines(each: number): string[][] {
   const rng = seededRng(1);
   const int = (below: number): number => Math.floor(rng.next() * below);

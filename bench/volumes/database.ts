@@ -28,7 +28,7 @@ export async function measureDatabase(hosts: VolumeHosts, { quick, say }: BenchO
   return { ours, peers: {}, samples: 1 };
 }
 
-/** Four rows fill a page. */
+/** Fills the database with `pages` pages of four rows each. */
 async function fill({ rig, skep, shell }: VolumeHosts, pages: number): Promise<void> {
   const settings = '-c wal_level=minimal -c max_wal_senders=0 -c autovacuum=off';
   const mount = '-v data:/var/lib/postgresql/data -e POSTGRES_PASSWORD=bench';

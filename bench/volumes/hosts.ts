@@ -69,6 +69,6 @@ export async function secondsOf(work: () => Promise<unknown>): Promise<number> {
   return (performance.now() - since) / 1_000;
 }
 
-/** `pause_s` at a tenth of the size is `tenth_pause_s`. */
+/** Prefixes each measurement's name, for example `pause_s` to `tenth_pause_s`. */
 export const prefixed = (prefix: string, figures: Measurements): Measurements =>
   Object.fromEntries(Object.entries(figures).map(([name, value]) => [`${prefix}_${name}`, value]));

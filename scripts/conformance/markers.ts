@@ -6,7 +6,7 @@ import { behaviourCount } from './behaviour.ts';
 
 export interface TestFile {
   readonly path: string;
-  /** With comments blanked out. */
+  /** The source text, with comments blanked out. */
   readonly text: string;
 }
 
@@ -56,7 +56,7 @@ function withTest(known: readonly MarkedTest[] = [], test: MarkedTest): MarkedTe
   return isKnown ? [...known] : [...known, test];
 }
 
-/** `12`, `12, 14` and `12-14` as numbers. */
+/** Parses lists such as `12`, `12, 14` and `12-14` into numbers. */
 function numbersOf(list: string): { numbers: number[]; wrong: string[] } {
   const numbers: number[] = [];
   const wrong: string[] = [];

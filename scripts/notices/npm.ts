@@ -25,7 +25,7 @@ export function bundleNotices(root: string, { outputs }: Metafile): string {
     files.flatMap((file) => /^[^:]*node_modules\/(@[^/]+\/)?[^/]+/.exec(file)?.[0] ?? []),
   );
 
-  // Its native module is copied rather than bundled.
+  // Add node-pty explicitly, because its native module is copied rather than bundled.
   directories.add('node_modules/@lydell/node-pty');
 
   const notices = new Set([...directories].map((directory) => packageNotice(resolve(root, directory))));

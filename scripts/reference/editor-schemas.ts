@@ -19,7 +19,7 @@ const definitionsOf = ({ all }: Components) => mapValues(all, (shape) => without
 
 export function agentSchema(): object {
   const components = new Components(prefix);
-  // The agent fills in the name of its host.
+  // `name` is optional because the agent defaults it to the hostname.
   const shape = shapeOf(agentConfigSchema.partial({ name: true }), 'input');
   return {
     $schema: draft,

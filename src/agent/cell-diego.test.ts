@@ -70,7 +70,7 @@ test.each([
     '[diego 130] exit 0 with a check that would fail later',
     { ...answersFor(8_000), exits: { afterMs: 5_000, code: 0 } },
   ],
-])('%s is a crash', async (_name, image: ImageScript) => {
+])('treats %s as a crash', async (_name, image: ImageScript) => {
   const world = await webOf(image, { checks: [http] });
   await crashed(world);
   expect(web(world).crashReason).toBe('Exited with status 0');

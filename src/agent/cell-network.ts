@@ -73,7 +73,7 @@ export class CellNetwork {
   /** Containers that are being created, by instance guid. */
   readonly #coming = new Map<string, PendingContainer>();
   readonly #known = new Map<string, Known>();
-  /** Ports that were exposed after the container was made, because its LRP has changed. */
+  /** Ports exposed after the container was created, because its LRP changed. */
   readonly #added = new Map<string, readonly LocalPort[]>();
   #told: readonly LocalContainer[] | undefined;
   #stale: readonly HostProblem[] = [];
@@ -298,7 +298,7 @@ export class CellNetwork {
     return new Set(lists.flat().map(({ hostPort }) => hostPort));
   }
 
-  /** The same object as before if nothing has changed. */
+  /** Describes the container for the router. Returns the same object as before if nothing changed. */
   #localOf(held: HeldContainer): LocalContainer {
     const { container, work } = held;
     const { instanceGuid, application = work?.domain ?? '' } = container.identity;

@@ -88,7 +88,7 @@ export interface CellConfig extends Allowed {
   readonly overheadMemoryMb?: number | undefined;
   /** MiB that are reserved for the host. Default: 10 % of its memory, and at least 256 MiB. */
   readonly reserveMemoryMb?: number | undefined;
-  /** Default: 20,000 to 29,999. */
+  /** The range of host ports to allocate from. Default: 20,000 to 29,999. */
   readonly portRange?: PortRange | undefined;
   /** How many containers are created and started at the same time. Default: 4. */
   readonly maxCreations?: number | undefined;
@@ -165,7 +165,7 @@ export interface CellOptions {
   readonly edge?: Edge | undefined;
   /** Probes a port on another host and returns any connection error. */
   readonly tryPort?: ((to: PortTry) => Promise<string>) | undefined;
-  /** Runs the checks of the doctor on this host. */
+  /** Runs the `skep doctor` checks on this host. */
   readonly doctor?: (() => Promise<readonly Check[]>) | undefined;
   readonly clock: Clock;
   readonly rng: Rng;
@@ -173,7 +173,7 @@ export interface CellOptions {
   readonly metrics?: Metrics | undefined;
   /** Receives the trust epoch that this cell's certificate should have. */
   readonly onTrust?: ((epoch: number) => void) | undefined;
-  /** Stops the agent's part. All containers keep running. */
+  /** Aborting stops the cell but leaves its containers running. */
   readonly signal: AbortSignal;
 }
 

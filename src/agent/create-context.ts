@@ -30,7 +30,7 @@ import { RunNotes } from './workloads/run-notes.ts';
 const defaultMaxCreations = 4;
 const defaultPortRange = { from: 20_000, to: 29_999 } as const;
 
-/** What the parts need of the cell that runs them. */
+/** The state and callbacks that the running cell provides to its components. */
 interface Running
   extends Pick<CellContext, 'engine' | 'owner' | 'countRestart' | 'wakePass' | 'wakeConfirm'> {
   readonly links: Links;
@@ -39,7 +39,7 @@ interface Running
   readonly held: CellNetworkOptions['held'];
   /** The running containers. Undefined until the engine has listed them. */
   readonly containers: () => readonly Container[] | undefined;
-  /** The presence may have changed. */
+  /** Called when the presence may have changed. */
   readonly onChange: () => void;
 }
 

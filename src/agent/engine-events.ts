@@ -15,7 +15,7 @@ const idleMs = 100;
 /** By this time the stream is established, so a listing made then misses nothing. */
 const settledMs = 1_000;
 
-/** Resolves when the signal has aborted. */
+/** Passes engine events to `onEvent` until the signal aborts. */
 export async function followEvents(cell: CellContext, onEvent: (event: RuntimeEvent) => void): Promise<void> {
   const { clock, signal, rng } = cell;
   let failures = 0;

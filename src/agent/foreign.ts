@@ -10,10 +10,10 @@ export interface ForeignVolume {
 export interface EngineContainer {
   readonly name: string;
   readonly isRunning: boolean;
-  /** Skep started it. */
+  /** True if Skep started the container. */
   readonly isManaged: boolean;
   readonly composeService?: string | undefined;
-  /** Only the writable ones. A bind mount has no `volume`. */
+  /** The container's writable mounts. A bind mount has no `volume`. */
   readonly mounts: readonly {
     readonly source: string;
     readonly target: string;

@@ -92,7 +92,7 @@ export interface HostFacts {
   readonly memoryMb: number;
   /** Size of the disk with the containers, in MiB. */
   readonly diskMb: number;
-  /** Such as `linux`. */
+  /** The operating system, such as `linux`. */
   readonly os: string;
   /** `x64` or `arm64`. */
   readonly arch: string;
@@ -114,7 +114,7 @@ export interface Host {
 
 /** Reports the host's current problems. */
 export interface HostProblemSource {
-  /** Stays the same array until something changes. */
+  /** The host's current problems. The array is replaced only when they change. */
   readonly troubles: readonly HostProblem[];
   /** Whether the container disk is full enough that old images should be removed. */
   readonly isFilling?: boolean;

@@ -5,7 +5,7 @@ import { clipped } from '../base/core/text.ts';
 import type { Log } from '../base/log.ts';
 
 export interface Rebooter {
-  /** Changes with each boot. */
+  /** An ID that changes each time the host boots. */
   readonly hostBoot: string;
   readonly hasSystemd: boolean;
   uptimeMs(): number;

@@ -7,7 +7,7 @@ import { requestTrailMs } from '../model/event.ts';
 export class RequestLog {
   readonly log: Log;
   readonly #clock: Pick<Clock, 'monotonic'>;
-  /** By kind and name. */
+  /** Recent request IDs, keyed by workload kind and name. */
   readonly #known = new Map<string, { readonly id: string; readonly until: number }>();
 
   constructor(log: Log, clock: Pick<Clock, 'monotonic'>) {

@@ -31,12 +31,12 @@ export interface RuntimeEvent {
 }
 
 export interface RuntimeInfo {
-  /** Such as `docker 20.10.24` or `podman 4.3.1`. */
+  /** The engine's name and version, such as `docker 20.10.24` or `podman 4.3.1`. */
   readonly name: string;
   readonly memoryMb: number;
   /** The host directory that holds container data. */
   readonly containersPath: string;
-  /** Size of the file system with that directory. */
+  /** The size of the file system that holds the engine's data directory. */
   readonly diskMb: number;
   /** Whether the engine can limit the disk of a container. */
   readonly canLimitDisk: boolean;
@@ -240,7 +240,7 @@ export interface Runtime {
     id: string,
     options: { readonly stdin: boolean; readonly beforeStart?: boolean; readonly signal: AbortSignal },
   ): Promise<ProcessStream>;
-  /** For `skep cp`. */
+  /** Gives `skep cp` access to the container's files. */
   files?(id: string): Promise<ContainerFiles>;
   /** True while `files` is transferring an archive. Docker starts no commands in the container during that time. */
   isCopying?(id: string): boolean;

@@ -1,6 +1,6 @@
 /**
- * Measures the host and its containers for clients that watch. All clients share one measurement, and nothing is
- * measured while nobody watches.
+ * Samples the host and its containers for connected clients. All clients share one sample, and sampling stops when none
+ * is connected.
  */
 
 import { type StatsSample, statsIntervalMs } from '../api/cells/stats-shapes.ts';

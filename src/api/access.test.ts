@@ -22,9 +22,9 @@ function refusal(who: Caller, right: Right): SkepError | undefined {
   }
 }
 
-test('every route has a right, and every right a route', () => {
+test('the routes and the permission table have the same entries', () => {
   expect(Object.keys(routes).sort()).toEqual(Object.keys(paths).sort());
-  // A route that spreads the row of another would get its right.
+  // Catches a route that spreads another route's entry and inherits its permission.
   expect(routes).toMatchObject(paths);
 });
 

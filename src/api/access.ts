@@ -33,7 +33,7 @@ export const streamRights: { readonly [K in StreamQuery['kind']]: Right } = {
 export interface Caller {
   /** The ID of the request that opened the WebSocket. */
   readonly requestId?: string | undefined;
-  /** `alice`, `host-a` or `uid 0`. Without TLS: the address. */
+  /** The caller's name, such as `alice`, `host-a` or `uid 0`. Without TLS, the caller's address. */
   readonly name: string;
   readonly roles: readonly Role[];
   /** If set, the caller is restricted to this application's resources. */
@@ -42,7 +42,7 @@ export interface Caller {
   readonly how: 'certificate' | 'socket' | 'open' | 'nothing';
   /** Serial number of the certificate. */
   readonly serial?: string | undefined;
-  /** Such as `10.0.0.5`. Undefined on the local socket. */
+  /** The caller's IP address, such as `10.0.0.5`. Undefined on the local socket. */
   readonly address: string | undefined;
   /** The name for the event log. */
   readonly actor: string;

@@ -256,7 +256,7 @@ export const routes = {
   traceConnection: {
     ...paths.traceConnection,
     query: z.object({
-      /** A name and a port. */
+      /** The destination, as `NAME:PORT`. */
       to: z.string().max(300),
       /** The application that makes the connection. */
       from: domainNameSchema.default(defaultDomain),
@@ -278,7 +278,7 @@ export const routes = {
     }),
     response: z.object({
       rows: z.array(clusterEventSchema.extend({ id: z.string() })),
-      /** The time of the oldest event that the cluster has. */
+      /** The time of the oldest retained event. */
       oldestAt: z.number().optional(),
       revision: z.number(),
     }),
@@ -368,11 +368,11 @@ export const routes = {
     body: z.strictObject({
       /** The endpoint's name, or `volumeImport` for that WebSocket. */
       route: z.enum([...checkableRoutes, 'volumeImport']),
-      /** Its path parameters. */
+      /** The request's path parameters. */
       params: z.unknown().optional(),
-      /** Its query parameters. */
+      /** The request's query parameters. */
       query: z.unknown().optional(),
-      /** Its body. */
+      /** The request's body. */
       body: z.unknown().optional(),
     }),
     response: z.object({}),

@@ -7,7 +7,7 @@ import { spanOf } from '../base/core/words.ts';
 import type { Millis } from '../model/ids.ts';
 
 const inSentence = /\b(since|at) (\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d\.\d{3}Z)/g;
-/** Later years have more digits. */
+/** The latest supported time, which keeps years to four digits. */
 const latest = Date.UTC(9999, 0);
 
 /** Clamps the time, because a cell may send any number. */

@@ -21,7 +21,7 @@ export interface Named {
 }
 
 export interface NameQuestion {
-  /** Default: all. */
+  /** The resource kinds to search. Defaults to all. */
   readonly kinds?: readonly NameKind[] | undefined;
   /** Allows short names for this application's services, schedules and volumes. */
   readonly application?: string | undefined;

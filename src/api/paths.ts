@@ -74,7 +74,7 @@ export const paths = {
     right: 'admin',
     isInternal: true,
   },
-  // The handler applies the right and the limit of the request that it checks.
+  // The handler enforces the permission and scope of the request being checked.
   checkRequest: {
     method: 'POST',
     path: '/v1/check-request',

@@ -6,7 +6,7 @@ import { SkepError } from '../base/core/errors.ts';
 
 const requestIdMaxChars = 64;
 
-/** @param source the header or the environment variable that holds it */
+/** @param source the header or environment variable that the ID came from */
 export function checkedRequestId(text: string, source: string): string {
   if (/^[a-z\d][\w.:-]*$/i.test(text) && text.length <= requestIdMaxChars) return text;
   const message = `${source} must be 1 to ${requestIdMaxChars} letters, digits, "_", "-", "." or ":", and start with a letter or digit`;

@@ -50,7 +50,7 @@ test.each([
     'checks.0.kind',
     'is not a known kind (got "udp")',
   ],
-])('refuses %s', (_name, change, field, message) => {
+])('rejects a spec with a field error: %s', (_name, change, field, message) => {
   const error = refusal(desiredLrpSpecSchema, { ...good, ...change });
   expect(error).toMatchObject({ code: 'InvalidRequest', field });
   expect(error.message).toContain(message);

@@ -6,7 +6,7 @@ import type { IncomingMessage } from 'node:http';
 import { finished, type Readable } from 'node:stream';
 import type { Clock, Timer } from './clock.ts';
 
-/** Smaller buffers are not worth the call. */
+/** Smaller buffers are not worth freeing explicitly. */
 const freeMinBytes = 4_096;
 
 /**
@@ -21,7 +21,7 @@ export function free(bytes: Uint8Array): void {
 
 /** Like `free`, for zlib output, which is the start of a larger, otherwise unused buffer. */
 export function freeWhole({ buffer }: Uint8Array): void {
-  // Small buffers share Node's pool.
+  // Skips small buffers, which share Node's pool.
   if (buffer.byteLength > Buffer.poolSize) (buffer as ArrayBuffer).transfer(0);
 }
 
@@ -101,7 +101,7 @@ export async function* gathered(stream: Readable, minBytes = 1, clock?: Clock): 
 export function gatheredBody(response: IncomingMessage, minBytes: number): AsyncGenerator<Uint8Array> {
   const { socket } = response;
   socket.on('data', free);
-  // The next request may get the same socket.
+  // Removes the listener, because the next request may reuse the socket.
   response.prependOnceListener('end', () => socket.off('data', free));
   return gathered(response, minBytes);
 }

@@ -11,7 +11,7 @@ export interface KeyPair {
 }
 
 export interface Subject {
-  /** CN. */
+  /** The subject's common name (CN). */
   readonly name: string;
   /** `skep://…`. Certificates for etcd have none, because etcd checks only addresses. */
   readonly uri?: string | undefined;
@@ -40,9 +40,9 @@ export const validityFrom = (now: number, lifeMs: number): Validity => ({
 export const madeBy = (notBefore: number): number => notBefore + earlyMs + 999;
 
 export interface Issued {
-  /** The leaf alone, PEM. */
+  /** The leaf certificate without its chain, as PEM. */
   readonly certificate: string;
-  /** Hexadecimal, as Node prints it. */
+  /** The serial number in hexadecimal, as Node prints it. */
   readonly serial: string;
 }
 

@@ -66,7 +66,7 @@ it.each([
   [4_700, 1_300],
   [5_990, 10],
   [5_999, 2_001],
-])('at %i ms the next beat of 2 s is %i ms away', (now, ms) => {
+])('at %i ms, the next 2 s tick is due in %i ms', (now, ms) => {
   expect(toNextBeat({ monotonic: () => now }, 2_000)).toBe(ms);
 });
 

@@ -173,7 +173,7 @@ async function syncOne(path: string, flags: number): Promise<void> {
   }
 }
 
-/** With more files, one sync of the file system is faster than one for each. */
+/** Above this many files, syncing the whole file system is faster than syncing each file. */
 const singlyMax = 64;
 
 /**
@@ -198,7 +198,7 @@ export async function syncTree(path: string, signal: AbortSignal): Promise<void>
   await syncFileSystem(path, signal);
 }
 
-/** A slow disk needs minutes. */
+/** Syncing a file system can take minutes on a slow disk. */
 const syncDeadlineMs = 3_600_000;
 
 /** Syncs the file system that contains `path`. Does nothing if the path does not exist. */

@@ -10,7 +10,7 @@ export interface FileRepository {
   /** Whether the target is on this host. */
   isLocal(): Promise<boolean>;
   create(): Promise<void>;
-  /** Like `read`, it takes no lock and writes nothing. */
+  /** Lists the snapshots. Like `read`, it takes no lock and writes nothing. */
   snapshots(): Promise<Tagged[]>;
   read(id: string, file: string, onChunk: (chunk: Buffer) => Promise<void> | void): Promise<void>;
   /** Creates a snapshot from in-memory files without writing them to local disk. Returns its ID. */
@@ -32,7 +32,7 @@ export interface FileRepository {
 }
 
 export interface FileRepositories {
-  /** Throws when the settings of the host do not allow the target. */
+  /** Opens the repository for `use`. Throws if the host's settings do not allow the target. */
   open<T>(repository: Repository, signal: AbortSignal, use: (open: FileRepository) => Promise<T>): Promise<T>;
 }
 

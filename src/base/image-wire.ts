@@ -27,7 +27,7 @@ import { readJson } from './core/read-json.ts';
 import type { Socket } from './socket.ts';
 import { Wire } from './wire.ts';
 
-/** The largest message is an offer. */
+/** The message size limit, chosen to fit an offer, which is the largest message. */
 export const wireMaxBytes = 2 * configMaxBytes;
 /** The deadline for a peer that only has to read or write its disk. */
 export const pieceDeadlineMs = 60_000;
@@ -41,7 +41,7 @@ const size = z.number().int().min(0);
 const messageSchema = z.discriminatedUnion('kind', [
   z.object({
     kind: z.literal('offer'),
-    /** In base64. */
+    /** The image config, in base64. */
     config: z.string(),
     sizes: z.array(size).max(layersMax),
     /** Set by a server if a user pushed the image. Otherwise it is a copy of a registry image. */
@@ -149,8 +149,8 @@ export class ImageWire {
 }
 
 /**
- * Throws `InvalidRequest`.
- * @param sizeOf the size of each layer that the config lists
+ * Parses an image config. Throws `InvalidRequest` if it is invalid.
+ * @param sizeOf returns the size of each layer that the config lists
  */
 export function contentOf(
   config: Buffer,
@@ -177,7 +177,7 @@ export const offerOf = ({ config, layers }: ImageContent): WireMessage<'offer'> 
 export const offered = ({ config, sizes }: WireMessage<'offer'>): ImageContent =>
   contentOf(Buffer.from(config, 'base64'), (_, place) => sizes[place]);
 
-/** zstd makes a piece at most a little larger. */
+/** Allows for zstd making a piece slightly larger. */
 export const packedMaxBytes = pieceBytes + 2_048;
 /** A whole piece fits, so zstd needs one call and no window of its own. */
 const chunkSize = packedMaxBytes;

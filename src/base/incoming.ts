@@ -10,12 +10,12 @@ export function incoming(socket: Socket, peer: string, clock: Clock, ms: number)
   return { ...from, next: () => within(clock, ms, late, from.next()) };
 }
 
-/** For a stream that may be silent for hours. The pings of the socket still notice a lost peer. */
+/** Reads without a timeout, for streams that may be idle for hours. Socket pings still detect a lost peer. */
 export function patientIncoming(socket: Socket, peer: string) {
   const messages = socket.messages[Symbol.asyncIterator]();
   return {
     peer,
-    /** Undefined at the end. */
+    /** Returns the next message, or undefined when the stream ends. */
     async next(): Promise<string | Uint8Array | undefined> {
       const next = await messages.next();
       return next.done === true ? undefined : next.value;

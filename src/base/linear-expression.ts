@@ -23,7 +23,7 @@ export const linearExpression =
     };
   };
 
-/** Loads the engine. */
+/** Loads the RE2 engine. */
 export async function loadLinear(): Promise<CompileLinear> {
   return linearExpression((await import('re2js')).RE2JS);
 }

@@ -14,7 +14,7 @@ export interface LoopOptions {
   readonly log: Log;
   readonly rng: Rng;
   readonly signal: AbortSignal;
-  /** A full pass at least this often. */
+  /** The maximum interval between full passes. */
   readonly everyMs: number;
   /** Aligns full passes with the process's other timers; see `toNextBeat`. For loops that run constantly. */
   readonly isOnBeat?: boolean;

@@ -10,7 +10,7 @@ test.each([
   ['UTF-16, little end first', Buffer.from(`\ufeff${text}`, 'utf16le')],
   ['UTF-16, big end first', Buffer.from(`\ufeff${text}`, 'utf16le').swap16()],
   ['text with the line ends of old Macs', Buffer.from(text.replaceAll('\n', '\r'))],
-])('%s is read', (_, bytes) => expect(decodeText(bytes, 'f')).toBe(text));
+])('decodes %s', (_, bytes) => expect(decodeText(bytes, 'f')).toBe(text));
 
 test.each([
   ['Latin-1', Buffer.from('A=1\nB=café\nC=3\n', 'latin1'), /^f:2: invalid UTF-8$/],

@@ -29,7 +29,7 @@ export interface ProgramOptions {
 export interface ProgramEnd {
   /** -1 if the program was killed by a signal. */
   readonly status: number;
-  /** The end of its standard error. */
+  /** The end of the program's standard error. */
   readonly stderr: string;
 }
 
@@ -39,7 +39,7 @@ const graceMs = 5_000;
 /** The minimum that counts as progress, because an idle program still reads a few bytes. */
 const progressBytes = 32 * 1_024;
 
-/** Throws `InvalidConfig` when the program is not installed. */
+/** Runs a program. Throws `InvalidConfig` if it is not installed. */
 export async function runProgram(
   program: string,
   args: readonly string[],
@@ -63,7 +63,7 @@ export async function runProgram(
     child.kill('SIGINT');
     if (!(await pause(clock, graceMs, over.signal))) return;
     child.kill('SIGKILL');
-    // A child of the program may hold the pipes.
+    // Closes the pipes, because a child of the program may keep them open.
     for (const pipe of [child.stdout, child.stderr]) pipe.destroy();
   };
   if (ending.aborted) void stop();

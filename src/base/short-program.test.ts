@@ -23,7 +23,7 @@ test('a program gets only the given environment, and starts in the given directo
   expect(stdout).toBe(`${tmpdir()},\n`);
 });
 
-test('a failure has the status and the output', async () => {
+test('a failure includes the exit code and output', async () => {
   const error = await sh('echo half; echo why >&2; exit 3').catch((thrown: unknown) => thrown);
   expect(error).toBeInstanceOf(ProgramError);
   expect(error).toMatchObject({ code: 3, isLate: false, message: expect.stringMatching(/\nwhy\n$/) });
@@ -35,7 +35,7 @@ test('a missing program fails with ENOENT', async () => {
   expect(await runShortProgram('/no/such/program', [], { deadlineMs: 60_000 }).catch(errnoOf)).toBe('ENOENT');
 });
 
-test('the deadline ends a program that ignores SIGTERM', async () => {
+test('kills a program that ignores SIGTERM at the deadline', async () => {
   const late = sh('trap "" TERM; exec sleep 100', { deadlineMs: 200 });
   await expect(late).rejects.toMatchObject({ isLate: true, signal: 'SIGKILL' });
 });
@@ -48,7 +48,7 @@ test('does not report a timeout for a program killed by something else', async (
   });
 });
 
-test('too much output is a failure', async () => {
+test('fails if the output exceeds maxOutputBytes', async () => {
   await expect(sh('echo 12345678', { maxOutputBytes: 4 })).rejects.toThrow('maxBuffer');
 });
 

@@ -18,12 +18,12 @@ export interface ProgramOutput {
   readonly stderr: string;
 }
 
-/** A program did not start, or did not end with status 0. The message has its command line and its standard error. */
+/** Thrown when a program fails to start or exits unsuccessfully. The message includes its command line and stderr. */
 export class ProgramError extends Error implements ProgramOutput {
   /** The exit status, or a spawn error such as `ENOENT`. Undefined if killed by a signal. */
   readonly code: number | string | undefined;
   readonly signal: string | undefined;
-  /** It was killed at its deadline. */
+  /** Whether the program was killed because it timed out. */
   readonly isLate: boolean;
   readonly stdout: string;
   readonly stderr: string;
@@ -53,7 +53,7 @@ export function runShortProgram(
   const { execFile } = process.getBuiltinModule('node:child_process');
   return new Promise((resolve, reject) => {
     signal?.throwIfAborted();
-    // A program could ignore SIGTERM, and outlive its deadline.
+    // Use SIGKILL, because a program could ignore SIGTERM and outlive its deadline.
     const limits = { timeout: deadlineMs, killSignal: 'SIGKILL', maxBuffer: maxOutputBytes } as const;
     const child = execFile(program, args, { ...limits, signal, env, cwd }, (failure, stdout, stderr) => {
       if (failure === null) resolve({ stdout, stderr });

@@ -24,7 +24,7 @@ export interface Socket {
   ping(): Promise<boolean>;
   /** Closes the socket. Safe to call more than once. */
   close(code?: number, reason?: string): void;
-  /** Resolves when it has ended, for whatever reason. */
+  /** Resolves when the socket closes, for any reason. */
   readonly closed: Promise<SocketEnd>;
 }
 

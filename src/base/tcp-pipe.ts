@@ -36,7 +36,7 @@ export function tcpPipe(socket: Socket): Pipe {
         socket.write(data, (error) => (error ? reject(wasReset(error)) : resolve()));
       }),
     end: () => void socket.end(),
-    // Node cannot reset a socket that it is ending.
+    // Node cannot reset a socket after `end()`, so destroy it instead.
     reset: () =>
       void (socket.writableEnded || socket.destroyed ? socket.destroy() : socket.resetAndDestroy()),
   };

@@ -110,7 +110,7 @@ async function* answersOf<T>(following: Following<T>, retry: Retry): AsyncGenera
 // The helpers below are also used to wait for LRPs and tasks, whose outcomes depend on their own timers.
 
 export interface Picture {
-  /** False without a terminal, and with -q. */
+  /** Whether progress is displayed. False without a terminal or with -q. */
   readonly isShown: boolean;
   /** An empty array clears the display. */
   draw(lines: readonly string[]): void;
@@ -145,7 +145,7 @@ export const followingRetry = (cli: Cli, picture: Picture | undefined, stop: Abo
 const timeoutText = ({ what, howToWatch }: Change, ms: number): string =>
   `stopped waiting after ${formatDuration(ms)}; ${what} continues in the background. To check progress: ${howToWatch}`;
 
-/** Returns the exit status. */
+/** Reports the timeout and returns the exit status. */
 export function tellTimeout(cli: Cli, change: Change, ms: number): number {
   cli.warn(`skep: ${timeoutText(change, ms)}`);
   return exitCodes.timedOut;

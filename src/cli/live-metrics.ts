@@ -9,7 +9,7 @@ import type { Cli } from './cli.ts';
 
 const againMs = 3_000;
 
-/** What a row shows. */
+/** The metrics shown in one table row. */
 export type RowMetrics = ContainerMetrics | HostMetrics;
 
 /**

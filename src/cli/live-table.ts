@@ -106,7 +106,7 @@ function shown<T>(rows: ReadonlyMap<string, T>, { isShown }: LiveTable<T>): Read
   return isShown === undefined ? rows : new Map([...rows].filter(([, row]) => isShown(row)));
 }
 
-/** `web/2` before `web/10`. */
+/** Compares keys in natural order, so that `web/2` sorts before `web/10`. */
 export function compareKeys(a: string, b: string): number {
   return a.localeCompare(b, 'en', { numeric: true });
 }

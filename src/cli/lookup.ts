@@ -103,7 +103,7 @@ export async function straysOf({ client, signal }: Cli, guid: string): Promise<r
   return strays.filter((stray) => stray.guid === guid && stray.index !== undefined);
 }
 
-/** `late/0 on h2, late/1 on h3`. */
+/** Lists stray instances and their hosts, such as `late/0 on h2, late/1 on h3`. */
 export const placesOf = (strays: readonly Stray[]): string =>
   strays.map(({ guid, index = 0, cellId }) => `${instanceName(guid, index)} on ${cellId}`).join(', ');
 

@@ -62,7 +62,7 @@ function processIo(): Io {
   };
 }
 
-/** Only commands that stream load `ws`. */
+/** Loads `ws` lazily, since only streaming commands need it. */
 const dial: Dial = async (url, options) => {
   const { wsDial } = await import('../base/node/ws-socket.ts');
   return await wsDial(url, options);

@@ -10,7 +10,7 @@ import { escapeText, painted } from './core/escape.ts';
 import { whileAnswering } from './feeds.ts';
 import { mayAsk } from './flags.ts';
 
-/** A plan for 250,000 instances takes a while. */
+/** Long enough to plan for 250,000 instances. */
 const planDeadlineMs = 60_000;
 
 /** Sends a request that makes a plan. */

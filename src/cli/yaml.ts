@@ -6,7 +6,7 @@ import { Document, type Pair, parse as parseYaml, Scalar, visit, YAMLParseError 
 import { pastedIn, reasonOf } from '../compose/read/yaml-words.ts';
 import { escapeData, isUnsafe } from './core/escape.ts';
 
-/** Throws an Error with the reason and the `line`. */
+/** Parses YAML. On a syntax error, throws an Error with the reason and the `line`. */
 export function parse(text: string): unknown {
   try {
     return parseYaml(text);

@@ -53,16 +53,13 @@ export interface Client {
    * `watch` does.
    */
   events(query: EventQuery, options: { readonly signal: AbortSignal }): AsyncIterable<EventRow>;
-  /**
-   * Logs, exec, attach, stats or consoles, as frames of core/stream-frames.ts. Resolves when the cell has opened the
-   * stream.
-   */
+  /** Opens a stream of frames for logs, exec, attach, stats or consoles. Resolves once the cell has opened it. */
   openStream(query: StreamOptions, options: { readonly signal: AbortSignal }): Promise<Socket>;
   /** Searches the logs stored on cells. Older servers throw `ResourceNotFound`. */
   openLogs(query: LogSearch, options: { readonly signal: AbortSignal }): Promise<Socket>;
   /** Sends an image to cells, with the messages of base/image-wire.ts. */
   openPush(query: PushQuery, options: { readonly signal: AbortSignal }): Promise<Socket>;
-  /** Downloads a volume as a tar archive, in the frames of core/backup-asks.ts. */
+  /** Downloads a volume as a tar archive, in the frames of api/volumes/backup-asks.ts. */
   openExport(query: ExportQuery, options: { readonly signal: AbortSignal }): Promise<Socket>;
   /** Downloads a file or directory from a restore point, in the same frames. */
   openDownload(query: DownloadQuery, options: { readonly signal: AbortSignal }): Promise<Socket>;
@@ -83,7 +80,7 @@ export interface Client {
   ): AsyncIterable<Uint8Array>;
 }
 
-/** These wait for the container engine of every host. */
+/** Reads that get a longer timeout because they wait for every host's container engine. */
 const slowReads: ReadonlySet<RouteName> = new Set(['listImages', 'listUnusedImages']);
 
 const defaultTimeoutMs = (name: RouteName): number =>

@@ -19,7 +19,7 @@ export interface DataStream {
   close(): void;
 }
 
-/** The signal also closes the open stream. */
+/** Opens a copy or forward stream. Aborting the signal also closes it once it is open. */
 export async function openDataStream(
   client: Client,
   query: StreamOptions,

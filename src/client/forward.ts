@@ -156,7 +156,7 @@ class RunningForward implements Forward {
   }
 }
 
-/** Returns the port. */
+/** Starts listening and returns the bound port. */
 async function listen(server: Server, { local, remote }: PortPair): Promise<number> {
   try {
     await once(server.listen(local, forwardHost), 'listening');

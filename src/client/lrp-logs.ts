@@ -26,7 +26,7 @@ export interface InstanceListener extends LogListener {
 }
 
 export interface LrpLogs {
-  /** Undefined: all LRPs. */
+  /** The LRP whose logs to read, or undefined for all LRPs. */
   readonly guid: string | undefined;
   readonly isAsked: (instance: ActualLrp) => boolean;
   readonly sidecar?: ContainerChoice;
@@ -75,7 +75,7 @@ class Follower {
   /** The instances that have a container, by instance GUID. */
   #current = new Map<string, ActualLrp>();
   #atStart: ReadonlySet<string> | undefined;
-  /** A log that has ended is not read again. */
+  /** The logs opened so far, so that one that has ended is not read again. */
   readonly #opened = new Set<string>();
   readonly #reading = new Set<string>();
   readonly #away = new Set<string>();

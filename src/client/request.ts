@@ -84,7 +84,7 @@ export async function requestJson(
   );
 }
 
-/** The server runs a release without this route. */
+/** Whether the error means that the server's release does not have this route. */
 export const isUnknownRoute = (error: unknown): boolean =>
   error instanceof SkepError &&
   error.code === 'ResourceNotFound' &&

@@ -7,7 +7,7 @@ import type { Client } from './client.ts';
 
 const firstWaitMs = 200;
 const maxWaitMs = 3_000;
-/** Enough for an election, or for the restart of a server. */
+/** Long enough to outlast an election or a server restart. */
 const defaultPatienceMs = 60_000;
 
 export interface Retry {

@@ -11,7 +11,7 @@ export type StreamOptions = Pick<StreamQuery, 'kind'> &
 
 export interface RequestLine {
   readonly method: string;
-  /** With the query string. */
+  /** The request path, including the query string. */
   readonly path: string;
   readonly body: unknown;
 }
@@ -52,7 +52,7 @@ function textOf(value: unknown): string {
   return typeof value === 'number' || typeof value === 'boolean' ? String(value) : '';
 }
 
-/** Servers accept 16 KiB of headers, and the others are small. */
+/** Servers accept 16 KiB of headers in total, and the other headers are small. */
 const urlMaxChars = 15_000;
 
 /** Short arguments go into the URL, which every server accepts. Long arguments of exec follow as the first message. */

@@ -101,7 +101,7 @@ async function* readMessages(
   );
 }
 
-/** Throws `Internal` for a key without a row, which is a bug of the server. */
+/** Replaces row keys with the cached rows. Throws `Internal` for an unknown key, which indicates a server bug. */
 function filledIn(rows: readonly (ViewRow | string)[], known: ReadonlyMap<string, ViewRow>): ViewRow[] {
   return rows.map((row) => {
     if (typeof row !== 'string') return row;

@@ -55,8 +55,8 @@ export interface SecretOptions {
 }
 
 /**
- * Finds the keys for a restore, and writes nothing. `closed` names what stays unreadable.
- * @throws SkepError if something would stay unreadable, and the operator has not agreed to that
+ * Finds the keys for a restore without writing anything. `closed` lists what cannot be decrypted.
+ * @throws SkepError if something cannot be decrypted and the operator has not accepted that
  */
 export async function keysFor(
   secrets: BackupSecrets,

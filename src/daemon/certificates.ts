@@ -23,7 +23,10 @@ import { joinCluster } from './joining.ts';
 import { outsideCredentials } from './outside-etcd.ts';
 import { PkiDirectory } from './pki-files.ts';
 
-/** Undefined without TLS. Waits for a server when the host joins. Throws only errors that an operator must fix. */
+/**
+ * Prepares the host's certificates, or returns undefined without TLS. A joining host waits for a server. Throws only
+ * errors that an operator must fix.
+ */
 export async function preparePki(
   context: BaseContext,
   signal: AbortSignal,

@@ -20,7 +20,7 @@ export interface BaseContext {
 }
 
 export interface AgentContext extends BaseContext {
-  /** Undefined without TLS. */
+  /** The host's certificates. Undefined if TLS is disabled. */
   readonly certificates: HostCertificates | undefined;
   /** Undefined if the cluster has no mesh. */
   readonly mesh?: {

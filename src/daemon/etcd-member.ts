@@ -51,7 +51,10 @@ export interface OwnMember {
   stop(): Promise<void>;
 }
 
-/** Throws only errors that an operator must fix. `ready` waits for everything else. */
+/**
+ * Starts this server's etcd member, or connects to an external etcd. Throws only errors that an operator must fix;
+ * `ready` waits out the rest.
+ */
 export async function startMember(context: AgentContext, signal: AbortSignal): Promise<OwnMember> {
   return context.config.etcdEndpoints.length > 0 ? outsideEtcd(context) : ownMember(context, signal);
 }

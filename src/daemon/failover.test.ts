@@ -19,7 +19,7 @@ function host(cellId: string) {
   return { peer: { cellId, address: '', publicKey }, link, sent };
 }
 
-test('a home accepts a grant only from its standby host, and only unchanged', () => {
+test('a home host accepts only unmodified grants from its standby host', () => {
   const [home, standby, stranger] = [host('a'), host('b'), host('b')];
   const pair = { id: 'pair', home: home.peer, standby: standby.peer } as FailoverPair;
   const grant = { kind: 'grant', run: 'r', sentAt: 5 } as const;

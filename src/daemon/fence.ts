@@ -36,7 +36,7 @@ export const failoverFiles = (dataDir: string) => ({
       rmSync(liftPath(dataDir));
       return true;
     } catch {
-      // A request that cannot be deleted would lift every later fence.
+      // Ignores a request that cannot be deleted, since it would lift every later fence.
       return false;
     }
   },
@@ -58,7 +58,7 @@ function saveFence(addresses: readonly string[], table: string): void {
 /** A closed fence is reapplied constantly, so each distinct failure is logged once. */
 let lastFilterFailure = '';
 
-/** Ignores the agent's shutdown, which must not leave a fence half applied. */
+/** Applies the fence even while the agent shuts down, so that it is never left half applied. */
 export async function applyFence(
   addresses: readonly string[],
   table: FenceTable = 'skep-fence',
@@ -85,7 +85,7 @@ export function fencedServices(dataDir: string): string {
   return state === undefined ? '' : namesOf(fencedInstances(state));
 }
 
-/** Works with or without a running agent. Returns the names of the services that were fenced. */
+/** Lifts the fence, with or without a running agent. Returns the names of the services that were fenced. */
 export async function liftFence(
   dataDir: string,
   confirm: (services: string) => Promise<void>,

@@ -16,7 +16,7 @@ import { ownEndpoint } from './mesh/enter.ts';
 import { scriptPath } from './script-path.ts';
 import { readServers } from './serving-file.ts';
 
-/** ufw takes a third of a second for each rule. */
+/** The timeout is long because ufw takes a third of a second per rule. */
 const changeDeadlineMs = 10 * 60_000;
 
 /** Runs outside the agent's unit, which cannot write to /etc. New routes wait for it, so it gets a high CPU weight. */

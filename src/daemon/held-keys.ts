@@ -42,7 +42,7 @@ export class HeldKeys {
     if (has !== epoch) this.save([...this.#own, { epoch, privateKey: randomKey() }]);
   }
 
-  /** Only adds keys, because the file may have been restored or mounted since it was read. */
+  /** Merges the keys into the file, which may have been restored or mounted since it was read. */
   save(own = this.#own): void {
     const stored = this.#directory.readSecretsKey();
     const held = new Set(own.map(({ privateKey }) => privateKey));

@@ -14,7 +14,7 @@ export interface MemberStatuses {
   close(): void;
 }
 
-/** Together these are shorter than the deadline of `skep status`. */
+/** These timeouts add up to less than the timeout of `skep status`. */
 const listDeadlineMs = 300;
 const readDeadlineMs = 500;
 const voteDeadlineMs = 1_000;

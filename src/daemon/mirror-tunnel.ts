@@ -167,13 +167,13 @@ export class HaproxyTunnel implements MirrorTunnel {
     await writeDurably(this.#configFile, config);
   }
 
-  /** The agent's own unit does not allow HAProxy to drop its privileges. */
+  /** Starts HAProxy in its own unit, because the agent's unit would not let it drop privileges. */
   async #startUnit(): Promise<void> {
     const { volatile, signal } = this.#options;
     const properties = unitProperties.map((property) => `--property=${property}`);
     const command = ['haproxy', '-Ws', '-f', this.#configFile, '-S', `${volatile}/master.sock,mode,600`];
 
-    // A unit that keeps failing still holds the name.
+    // Stops any previous unit first, since one that keeps failing still holds the name.
     await runTool('systemctl', ['stop', unit], { signal }).catch(() => undefined);
     await runTool('systemd-run', ['--quiet', '--collect', `--unit=${unit}`, ...properties, ...command], {
       signal,

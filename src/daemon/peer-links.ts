@@ -64,7 +64,7 @@ export async function updatePeerUrlRemotely(
   peerUrl: string,
   signal: AbortSignal,
 ): Promise<void> {
-  // Only TLS proves that the other etcd belongs to this cluster.
+  // Requires TLS, the only proof that the other etcd belongs to this cluster.
   if (certificates === undefined) return;
 
   const hosts = [...otherServers(config), ...config.join].flatMap((api) => splitPort(api)?.host ?? []);

@@ -25,7 +25,7 @@ export const hostPkiSchema = z.object({
   trust: z.number().int().optional(),
   /** Certificates that a server presents to clients that trust only the older CA. */
   shown: z.array(shownSchema).optional(),
-  /** Only for servers with an etcd of their own. */
+  /** The etcd certificate and key. Only on servers that run their own etcd. */
   store: pairSchema.optional(),
   /** Revoked certificates for etcd: their serials, and the signed list in base64. */
   refused: z.object({ serials: z.array(z.string()), list: z.string() }).optional(),
@@ -158,7 +158,7 @@ export class PkiDirectory {
   #write(name: string, text: string | Buffer): void {
     mkdirSync(this.path, { recursive: true, mode: 0o700 });
     writeDurablySync(join(this.path, name), text);
-    // The directory may be new.
+    // Syncs the parent too, since the directory may have just been created.
     syncDirectorySync(dirname(this.path));
   }
 }

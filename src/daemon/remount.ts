@@ -31,7 +31,7 @@ export async function untilRemounted(options: {
     if (state?.isReadOnly !== true || !state.isDiskReadOnly) return await never;
     while (state?.isDiskReadOnly === true && (await pause(clock, lookMs, signal))) state = await look();
     if (signal.aborted || state?.isReadOnly !== true) return await never;
-    // systemd sets this variable, and starts the agent again.
+    // systemd sets this variable, and restarts the agent when it exits.
     const isSupervised = process.env['INVOCATION_ID'] !== undefined;
     const reason = `${dataDir} is writable again, but the agent must restart to use it`;
     log.warn(isSupervised ? 'agent.begins_anew' : 'agent.must_begin_anew', { reason });

@@ -15,7 +15,7 @@ const expiredRetryMs = 30_000;
 
 interface Renewable {
   isDue(now: number): boolean;
-  /** In milliseconds since 1970. */
+  /** When the certificate expires, in ms since 1970. */
   readonly endsAt: number;
   /** Aborts when a certificate needs early renewal. Each read may return a new signal. */
   readonly woken?: AbortSignal | undefined;

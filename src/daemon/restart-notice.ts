@@ -8,7 +8,7 @@ import { runShortProgram } from '../base/short-program.ts';
 import { isUnderSystemd } from '../base/systemd.ts';
 import { defaults } from '../model/defaults.ts';
 
-/** The part of a cell that this needs. */
+/** The part of a cell that the restart notice uses. */
 export interface StayingCell {
   /** Resolves once the lease is extended, or after a few seconds. Never rejects. */
   stayFor(ttlMs: number): Promise<void>;

@@ -86,13 +86,13 @@ export const actualLrpSchema = z.object({
   state: z.enum(actualStates),
   /** Changes with every container. Set together with `cellId`, while `CLAIMED` or `RUNNING`. */
   instanceGuid: instanceGuidSchema.optional(),
-  /** The host it runs on. */
+  /** The host that the instance runs on. */
   cellId: cellIdSchema.optional(),
   /** The host that a sticky or global instance is tied to. */
   home: cellIdSchema.optional(),
   /** The image's unmounted `VOLUME` paths, and the host that has their data. */
   imageData: imageDataSchema.optional(),
-  /** When it entered this state, in ms since 1970. */
+  /** When the instance entered this state, in ms since 1970. */
   since: z.number(),
   /** When this record was last written, in ms since 1970. */
   updatedAt: z.number(),
@@ -102,7 +102,7 @@ export const actualLrpSchema = z.object({
   crashReason: z.string().optional(),
   /** Machine-readable crash cause. Omitted in records from older releases. */
   crashCause: crashCauseSchema.optional(),
-  /** Hosts where it recently crashed. */
+  /** Hosts where the instance recently crashed. */
   crashes: crashHistorySchema.optional(),
   /** Whether the crashed instance needs a manual restart, because it may have partially completed. */
   isFinal: z.boolean().optional(),
@@ -112,13 +112,13 @@ export const actualLrpSchema = z.object({
   completed: z
     .object({ definition: definitionNumberSchema, at: z.number(), cellId: cellIdSchema })
     .optional(),
-  /** Why it could not be scheduled. */
+  /** Why the instance could not be scheduled. */
   placementError: refusalSchema.optional(),
   /** Host address and port mappings. */
   netInfo: netInfoSchema.optional(),
   /** Container ID. */
   containerId: z.string().optional(),
-  /** Whether it is ready to receive traffic. */
+  /** Whether the instance is ready to receive traffic. */
   routable: z.boolean(),
   /** When it stopped accepting new traffic in preparation for shutdown. */
   turnedAwayAt: z.number().optional(),

@@ -1,6 +1,6 @@
 /** Formats and parses `host:port`. IPv6 addresses are bracketed, as in a URL. See ip.ts for address validation. */
 
-/** `10.0.0.1:7400`, `[fd00::1]:7400`. */
+/** Joins a host and port, such as `10.0.0.1:7400` or `[fd00::1]:7400`. */
 export function withPort(host: string, port: number | string): string {
   return host.includes(':') ? `[${host}]:${port}` : `${host}:${port}`;
 }

@@ -36,11 +36,11 @@ export const applicationLimits = {
   services: 200,
   volumes: 200,
   routes: 200,
-  /** Secrets and files together. */
+  /** The maximum number of secrets and files combined. */
   secrets: 1_000,
   /** Total size of all secrets and files. Each is also limited to `secretMaxBytes`. */
   contentBytes: 4 * 1_024 * 1_024,
-  /** Everything else, as JSON. */
+  /** The maximum size of the rest of the spec, as JSON. */
   specBytes: 1_024 * 1_024,
   /** How many revisions are kept. */
   revisions: 10,

@@ -39,11 +39,11 @@ export const applyStepSchema = z.object({
   state: z.enum(['waiting', 'going', 'done', 'failed', 'skipped']),
   /** Whether it is removed before all other steps, because a service needs its port, name or volume. */
   isFirst: z.boolean().optional(),
-  /** When it began, in ms since 1970. */
+  /** When the step started, in ms since 1970. */
   since: z.number().optional(),
   /** The definition that the service should run. */
   definition: definitionNumberSchema.optional(),
-  /** Why it failed or was skipped. */
+  /** Why the step failed or was skipped. */
   text: z.string().optional(),
 });
 export type Step = Readonly<z.infer<typeof applyStepSchema>>;
@@ -79,7 +79,7 @@ export const revisionFactsSchema = z.object({
   from: revisionNumberSchema.optional(),
   /** Summary of changes, such as `web: image, env`. Never includes values. */
   changes: z.array(z.string()),
-  /** It only added, changed or removed configurations for `skep task run`, so rollbacks skip it. */
+  /** True if the revision only added, changed or removed configurations for `skep task run`. Rollbacks skip it. */
   isForTasks: z.boolean().optional(),
   /** `overtaken` means that another command superseded it. Omitted while in progress. */
   outcome: z.enum(['done', 'failed', 'overtaken']).optional(),
@@ -90,7 +90,7 @@ export const revisionFactsSchema = z.object({
       definitions: z.array(z.object({ service: z.string(), number: definitionNumberSchema })),
     })
     .optional(),
-  /** Why it failed. */
+  /** Why the deployment failed. */
   text: z.string().optional(),
 });
 export type RevisionFacts = Readonly<z.infer<typeof revisionFactsSchema>>;
@@ -109,7 +109,7 @@ export type SpareHost = Readonly<z.infer<typeof spareHostSchema>>;
 export const applicationSchema = z.object({
   v: z.literal(1),
   name: applicationNameSchema,
-  /** Newest first. */
+  /** The application's revisions, newest first. */
   history: z.tuple([revisionFactsSchema], revisionFactsSchema),
   /** Services, including those pending removal. `needs` lists each service's dependencies. */
   services: z.array(z.object({ name: z.string(), guid: processGuidSchema, needs: z.array(z.string()) })),
@@ -124,7 +124,7 @@ export const applicationSchema = z.object({
   /** The names of the middlewares in its newest revision. */
   middlewares: z.array(z.string()),
   apply: applySchema,
-  /** Its newest revision enables failover for the whole application. */
+  /** Whether the latest revision enables failover for the whole application. */
   hasFailover: z.boolean().optional(),
   spareHosts: z.array(spareHostSchema).optional(),
   /** The result of the last failover drill. */

@@ -64,7 +64,7 @@ const dependencySchema = z.strictObject({
 });
 
 const serviceSchema = z.strictObject({
-  /** Its name in the file. */
+  /** The service's name in the Compose file. */
   name: serviceKeySchema,
   /** `guid` is `APPLICATION_SERVICE`, and `domain` is the application. Secrets and files have no version. */
   lrp: desiredLrpSpecSchema,

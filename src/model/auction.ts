@@ -28,7 +28,7 @@ export interface AuctionCell {
   readonly overheadMemoryMb?: number | undefined;
   /** Resources used by all claims on the cell, including overhead. */
   readonly used: Resources;
-  /** Claimed but not running yet. */
+  /** The number of containers that are claimed but not yet running. */
   readonly startingCount: number;
   /** Instances of each process on this cell. */
   readonly instancesByProcess: ReadonlyMap<ProcessGuid, number>;
@@ -177,6 +177,6 @@ export interface Eviction {
 export interface AuctionResult {
   readonly placements: readonly Placement[];
   readonly unplaced: readonly Unplaced[];
-  /** Empty unless preemption is on. */
+  /** The instances to evict. Empty unless preemption is enabled. */
   readonly evictions: readonly Eviction[];
 }

@@ -61,7 +61,7 @@ const imageSchema = z.object({
   id: z.string(),
   /** References used in definitions, such as `shop/app:2@sha256:…`. */
   names: z.array(z.string()),
-  /** Such as `linux/x64`. */
+  /** The image's platform, such as `linux/x64`. */
   platform: z.string(),
   bytes: z.number(),
   snapshot: z.string(),

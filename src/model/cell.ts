@@ -186,7 +186,7 @@ export type Leader = Readonly<z.infer<typeof leaderSchema>>;
 export const serverSchema = z.object({
   v: z.literal(1),
   server: z.string(),
-  /** `host:port`. */
+  /** The API address, as `host:port`. */
   apiAddress: z.string(),
   /** Raft member ID, in etcd's format. */
   memberId: z.string(),

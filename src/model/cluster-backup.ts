@@ -58,7 +58,7 @@ export const clusterBackupSchema = clusterBackupSettingsSchema.extend({
       images: z.number().int(),
       bytes: z.number(),
       gaps: z.array(gapSchema),
-      /** The repositories that it uses. */
+      /** The repositories that the backup uses. */
       parts: z.array(z.string()).optional(),
     })
     .optional(),

@@ -4,7 +4,7 @@
  */
 
 export interface Constraint {
-  /** `node.role`, `node.labels.disk`. */
+  /** The attribute to compare, such as `node.role` or `node.labels.disk`. */
   readonly attribute: string;
   readonly isEqual: boolean;
   readonly value: string;

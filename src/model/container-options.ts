@@ -73,7 +73,7 @@ const sysctlSchema = z.strictObject({
     (name) => ownSysctl.test(name),
     'a namespaced sysctl (net.*, fs.mqueue.*, kernel.msg*, kernel.sem, kernel.shm*). Set other sysctls on the host',
   ),
-  /** Its value. */
+  /** The parameter's value. */
   value: text((value) => /^[ -~]+$/.test(value), 'a value such as 1024'),
 });
 

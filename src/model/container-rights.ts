@@ -137,7 +137,7 @@ const nouns = {
   allowOptions: 'option',
 } as const;
 
-/** `capability NET_ADMIN (cell.allowCapabilities)`. */
+/** Describes a permission and its setting, such as `capability NET_ADMIN (cell.allowCapabilities)`. */
 export const rightText = ({ setting, name }: ContainerRight): string =>
   `${nouns[setting]} ${name} (cell.${setting})`;
 

@@ -13,7 +13,7 @@ export const crashCodes = [
   'out-of-memory',
   /** The container was removed outside Skep. */
   'vanished',
-  /** It did not pass its checks within `afterMs` of its start. `said`: their last output. */
+  /** The instance did not pass its checks within `afterMs` of starting. `said` has their last output. */
   'start-timeout',
   /** A previously passing check failed. `said`: its output. */
   'check-failed',
@@ -98,7 +98,9 @@ export const endedByItself = (cause: CrashCause | undefined): boolean =>
 /** Exit statuses after SIGKILL and SIGTERM, and those that engines report after a power cut. */
 const shutdownStatuses: readonly number[] = [137, 143, 255, -1];
 
-/** With any other status, the container crashed while the agent was down. */
+/**
+ * Whether a host shutdown stopped the container. Any other exit status means that it crashed while the agent was down.
+ */
 export const wentDownWithHost = ({
   status,
   isUnseen,

@@ -5,7 +5,7 @@ import type { RestartPolicy } from './definition.ts';
 import type { Millis } from './ids.ts';
 import { crashBackoffMs } from './restart-policy.ts';
 
-/** A service may crash twice while it waits for its database. */
+/** Tolerates the first crashes, since a service may crash twice while waiting for its database. */
 export const hasCrashedOften = ({ crashCount }: ActualLrp): boolean =>
   crashCount >= defaults.crashImmediateRestarts;
 
@@ -15,7 +15,7 @@ export function isInCrashLoop(lrp: ActualLrp, now: Millis, policy?: RestartPolic
   if (!hasCrashedOften(lrp) || state === 'COMPLETED' || lrp.retire !== undefined) return false;
   if (state === 'CRASHED') return true;
   if (state === 'RUNNING' && now - since >= defaults.crashResetAfterMs) return false;
-  // The count outlives the loop. So a start long after the last crash has another cause, such as a drain.
+  // The crash count persists after a crash loop ends, so a much later start has another cause, such as a drain.
   const restartAt = (crashes?.at(-1)?.at ?? since) + (crashBackoffMs(crashCount, policy) ?? 0);
   return since - restartAt < defaults.crashResetAfterMs;
 }

@@ -2,7 +2,7 @@ import { expect, test } from 'vitest';
 import { type DataUser, dataPlaces, mountsLeft, placeText, writtenByBoth } from './data-places.ts';
 import type { Mount } from './mount.ts';
 
-/** `SOURCE:PATH[:ro]`, where a volume may have a subpath. */
+/** Parses `SOURCE:PATH[:ro]`, where a volume source may have a subpath. */
 function mountOf(text: string): Mount {
   const [source = '', path = '', mode] = text.split(':');
   const [volume = '', subpath] = source.split('/');

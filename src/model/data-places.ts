@@ -115,7 +115,7 @@ export function writtenByBoth(first: DataUser, second: DataUser): DataPlace | un
   return written(first).find((place) => others.some((other) => overlap(place, other)));
 }
 
-/** `volume shop/data`, `host directory /srv/db`, `VOLUME /data`. */
+/** Describes a data location, such as `volume shop/data`, `host directory /srv/db` or `VOLUME /data`. */
 export function placeText(place: DataPlace): string {
   switch (place.kind) {
     case 'volume':

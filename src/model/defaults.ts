@@ -32,7 +32,7 @@ export const defaults = {
   etcdElectionMs: 500,
   etcdStopMs: 10_000,
   etcdCallMs: 5_000,
-  /** Enough for a database of 8 GiB, its quota, on a slow disk. */
+  /** Long enough to defragment a database at its 8 GiB quota on a slow disk. */
   defragmentMs: 600_000,
   etcdProbeMs: 1_000,
   /** A founding member is recreated if it has never served by this time and reports no voters. */

@@ -149,7 +149,7 @@ export type DesiredLrp = Readonly<z.infer<typeof desiredLrpSchema>>;
 
 /** Builds a new record from a validated spec. With `everyCell`, the scheduler sets the instance count. */
 export function desireLrp(spec: DesiredLrpSpec, now: number, epoch: string): DesiredLrp {
-  // 1 is the default.
+  // An instance count of 1 is the default, so it is clamped to the autoscaling range.
   const first = spec.autoscale && spec.instances === 1 ? withinRange(spec.autoscale, 1) : spec.instances;
   const instances = spec.everyCell === true ? 0 : first;
   const times = { createdAt: now, updatedAt: now };

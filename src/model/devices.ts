@@ -37,7 +37,7 @@ export function addDevices(counts = noDevices, more = noDevices, sign: 1 | -1 = 
   return sum;
 }
 
-/** `2 GPUs`, `1 device "zigbee"`. */
+/** Formats a device count, such as `2 GPUs` or `1 device "zigbee"`. */
 export function deviceText([name, count]: readonly [string, number]): string {
   const s = count === 1 ? '' : 's';
   return name === gpu ? `${count} GPU${s}` : `${count} device${s} "${name}"`;

@@ -1,6 +1,6 @@
 /** Versions of etcd. A cluster changes its minor version only on request, because an older one cannot open the data of a newer one. */
 
-/** From the output of `etcd --version`. */
+/** Extracts the version from the output of `etcd --version`. */
 export const etcdVersionIn = (text: string): string | undefined =>
   /etcd Version: (\d+\.\d+\.[\w.+-]+)/.exec(text)?.[1];
 

@@ -21,10 +21,10 @@ const behind = (status: number) => signals[status - 128];
 /** The status after SIGKILL, which the kernel also sends when a process uses too much memory. */
 export const killedStatus = 137;
 
-/** `SIGSEGV` for 139. */
+/** Returns the signal name for an exit status, such as `SIGSEGV` for 139. */
 export const signalOf = (status: number): string | undefined => behind(status)?.name;
 
-/** `Exited with status 17`, `Exited with status 139 (segmentation fault)`. */
+/** Describes an exit status, such as `Exited with status 17` or `Exited with status 139 (segmentation fault)`. */
 export function exitText(status: number): string {
   const fault = behind(status)?.fault;
   return `Exited with status ${status}${fault === undefined ? '' : ` (${fault})`}`;

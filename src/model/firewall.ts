@@ -14,7 +14,7 @@ export const anywhere = 'any';
 
 export interface FirewallRule {
   readonly protocol: 'tcp' | 'udp';
-  /** `80`, or `7400-7402`. */
+  /** A port or range, such as `80` or `7400-7402`. */
   readonly ports: string;
   /** An address, a range, or `anywhere`. */
   readonly from: string;
@@ -31,7 +31,7 @@ export interface FirewallNeeds {
 
 /** Container ports need no rules, because the kernel forwards their traffic before these firewalls filter it. */
 export function firewallRules({ ports, peers, mesh, routePorts }: FirewallNeeds): FirewallRule[] {
-  // Each cell may become a server.
+  // Includes the server ports, because any host may become a server.
   const own = portRanges([ports.api, ports.etcdClient, ports.etcdPeer, copyPort, mirrorPort]);
   const inside = (from: string): FirewallRule[] => own.map((range) => rule('tcp', range, from));
   const routes = routePorts.map((port) => rule('tcp', port, anywhere));

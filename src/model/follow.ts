@@ -21,7 +21,7 @@ const pathSchema = z
     'must be a path inside the repository, such as shop/compose.yaml',
   );
 
-/** `TYPE BASE64`, as in known_hosts. */
+/** An SSH host key as `TYPE BASE64`, the format used in known_hosts. */
 export const hostKeySchema = z
   .string()
   .max(4_096)

@@ -43,7 +43,7 @@ export const grantsShape = {
   hostFolders: list(folder),
   /** Container privileges, such as `privileged` or `capability=NET_ADMIN`. */
   rights: list(pattern),
-  /** Docker volumes that it may adopt. */
+  /** Docker volumes that the application may adopt. */
   dockerVolumes: list(pattern),
   volumeDrivers: list(pattern),
   backupTargets: list(pattern),

@@ -16,7 +16,7 @@ export const hostMountsSchema = z.object({
 });
 export type HostMounts = Readonly<z.infer<typeof hostMountsSchema>>;
 
-/** Every cell allows these read-only. */
+/** Time zone files, which every host allows containers to mount read-only. */
 export const timeFiles = ['/etc/localtime', '/etc/timezone'];
 export const engineSockets = [
   '/var/run/docker.sock',

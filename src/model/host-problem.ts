@@ -10,13 +10,13 @@ export const hostProblemCodes = [
   /** There is space, but no file can be created. */
   'disk.files',
   'disk.readonly',
-  /** `reason`: what the kernel reports. */
+  /** The disk is failing. `reason` is the kernel's error. */
   'disk.failing',
-  /** `figure`: how many seconds a small write took. */
+  /** The disk is slow. `figure` is how many seconds a small write took. */
   'disk.slow',
   /** The agent cannot write its own log. */
   'log.lost',
-  /** The cell cannot store the logs of its containers. `reason`: why. */
+  /** The host cannot store container logs. `reason` gives the cause. */
   'logs.unsaved',
   /** The post-backup command failed after an agent crash. `reason`: its LRP. */
   'backup.after',
@@ -24,7 +24,7 @@ export const hostProblemCodes = [
   'files.open',
   /** `figure`: available memory in MiB. */
   'memory.low',
-  /** This host has no service addresses. `reason`: why. */
+  /** Service addresses are unavailable on this host. `reason` gives the cause. */
   'network.off',
   /** Service names do not resolve reliably on this host. `reason`: why. */
   'network.names',
@@ -42,7 +42,7 @@ export const hostProblemCodes = [
   'network.address',
   /** The engine has bound the ports of an instance to an earlier address of this host. `reason`: its LRP. */
   'network.old-address',
-  /** The agent cannot change its rules in ufw or firewalld. `reason`: why. */
+  /** The agent cannot change its ufw or firewalld rules. `reason` gives the cause. */
   'network.firewall-rules',
 ] as const;
 export type HostProblemCode = (typeof hostProblemCodes)[number];
@@ -57,7 +57,7 @@ export const hostProblemSchema = z.object({
   path: z.string().max(4_096).optional(),
   /** The kernel's error code, such as `EIO`. */
   reason: z.string().max(256).optional(),
-  /** Rounded, so that small changes do not change the record. */
+  /** The measured value, rounded so that small changes do not rewrite the record. */
   figure: z.number().min(0).optional(),
   /** Whether the engine stores containers on this disk. Not reported by older agents. */
   ofEngine: z.boolean().optional(),

@@ -38,7 +38,7 @@ const rightsOfRole: Readonly<Record<Role, readonly Right[]>> = {
   operator: ['read', 'change'],
   admin: ['read', 'change', 'admin'],
   console: ['console'],
-  // A server has the whole store anyway.
+  // Servers get read access, since they hold the whole store anyway.
   server: ['server', 'host', 'read'],
   cell: ['cell', 'host'],
   // These have no cluster-wide permissions, so code that is unaware of application scopes denies them.
@@ -85,7 +85,7 @@ export interface Identity {
   readonly application?: string | undefined;
 }
 
-/** `skep://skep-1a2b/server+cell/host-a`. */
+/** Formats an identity as a URI, such as `skep://skep-1a2b/server+cell/host-a`. */
 export const identityUri = ({ clusterId, roles, name, application }: Identity): string =>
   `skep://${clusterId}/${roles.join('+')}/${name}${application === undefined ? '' : `/${application}`}`;
 

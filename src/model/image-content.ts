@@ -5,7 +5,7 @@
 import { z } from 'zod';
 
 export const digestSchema = z.string().regex(/^sha256:[a-f0-9]{64}$/);
-/** Engines allow about 127. */
+/** Well above the roughly 127 layers that engines allow. */
 export const layersMax = 512;
 export const configMaxBytes = 4 * 1_048_576;
 
@@ -86,9 +86,9 @@ export interface SavedImage extends ImageContent {
 
 /** A validated `docker save` archive, with random access. */
 export interface ImageArchive {
-  /** Not empty. */
+  /** The images in the archive. Never empty. */
   readonly images: readonly SavedImage[];
-  /** The caller owns the bytes, and may free them. */
+  /** Reads a piece. The caller owns the returned bytes and may free them. */
   read(piece: Piece): Promise<Uint8Array>;
   close(): Promise<void>;
 }

@@ -43,7 +43,7 @@ interface Holder {
   readonly imageData?: ImageData | undefined;
 }
 
-/** `/data`, or `db:/data` in the sidecar `db`. */
+/** Formats a path as `/data`, or as `db:/data` if it is in the sidecar `db`. */
 export const pathIn = ({ sidecar, path }: Pick<ImageDirectories[number], 'sidecar' | 'path'>): string =>
   sidecar === undefined ? path : `${sidecar}:${path}`;
 

@@ -36,7 +36,7 @@ export function repositoryOf(image: string): string {
   return ['docker.io', ...(rest.length === 1 ? ['library'] : []), ...rest].join('/');
 }
 
-/** `docker.io`, `registry.example.org:5000`. */
+/** Returns an image's registry host, such as `docker.io` or `registry.example.org:5000`. */
 export const registryHostOf = (image: string): string =>
   (repositoryOf(image).split('/')[0] ?? '').toLowerCase();
 

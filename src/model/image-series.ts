@@ -4,7 +4,7 @@ interface Version {
   readonly tag: string;
   readonly prefix: string;
   readonly numbers: readonly number[];
-  /** Such as `-alpine`. */
+  /** The tag's suffix, such as `-alpine`. */
   readonly variant: string;
   /** The rebuild number, as in `-ls101` or `-r2`. Not part of the variant. */
   readonly build: number;

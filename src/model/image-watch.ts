@@ -29,7 +29,7 @@ export const watchImageSchema = z.strictObject({
 });
 export type WatchImage = Readonly<z.infer<typeof watchImageSchema>>;
 
-/** Throws `RangeError` for an unknown time zone. */
+/** Formats the time of day in a time zone. Throws `RangeError` if the zone is unknown. */
 export function clockTime(now: Millis, timeZone = 'UTC'): string {
   const options = { timeZone, hour: '2-digit', minute: '2-digit', hourCycle: 'h23' } as const;
   return new Intl.DateTimeFormat('en-GB', options).format(now);

@@ -7,10 +7,10 @@ import { z } from 'zod';
 
 /** Four decimal numbers without leading zeros, which all programs parse the same way. */
 export const isIpv4 = (text: string): boolean =>
-  // The package throws and catches an error for each host name, which is slow.
+  // Filters out host names first, because ipaddr.js throws and catches an error for each one, which is slow.
   /^[\d.]+$/.test(text) && ipaddr.IPv4.isValidFourPartDecimal(text);
 
-/** Without a zone such as `%eth0`, which means nothing on another host. */
+/** Rejects addresses with a zone such as `%eth0`, which is meaningless on another host. */
 export const isIpv6 = (text: string): boolean =>
   text.length <= 45 &&
   !text.includes('%') &&

@@ -7,7 +7,7 @@ export interface Ipv4Range {
   readonly bits: number;
 }
 
-/** `10.0.0.1` → 167772161. The text must be an address. */
+/** Converts a valid IPv4 address to a number, such as `10.0.0.1` to 167772161. */
 export const ipv4Number = (address: string): number =>
   address.split('.').reduce((sum, part) => sum * 256 + Number(part), 0);
 
@@ -29,7 +29,7 @@ export const ipv4Size = ({ bits }: Ipv4Range): number => 2 ** (32 - bits);
 export const ipv4Overlaps = (a: Ipv4Range, b: Ipv4Range): boolean =>
   a.first < b.first + ipv4Size(b) && b.first < a.first + ipv4Size(a);
 
-/** The lower half and the upper half. */
+/** Splits a range into its lower and upper halves. */
 export function ipv4Halves({ first, bits }: Ipv4Range): readonly [Ipv4Range, Ipv4Range] {
   const half = { first, bits: bits + 1 };
   return [half, { first: first + ipv4Size(half), bits: bits + 1 }];

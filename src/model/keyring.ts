@@ -4,7 +4,7 @@
  */
 import { z } from 'zod';
 
-/** X25519, in base64url. */
+/** An X25519 public key, in base64url. */
 const publicKeySchema = z.string().regex(/^[\w-]{43}$/);
 
 /** A server's public key for key wrapping. `epoch` is the trust epoch (auth.ts) in which the key pair was generated. */

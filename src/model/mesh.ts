@@ -37,9 +37,9 @@ export const meshHostSchema = z.object({
   v: z.literal(1),
   name: cellIdSchema,
   publicKey: meshKeySchema,
-  /** Its address in the cluster. */
+  /** The host's address in the cluster. */
   address: z.ipv4(),
-  /** The same for all hosts. */
+  /** The mesh's IP range, which is the same for all hosts. */
   range: meshRangeSchema,
   /** Its WireGuard endpoint, such as `203.0.113.5:7403`. Omitted if it is behind NAT. */
   endpoint: meshEndpointSchema.optional(),

@@ -7,7 +7,7 @@ import type { CellId } from './ids.ts';
 
 /** The phrase for each code. */
 const phrases = {
-  /** An operator asked for it. */
+  /** Requested by an operator. */
   asked: ({ by }) => `stop requested by ${by}`,
   /** An older release wrote only the phrase. */
   told: ({ said }) => said ?? '',

@@ -25,7 +25,7 @@ export function endingOf(
     return completes === 'must' && restart === undefined ? 'failed' : undefined;
 
   const isClean = cause.code === 'exited' && cause.status === 0;
-  // A server also exits with status 0 when its host or its engine shuts down.
+  // A long-running process also exits with status 0 when its host or engine shuts down.
   if (completes === 'may' && isClean) return cause.isUnseen === true ? undefined : 'completed';
   if (isClean) return 'completed';
   if (completes === 'may' && (noRestart !== true || isStoppedFromOutside(cause))) return undefined;

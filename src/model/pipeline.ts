@@ -12,7 +12,7 @@ const withPipefail = `if (set -o pipefail) 2>/dev/null; then set -o pipefail; ev
 elif command -v bash >/dev/null; then exec bash --posix -o pipefail -c "$1"
 else (eval "$1") && echo '${noPipefailMark}'; fi`;
 
-/** The arguments for `sh`. */
+/** Returns the `sh` arguments that run a command, with `pipefail` if it contains a pipeline. */
 export const strictShellArgs = (command: string): string[] =>
   hasPipeline(command) ? ['-c', withPipefail, 'sh', command] : ['-c', command];
 

@@ -46,7 +46,9 @@ export const placementSchema = z
   .prefault({});
 export type PlacementRules = Readonly<z.infer<typeof placementSchema>>;
 
-/** Higher is placed first. With preemption on, it may also stop instances of lower priority. */
+/**
+ * Scheduling priority. Higher values are placed first and, with preemption enabled, can evict lower-priority instances.
+ */
 export const prioritySchema = z.number().int().min(-1_000).max(1_000).default(0);
 
 /** Fixed host ports. Each host can run only one instance per port. */

@@ -8,7 +8,7 @@ import type { ServiceSettings } from './service.ts';
 export const portAliasSchema = z.object({
   definition: z.number().int(),
   port: z.number().int(),
-  /** 0 for the only TCP port that the image exposes. */
+  /** The target port. 0 selects the only TCP port that the image exposes. */
   target: z.number().int(),
 });
 export type PortAlias = Readonly<z.infer<typeof portAliasSchema>>;

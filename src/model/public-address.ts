@@ -65,7 +65,7 @@ export const addressReportSchema = z.object({
   /** Why it cannot carry out its assignment. */
   problem: z.string().max(256).optional(),
   interface: z.string().max(15).optional(),
-  /** Its own address on that interface. */
+  /** The host's own address on that interface. */
   via: publicIpSchema.optional(),
   /** The `relayTo` from its assignment, once applied. */
   relayTo: publicIpSchema.optional(),

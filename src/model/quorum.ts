@@ -9,7 +9,7 @@ export const quorumChangeSchema = z.object({
   kind: z.enum(['add', 'remove']),
   server: z.string().min(1),
   at: z.number(),
-  /** `automatic`, or who asked for it. */
+  /** Who requested the change, or `automatic`. */
   by: z.string(),
   reason: z.string(),
 });

@@ -6,14 +6,14 @@ import { z } from 'zod';
 import { cellIdSchema } from './ids.ts';
 
 const mountCodes = [
-  /** Its volume `wanted` is on `cellId`. `said`: why that cell cannot take it. */
+  /** The volume `wanted` is on `cellId`. `said` explains why that host cannot run the workload. */
   'volume-home',
   /** Its volume cannot be mounted right now. `said`: why. */
   'volume-held',
   'volume-unreadable',
-  /** Its volumes have different homes. `said` names two. */
+  /** The workload's volumes are on different hosts. `said` names two of them. */
   'volumes-apart',
-  /** The instance that it replaces may still write to its volume, on `cellId`. `said`: that cell is lost. */
+  /** The replaced instance on `cellId` may still be writing to the volume. `said` is set if that host is lost. */
   'volume-in-use',
   /** No eligible cell can store its new volumes. */
   'new-volume',
@@ -33,10 +33,10 @@ export const refusalCodes = [
   /** Too many containers are already starting, either in the cluster or on every cell with capacity. */
   'start-limit',
   'cell-start-limit',
-  /** Instances of lower priority are being stopped on `cellId` to make room. */
+  /** Lower-priority instances on `cellId` are being stopped to free capacity. */
   'preempts',
   'no-cells',
-  /** None of the `count` cells can be used. `said` names some of them and why. */
+  /** None of the `count` hosts is usable. `said` lists some of them, with reasons. */
   'no-usable-cell',
   /** For this and the next four codes, no cell satisfies the placement rule. `wanted`: what the rule requires. */
   'platform',
@@ -45,16 +45,16 @@ export const refusalCodes = [
   'runtime',
   'constraints',
   /**
-   * It may run only on `cellId`: its volume is there, or it is being moved there. `said`: why that cell cannot take it.
+   * The workload must run on `cellId`, which has its volume or is the target of a move. `said` explains why it cannot.
    */
   'home',
   'target',
-  /** Its LRP runs one instance on every cell, and this one belongs to `cellId`. */
+  /** The service runs one instance per host, and this one belongs to `cellId`. */
   'own-cell',
   ...mountCodes,
   'same-cell-as',
   'not-with',
-  /** Every cell runs something that must not share a cell with it. */
+  /** Every host runs a workload that must not be placed with this one. */
   'repelled',
   /** Every cell already runs the maximum of `count` instances. */
   'max-per-cell',
@@ -63,7 +63,7 @@ export const refusalCodes = [
   'rights',
   'devices',
   'devices-in-use',
-  /** It has egress rules, and only a cell with service addresses can enforce them. */
+  /** The workload has egress rules, which only a host with service addresses can enforce. */
   'service-addresses',
   /** No eligible cell runs a release that supports sidecars. */
   'sidecars',
@@ -191,7 +191,7 @@ function mountsText(code: MountCode, { wanted = [], cellId, said }: RefusalCause
   }
 }
 
-/** `"a", "b" and "c"`. */
+/** Formats a quoted list, such as `"a", "b" and "c"`. */
 export function listed(words: readonly string[]): string {
   const quoted = words.map((word) => `"${word}"`);
   return quoted.length < 2 ? quoted.join('') : `${quoted.slice(0, -1).join(', ')} and ${quoted.at(-1)}`;

@@ -21,7 +21,7 @@ export const rehearsalLimits = {
 } as const;
 
 export const dataSourceSchema = z.object({
-  /** The real volume. */
+  /** The name of the source volume. */
   name: volumeNameSchema,
   id: drawnIdSchema,
   /** The host that receives the copy. */

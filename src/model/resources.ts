@@ -3,7 +3,7 @@
 export type Resources = Readonly<Record<'memoryMb' | 'diskMb' | 'containers', number>>;
 
 export type ResourceName = keyof Resources;
-/** In the order in which messages list them. */
+/** The resource names, in the order used in messages. */
 export const resourceNames: readonly ResourceName[] = ['containers', 'diskMb', 'memoryMb'];
 
 /** Names for messages, as in Diego. */

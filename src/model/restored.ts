@@ -10,13 +10,13 @@ import { cellIdSchema, instanceGuidSchema, type Millis, processGuidSchema, taskG
 export const restoredSchema = z.object({
   v: z.literal(1),
   from: z.enum(['backup', 'survivor']),
-  /** When it was restored. Cells compare this before they compare revisions. */
+  /** When the store was restored. Hosts compare this before comparing revisions. */
   at: z.number(),
   /** When the restored state was written, or 0 if unknown. */
   asOf: z.number(),
   /** The revision of the state in the old store. */
   revision: z.number(),
-  /** Until then, unknown containers keep running. */
+  /** Unknown containers keep running until this time. */
   keepUntil: z.number(),
   /** Serials of the user certificates in the restored state. Omitted if an older release performed the restore. */
   userSerials: z.array(z.string()).optional(),

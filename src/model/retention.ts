@@ -30,7 +30,7 @@ export function expiredBackups(keep: Retention, newestFirst: readonly Dated[]): 
   return newestFirst.flatMap((backup) => (kept.has(backup) ? [] : backup.id));
 }
 
-/** What a backup made now would push out. */
+/** The backups that would expire if a new one were made now. */
 export const expiredByNextBackup = (keep: Retention, newestFirst: readonly Dated[], now: number): string[] =>
   expiredBackups(keep, [{ id: 'next', at: now }, ...newestFirst]);
 

@@ -21,8 +21,8 @@ const memberSchema = z.object({
   /** When the brain started waiting for it after a restore, or 0 if no brain has checked yet. */
   awaitedSince: z.number().optional(),
   /**
-   * It is no longer part of a storm: it was lost alone, an operator confirmed the loss, or it was drained first. It is
-   * kept for the list of lost cells.
+   * The host no longer counts towards a mass failure: it failed alone, an operator confirmed the loss, or it was
+   * drained first. The entry remains for the list of lost hosts.
    */
   settled: z.boolean().optional(),
 });
@@ -36,7 +36,7 @@ export interface LostCell {
   readonly cellId: CellId;
   readonly zone: string;
   readonly lostAt: number;
-  /** It has not connected since the restore at `lostAt`. */
+  /** The host has not connected since the restore at `lostAt`. */
   readonly isUnheard?: boolean;
 }
 

@@ -26,7 +26,7 @@ const attemptSchema = z.object({
   /** The settings' `changedAt`. Changing the settings cancels the backoff. */
   settingsAt: z.number(),
   failures: z.number().int(),
-  /** The orders that the CA may count against this name. */
+  /** The number of orders that may count towards the CA's rate limit for this name. */
   orders: z.number().int(),
   retryAt: z.number(),
   /** Why the last attempt failed. */
@@ -38,7 +38,7 @@ export const routeCertificateSchema = z.object({
   v: z.literal(1),
   name: routeHostSchema,
   held: heldSchema.optional(),
-  /** Present until Skep has the next certificate. */
+  /** The current attempt to obtain a certificate. Removed once it is issued. */
   attempt: attemptSchema.optional(),
   /** Whether an operator has requested early renewal. */
   renew: z.boolean().optional(),

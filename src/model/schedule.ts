@@ -97,7 +97,7 @@ export const runSchema = z.object({
   /** Omitted until the run ends. */
   result: z.enum(['succeeded', 'failed', 'missed', 'cancelled']).optional(),
   exitCode: z.number().int().optional(),
-  /** Why it did not succeed. */
+  /** Why the run did not succeed. */
   reason: z.string().optional(),
   /** For a missed run: the unfinished earlier run, or the service without a ready instance. */
   blockedBy: z.object({ task: taskGuidSchema.optional(), service: processGuidSchema.optional() }).optional(),
@@ -116,7 +116,7 @@ export const scheduleSchema = z.object({
   paused: z.object({ at: z.number(), by: z.string() }).optional(),
   /** No slot up to this time will run again, even if the clock is set back. */
   doneUntil: z.number(),
-  /** Newest first. */
+  /** Recent runs, newest first. */
   runs: z.array(runSchema),
 });
 export type Schedule = Readonly<z.infer<typeof scheduleSchema>>;
@@ -160,7 +160,7 @@ export function lastBadRun({ runs }: Pick<Schedule, 'runs'>): Run | undefined {
   return last && isBad(last) ? last : undefined;
 }
 
-/** `dump-20271031-003000`, in UTC. */
+/** Names a run after its UTC time, such as `dump-20271031-003000`. */
 export function runName(name: string, at: number, isTaken: (guid: TaskGuid) => boolean): TaskGuid {
   const time = new Date(at).toISOString().slice(0, 19).replace(/[-:+]/g, '').replace('T', '-');
   for (let number = 1; ; number++) {

@@ -37,7 +37,7 @@ export const usesOfOne = (user: SecretUser, { kind, name }: SecretId): SecretUse
     (container) => container[`${kind}s`]?.filter((use) => use.name === name) ?? [],
   );
 
-/** `secret db-password`. */
+/** Formats a secret's kind and name, such as `secret db-password`. */
 export const secretText = ({ kind, name }: SecretId): string => `${kind} ${name}`;
 
 export const pathOf = ({ kind, name, path }: KnownUse): string => path ?? `/run/${kind}s/${name}`;
@@ -48,7 +48,7 @@ export function placeOf(use: KnownUse): string {
   return use.env === undefined ? pathOf(use) : `$${use.env}`;
 }
 
-/** `version 3 at /run/secrets/db, uid 70`. */
+/** Describes how a secret is used, such as `version 3 at /run/secrets/db, uid 70`. */
 export function useText(use: KnownUse): string {
   const which = use.version === undefined ? 'the latest version' : `version ${use.version}`;
   const options = (['uid', 'gid', 'mode', 'signal'] as const).flatMap((option) =>

@@ -44,9 +44,9 @@ const useSchema = z
       .optional(),
     /** The owner of the file. Default: 0. */
     uid: ownerSchema.optional(),
-    /** Its group. Default: 0. */
+    /** The group of the file. Default: 0. */
     gid: ownerSchema.optional(),
-    /** Octal. Default: `0444`, or `0440` with `uid` or `gid`. */
+    /** File mode in octal. Default: `0444`, or `0440` with `uid` or `gid`. */
     mode: z
       .string()
       .regex(/^0?[0-7]{3}$/, 'must be octal, such as 0400')
@@ -116,7 +116,7 @@ export const secretSchema = z.object({
   name: secretNameSchema,
   /** The first application to use it. Secrets that an application stored are listed in its own record. */
   owner: z.string().optional(),
-  /** Newest first. */
+  /** The stored versions, newest first. */
   versions: z.tuple([versionSchema], versionSchema),
 });
 export type Secret = Readonly<z.infer<typeof secretSchema>>;

@@ -53,7 +53,7 @@ export const egressRuleSchema = z
     protocol: z.enum(['tcp', 'udp', 'icmp', 'all'], { error: 'must be tcp, udp, icmp or all' }),
     /** IP ranges, such as `10.0.0.0/8`. */
     destinations: z.array(networkRangeSchema).min(1).max(64),
-    /** Defaults to all ports. */
+    /** Allowed port ranges. Defaults to all ports. */
     ports: z
       .array(
         z

@@ -26,7 +26,7 @@ interface Transfer {
 
 export interface DownloadStep extends Transfer {
   readonly kind: 'download';
-  /** Such as `sha256:…`. */
+  /** The expected checksum, such as `sha256:…`. */
   readonly checksum?: string | undefined;
 }
 
@@ -126,7 +126,7 @@ export const inOrder = (actions: readonly Step[]): Step | undefined =>
 export const stepsOf = (tree: Step | undefined): readonly Step[] =>
   tree?.kind === 'serial' ? tree.actions : tree === undefined ? [] : [tree];
 
-/** Downloads and then commands, as `--download` and `--setup` make them. */
+/** Whether the tree is only downloads followed by commands, as `--download` and `--setup` produce. */
 export const isPlainSetup = (tree: Step | undefined): boolean =>
   /^(download )*(run )*$/.test(stepsOf(tree).reduce((text, { kind }) => `${text}${kind} `, ''));
 

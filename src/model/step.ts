@@ -71,9 +71,9 @@ export const stepTreeSchema: z.ZodType<Step> = z.lazy(() =>
         kind: z.literal('download'),
         /** The URL of a tar, tgz or zip. */
         from: url,
-        /** The directory into which it is unpacked. */
+        /** Directory to extract the archive into. */
         to: path,
-        /** Such as `sha256:SUM`. */
+        /** Expected checksum, such as `sha256:SUM`. */
         checksum: checksum.optional(),
         ...transfer,
       }),

@@ -1,6 +1,6 @@
 /** A clock that was once ahead leaves times in the future, which must not delay anything. */
 
-/** Ordinary differences between the hosts' clocks. */
+/** The tolerance for normal clock skew between hosts. */
 const skewMs = 60_000;
 
 export const isFuture = (at: number, now: number): boolean => at > now + skewMs;

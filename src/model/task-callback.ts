@@ -60,7 +60,7 @@ export function afterRound(
   return { next: end.status < 300 ? 'delivered' : 'giveUp', text };
 }
 
-/** Undefined unless a round has failed. */
+/** Describes a task's failing callback. Undefined unless a round of attempts has failed. */
 export function callbackProblem({ callbackError, callbackGaveUpAt }: Calling): string | undefined {
   if (callbackError === undefined) return undefined;
   return `its callback ${callbackGaveUpAt === undefined ? 'will be retried' : 'failed permanently'}: ${callbackError}`;

@@ -52,7 +52,7 @@ export interface LikePlace extends Place {
   readonly hasLocalData?: boolean;
 }
 
-/** What the service runs, without its ports, checks and terminal. */
+/** Builds a task that runs the service's container, without its ports, checks or terminal. */
 export function taskOfService(lrp: DesiredLrp, place: LikePlace): UnnamedTask {
   const { domain, pull, action, entrypoint, env, labels, privileged, gpus, devices } = lrp;
   const { memoryMb, diskMb, cpuWeight, cpuMilli, maxPids } = lrp;

@@ -216,7 +216,7 @@ export const isKeptFailure = (task: Task): boolean =>
   task.schedule === undefined &&
   (task.completionCallbackUrl === undefined ? task.failed : task.callbackGaveUpAt !== undefined);
 
-/** Whether it failed long enough ago that a new task may have its name. */
+/** Whether the task failed long enough ago for a new task to reuse its name. */
 export const givesUpName = (task: Task, now: Millis): boolean =>
   isKeptFailure(task) && now - (task.firstCompletedAt ?? 0) >= defaults.taskKeptMs;
 
@@ -292,7 +292,7 @@ export function resolveTask(task: Task, now: Millis): TaskMove {
 export const instanceGoneReason = ({ inside }: Task): string =>
   `${inside?.instance} stopped before the command began`;
 
-/** Its instance was gone before its command began, so another task may take its place. */
+/** Whether the target instance disappeared before the command started, so that another task may replace this one. */
 export const neverBeganInside = (task: Task): boolean =>
   task.inside !== undefined &&
   task.failed &&

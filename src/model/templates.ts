@@ -20,7 +20,7 @@ const values = new Map<string, (facts: TemplateFacts) => string>([
   ['.Node.Platform.OS', () => 'linux'],
   ['.Node.Platform.Architecture', ({ arch }) => machines[arch] ?? arch],
   ['.Task.ID', ({ instanceGuid }) => instanceGuid],
-  // Swarm counts from 1.
+  // Swarm numbers slots from 1.
   ['.Task.Slot', ({ index }) => `${index + 1}`],
   ['.Task.Name', ({ guid, index, instanceGuid }) => `${guid}.${index + 1}.${instanceGuid}`],
 ]);

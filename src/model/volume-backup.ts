@@ -89,7 +89,7 @@ export const backupSchema = z.object({
   group: z.string().max(64).optional(),
   /** The paths that were excluded. */
   exclude: z.array(z.string()).optional(),
-  /** It has the files, but the pipeline in its `before` command failed. */
+  /** The files were backed up, but the pipeline in the `before` command failed. */
   isPartial: z.boolean().optional(),
 });
 export type Backup = Readonly<z.infer<typeof backupSchema>>;

@@ -14,11 +14,11 @@ const foundSetSchema = z.object({
   volumeId: drawnIdSchema,
   domain: domainNameSchema,
   name: volumeNameSchema,
-  /** The epoch in which it was written. */
+  /** The epoch in which the copy was written. */
   epoch: z.number().int().min(1),
   /** Whether it was ever the active copy, so that containers may have written to it. */
   hasCounted: z.boolean().optional(),
-  /** It was a PostgreSQL mirror. */
+  /** The copy used to be a PostgreSQL mirror. */
   isSealed: z.boolean().optional(),
   /** That mirror's directory was changed outside Skep. */
   isAltered: z.boolean().optional(),

@@ -2,7 +2,7 @@
 import { z } from 'zod';
 import { cellIdSchema } from './ids.ts';
 
-/** Detecting a failure and fencing the host take up half of this. */
+/** The lowest allowed loss limit. Failure detection and fencing take up half of it. */
 const maxLossMinMs = 180_000;
 const maxLossMaxMs = 7 * 86_400_000;
 

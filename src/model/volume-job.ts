@@ -112,7 +112,7 @@ export const volumeJobSchema = z.discriminatedUnion('kind', [
 export type VolumeJob = Readonly<z.infer<typeof volumeJobSchema>>;
 export type JobOf<K extends VolumeJob['kind']> = Extract<VolumeJob, { readonly kind: K }>;
 
-/** As in "the move failed". */
+/** The name of each job kind in messages, as in "the move failed". */
 export const jobLabels: Readonly<Record<VolumeJob['kind'], string>> = {
   copy: 'standby copy',
   move: 'move',
@@ -127,7 +127,7 @@ export const jobEndSchema = z.object({
   id: z.string(),
   at: z.number(),
   outcome: z.enum(['done', 'failed', 'cancelled']),
-  /** What was done, or why it was not. */
+  /** The job's result, or the reason it failed. */
   text: z.string(),
 });
 export type JobEnd = Readonly<z.infer<typeof jobEndSchema>>;

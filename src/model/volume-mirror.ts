@@ -54,7 +54,7 @@ const containerSchema = z.object({ image: z.string(), memoryMb: z.number() });
 const retiredSchema = followerSchema.extend({
   database: mirroredDatabaseSchema.optional(),
   container: containerSchema.optional(),
-  /** The primary may lack commits that it has, so only a person may delete this copy. */
+  /** This copy may have commits that the primary lacks, so it is never deleted automatically. */
   isLastCopy: z.boolean().optional(),
 });
 
@@ -63,7 +63,7 @@ export const mirrorSchema = z.object({
   term: z.number().int(),
   /** The ID of the follower that has every confirmed commit. */
   pairedWith: z.string().optional(),
-  /** At most two. The first is kept until the second is in sync. */
+  /** The followers, at most two. The first is kept until the second is in sync. */
   followers: z.array(followerSchema),
   /** The last follower that was in sync before all were given up. It is kept until another is in sync. */
   retired: retiredSchema.optional(),
@@ -156,7 +156,7 @@ export const mirrorAfterRestore = (mirror: Mirror): Mirror => ({
   isInDoubt: true,
 });
 
-/** Skep mounts its own directory there, to connect the tunnel. */
+/** Whether the path is PostgreSQL's socket directory, which Skep mounts over to connect the tunnel. */
 export const isSocketDirectory = (path: string): boolean => /^(\/var)?\/run\/postgresql\/?$/.test(path);
 
 export const isServerCommand = (word = ''): boolean => /(^|\/)postgres$/.test(word);

@@ -41,7 +41,7 @@ export type Separation = Readonly<z.infer<typeof separationSchema>>;
 
 export const standbySchema = z.object({
   ...standbySettingSchema.shape,
-  /** When it was turned on. */
+  /** When the standby copy was enabled. */
   since: z.number(),
   /** Also applies the setting to the volumes of the service's future instances. */
   isForEach: z.boolean().optional(),

@@ -52,7 +52,7 @@ export const dataSetSchema = z.object({
    */
   kind: z.enum(['standby', 'snapshot', 'aside']),
   cellId: cellIdSchema,
-  /** The epoch in which it was written. */
+  /** The epoch in which the copy was written. */
   epoch: epochSchema,
   /** The copy includes all writes before this time, in ms since 1970. */
   at: z.number(),

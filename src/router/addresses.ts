@@ -8,7 +8,7 @@ import { type ProxyUse, proxyUseOf } from './routes/core/public-address.ts';
 export interface Addresses {
   /** @param proxy undefined leaves it unchanged */
   take(duties: readonly AddressDuty[], proxy: ProxyUse | undefined): void;
-  /** For the presence of the cell. */
+  /** The address reports to include in the cell's presence. */
   readonly reports: readonly AddressReport[];
   onReports(changed: () => void): void;
   /** Returns why this host cannot take a new address, or undefined if it can. */

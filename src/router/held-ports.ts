@@ -16,7 +16,7 @@ export interface HeldPort {
   readonly protocol: Protocol;
   /** The port gets no external traffic, so only listeners on 127.0.0.1 conflict. */
   readonly hostOnly: boolean;
-  /** The service that programs of the host reach through it. */
+  /** The service that programs on the host reach through this port. */
   readonly service: { readonly address: string; readonly port: number };
 }
 

@@ -24,7 +24,7 @@ export type Flows =
 /** A program that listens on a port of this host. */
 export interface Listener {
   readonly protocol: Protocol;
-  /** `0.0.0.0`, `[::1]`, `0.0.0.0%lo`, `*`. */
+  /** The bind address, such as `0.0.0.0`, `[::1]`, `0.0.0.0%lo` or `*`. */
   readonly address: string;
   readonly port: number;
   /** The program name, or empty if unknown. */

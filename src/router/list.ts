@@ -29,7 +29,7 @@ export interface ServiceList {
 
 /** Persists the list across agent restarts. */
 export interface ListMemory {
-  /** Undefined when there is none, or it cannot be read. */
+  /** Returns the saved list, or undefined if it is missing or unreadable. */
   read(): KnownServices | undefined;
   /** Replaces the saved list atomically. */
   write(text: string): Promise<void>;
@@ -103,7 +103,7 @@ class KeptList implements ServiceList {
     });
   }
 
-  /** Returns how long the work took. */
+  /** Saves the list and returns how long the work took. */
   async #save(): Promise<number> {
     const { memory, clock, log } = this.#options;
     const { current } = this.#lists;

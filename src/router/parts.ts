@@ -19,7 +19,10 @@ export interface Places {
    * has listed them, since rules built without them would cut off their containers.
    */
   readonly networks: readonly EngineNetwork[] | undefined;
-  /** Makes the network of the application if there is none. Throws when the engine does not answer. */
+  /**
+   * Chooses a container's network and address, creating the application's network if needed. Throws if the engine does
+   * not respond.
+   */
   choose(
     newcomer: Newcomer,
     range: string,

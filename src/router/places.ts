@@ -41,7 +41,7 @@ export interface RunningPlaces extends Places {
    * Returns why this engine cannot use Skep's networks, or undefined if it can. Throws if the engine does not respond.
    */
   obstacle(options: { readonly signal: AbortSignal }): Promise<string | undefined>;
-  /** Resolves when the signal has aborted. The networks stay. */
+  /** Resolves once the signal aborts. The networks are left in place. */
   readonly done: Promise<void>;
 }
 

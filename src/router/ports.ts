@@ -34,19 +34,19 @@ export interface Newcomer {
   readonly mac?: string | undefined;
   /** Keeps the container out of unbound networks, if this host supports binding. */
   readonly needsBinding?: boolean | undefined;
-  /** It uses the network of the host, so it gets names but no address. */
+  /** True if the container uses host networking, so it gets DNS but no address. */
   readonly isOnHost?: boolean | undefined;
 }
 
 /** The network settings for a new container. */
 export interface Place {
-  /** The network of the engine. */
+  /** The name of the Docker network. */
   readonly network: string;
   /** The container's unique address on that network. Its rules are already applied. */
   readonly address: string;
   /** The required MAC address, which the kernel binds to the IP address. Undefined if unbound. */
   readonly mac?: string | undefined;
-  /** The file of this host that becomes its `/etc/resolv.conf`. */
+  /** The host file that is mounted as the container's `/etc/resolv.conf`. */
   readonly resolvConf: string;
   /** Upstreams for the engine's embedded DNS server. Undefined on the host network, which has none. */
   readonly nameServers?: readonly string[] | undefined;
@@ -65,10 +65,10 @@ export interface LocalPort {
 export interface LocalContainer extends Newcomer {
   /** Undefined for a task. */
   readonly instance?: { readonly guid: string; readonly index: number } | undefined;
-  /** The network of the engine. Containers of older releases are on its default network. */
+  /** The name of the Docker network. Containers from older releases use the default network. */
   readonly network: string;
   readonly address: string;
-  /** It has a MAC address of its own, and does not run yet. */
+  /** True if the container has its own MAC address and is not running yet. */
   readonly isStarting?: boolean | undefined;
   /** Ports that the engine itself publishes. */
   readonly ports: readonly { readonly containerPort: number; readonly hostPort: number }[];
@@ -104,9 +104,9 @@ export interface Router {
   holds(containers: readonly LocalContainer[]): void;
   /** Call when the engine may have restarted, which changes the firewall. */
   engineFound(): void;
-  /** A part of the list of services arrived from a server. */
+  /** Handles part of a service list received from a server. */
   take(server: string, message: ServicesMessage): void;
-  /** The connection with a server has ended. */
+  /** Called when the connection to a server closes. */
   lost(server: string): void;
   /** The status reported to servers: the applied revision and the unresponsive neighbours. */
   readonly routing: Routing;
@@ -124,7 +124,7 @@ export interface Router {
   readonly troubles: readonly HostProblem[];
   /** Calls back when `troubles`, `isOn` or `bindsAddresses` has changed. */
   onTroubles(changed: () => void): void;
-  /** Resolves when the signal has aborted. Rules and name servers stay. */
+  /** Resolves once the signal aborts. Rules and DNS servers are left in place. */
   readonly done: Promise<void>;
 }
 
@@ -135,12 +135,12 @@ interface EngineAnswer {
   readonly others: readonly OtherNetwork[];
 }
 
-/** Throws `Unavailable` when the engine does not answer. */
+/** Manages the engine's networks. Calls throw `Unavailable` if the engine does not respond. */
 export interface EngineNetworks {
   /** Returns why the rules cannot route to this engine's containers, or undefined if they can. */
   obstacle(options: { readonly signal: AbortSignal }): Promise<string | undefined>;
   networks(options: { readonly signal: AbortSignal }): Promise<EngineAnswer>;
   createNetwork(network: AppNetwork, options: { readonly signal: AbortSignal }): Promise<void>;
-  /** Returns false when a container still uses it. */
+  /** Removes a network. Returns false if a container still uses it. */
   removeNetwork(name: string, options: { readonly signal: AbortSignal }): Promise<boolean>;
 }

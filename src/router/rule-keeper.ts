@@ -33,11 +33,11 @@ export interface RuleKeeperOptions {
   onInForce(facts: HostFacts): void;
 }
 
-/** A change waits this long for others. */
+/** How long to wait for further changes, so that they are applied together. */
 const debounceMs = 5;
 const maxDelayMs = 50;
 const sweepMs = 30_000;
-/** Every new interface causes a pass too. */
+/** The sweep can be infrequent, because every new interface also triggers a pass. */
 const bridgesSweepMs = 300_000;
 const saveAfterMs = 1_000;
 const saveTries = 3;

@@ -142,7 +142,7 @@ describe('scaling and removal', () => {
   });
 });
 
-describe('a lost cell', () => {
+describe('when a cell is lost', () => {
   async function withLoss(): Promise<BrainBench> {
     const b = await brainBench(onTestFinished, {
       desired: [buildDesired({ instances: 2 })],

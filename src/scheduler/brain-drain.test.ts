@@ -51,7 +51,7 @@ const evacuating = ({ state }: BrainBench, index = 0) => state.actual.get(web)?.
 const running = (index: number, cellId: string) =>
   buildActual({ index, state: 'RUNNING', cellId, routable: true });
 
-describe('a drain', () => {
+describe('draining a cell', () => {
   test('[diego 236, 245, 249] starts the replacement, then stops the old instance and reports completion', async () => {
     const b = await brainBench(onTestFinished, {
       desired: [buildDesired()],

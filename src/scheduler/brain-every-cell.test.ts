@@ -38,7 +38,7 @@ const recordsOf = ({ state }: BrainBench, guid = shipper): ActualLrp[] =>
   [...(state.actual.get(guid)?.values() ?? [])].flatMap(({ ordinary, suspect, evacuating }) =>
     [ordinary, suspect, evacuating].flatMap((record) => record?.value ?? []),
   );
-/** `a: RUNNING`, by index. */
+/** Lists the instances in index order, as in `a: RUNNING`. */
 const picture = (b: BrainBench, guid = shipper): string[] =>
   recordsOf(b, guid)
     .sort((x, y) => x.index - y.index)

@@ -9,7 +9,7 @@ import { pausedCells } from './core/storm.ts';
 import type { BrainObserver, PassSummary } from './ports.ts';
 
 export class BrainMetrics implements BrainObserver {
-  /** Metrics need no reasons for placements. */
+  /** The metrics do not need placement explanations. */
   readonly explainMax = 0;
   readonly #metrics: Metrics;
 

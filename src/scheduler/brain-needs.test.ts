@@ -167,7 +167,7 @@ describe('preemption', () => {
 test.each([
   [2, true],
   [3, false],
-])('an update of two instances on %i GPUs stops first: %s', (count, stopsFirst) => {
+])('updating two instances with %i GPUs available stops an old instance first: %s', (count, stopsFirst) => {
   const web = buildDesired({ gpus: 1, instances: 2 });
   const state = buildState({
     cells: ['a', buildCell('b', gpus(count))],

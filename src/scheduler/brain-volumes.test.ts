@@ -86,21 +86,24 @@ test.each([
     'that allows mounting /srv/www',
   ],
   ['o=bind', mountOf('bound'), {}, 'allow', 'that allows mounting /srv/www'],
-])('%s: it waits with a reason until a cell offers it', async (_what, mount, before, offered, said) => {
-  const play = await volumePlay(
-    { desired: [buildDesired({ mounts: [mount] })], cells: ['a', 'b'].map((id) => volumeCell(id, before)) },
-    buildVolume('ceph', undefined, { driver: { name: 'rbd', options: {} } }),
-    buildVolume('bound', undefined, {
-      driver: { name: 'local', options: { o: 'bind', device: '/srv/www' } },
-    }),
-  );
-  expect(play.refusal()?.message).toContain(said);
-  await play.back(
-    'b',
-    offered === 'allow' ? { hostMounts: { ...noHostMounts, writable: ['/srv'] } } : offered,
-  );
-  expect(play.places()).toEqual(['0 CLAIMED b']);
-});
+])(
+  '%s: the instance stays pending with a reason until a cell supports the mount',
+  async (_what, mount, before, offered, said) => {
+    const play = await volumePlay(
+      { desired: [buildDesired({ mounts: [mount] })], cells: ['a', 'b'].map((id) => volumeCell(id, before)) },
+      buildVolume('ceph', undefined, { driver: { name: 'rbd', options: {} } }),
+      buildVolume('bound', undefined, {
+        driver: { name: 'local', options: { o: 'bind', device: '/srv/www' } },
+      }),
+    );
+    expect(play.refusal()?.message).toContain(said);
+    await play.back(
+      'b',
+      offered === 'allow' ? { hostMounts: { ...noHostMounts, writable: ['/srv'] } } : offered,
+    );
+    expect(play.places()).toEqual(['0 CLAIMED b']);
+  },
+);
 
 test('volumes on different hosts block placement until one is moved', async () => {
   const play = await volumePlay(
@@ -172,7 +175,7 @@ describe("a volume's offline host", () => {
   });
 });
 
-describe('a hold', () => {
+describe('a hold on a volume', () => {
   test('stops the instance and keeps tasks waiting, until the volume is on its new home', async () => {
     const play = await running();
     await play.setVolume({ ...play.volume('data'), hold });
@@ -218,7 +221,7 @@ describe('a hold', () => {
   });
 });
 
-describe('an update', () => {
+describe('updating a service with a volume', () => {
   const data = [mountOf('data')];
   test.each([
     ['both mount it', data, data, buildVolume('data', 'a'), 'a'],
@@ -255,8 +258,8 @@ describe('an update', () => {
   });
 });
 
-describe('a drain', () => {
-  test('leaves an instance on its home and says why', async () => {
+describe("draining a volume's host", () => {
+  test("leaves the instance on its volume's host and reports why", async () => {
     const play = await running();
     await play.set(cellSpecKey(a), buildDrained('a'));
     await play.clock.advance(defaults.convergeSweepMs);

@@ -15,7 +15,7 @@ import { defaults } from '../model/defaults.ts';
 import { encode } from '../store/core/codec.ts';
 import { desiredKey, eventKey, leaderKey, presenceKey, root } from '../store/core/keys.ts';
 
-describe('a term', () => {
+describe('a leadership term', () => {
   test('starts by creating the default domain and logging an event', async () => {
     const b = await brainBench(onTestFinished, { domains: [] });
     await b.lead();

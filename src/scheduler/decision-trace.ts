@@ -10,7 +10,7 @@ import type { BrainObserver, PassSummary } from './ports.ts';
 /** The trace's destination. It never blocks, but drops excess lines and reports how many. */
 export interface ExplainSink {
   readonly isOn: boolean;
-  /** One line, without the line break. */
+  /** Writes one line, given without its line break. */
   write(line: string): void;
 }
 

@@ -169,7 +169,7 @@ class Keeper {
 
   /** Writes the record if it changed. Returns undefined on a write conflict. */
   async #keep(before: Stored | undefined, planned: Quorum, now: Millis): Promise<Stored | undefined> {
-    // The schema puts the fields into the order in which they are read back.
+    // Parse with the schema first, so that both records have the same field order.
     if (
       before !== undefined &&
       encode('quorum', before.value) === encode('quorum', quorumSchema.parse(planned))
@@ -196,7 +196,7 @@ class Keeper {
     return { key: eventKey(at, randomName(this.#options.rng)), value: encode('event', event) };
   }
 
-  /** Undefined, without a write, when a compared record has changed. */
+  /** Writes the quorum record. Returns undefined without writing if a compared record has changed. */
   async #write(revision: number, record: Quorum, more: Partial<Mutation>): Promise<Stored | undefined> {
     const { bbs, replica } = this.#options;
     const { fence, signal } = this.#term;

@@ -4,7 +4,7 @@
  */
 export class RunningWrites {
   readonly #max: number;
-  /** The oldest first. They never reject. */
+  /** The writes in flight, oldest first. These promises never reject. */
   readonly #running: Promise<void>[] = [];
   readonly #errors: unknown[] = [];
 

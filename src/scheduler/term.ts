@@ -69,7 +69,7 @@ const shortSweepsMax = 3;
 
 interface Look {
   readonly full: boolean;
-  /** LRPs and tasks. */
+  /** The number of LRPs and tasks examined. */
   readonly count: number;
 }
 
@@ -90,7 +90,7 @@ export class Term {
   readonly #writer: TermWriter;
   readonly #agenda = createAgenda();
   #scope = fullScope();
-  /** LRPs whose addresses this pass looks at. */
+  /** The LRPs whose service addresses this pass checks. */
   #reached = emptyScope();
   /** LRPs that got no address because none was left. Each is logged once. */
   #short: ReadonlySet<ProcessGuid> = new Set();

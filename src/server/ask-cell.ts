@@ -17,7 +17,7 @@ import type { ApiContext, Dispatcher } from './context.ts';
 
 /** Leaves enough time to respond to the user within 2 s. */
 const answerDeadlineMs = 1_500;
-/** Each question opens a connection to this server. */
+/** Limits concurrent requests, since each one opens a connection to this server. */
 const questionsAtOnce = 64;
 
 export interface Asking extends Pick<ApiContext, 'clock'> {
@@ -91,7 +91,7 @@ export async function askCells<
   };
   await Promise.all(questions.slice(0, questionsAtOnce).map(askInTurn));
   signal.throwIfAborted();
-  // Each list has gaps where the other has an entry.
+  // Both arrays are sparse, since each cell appears in only one of them.
   return { answers: answers.filter(Boolean), silent: silent.filter(Boolean) };
 }
 

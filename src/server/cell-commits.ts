@@ -98,7 +98,7 @@ function keysOf(mutation: Mutation): string[] {
   return [...compare.map((c) => c.key), ...puts.map((p) => p.key), ...deletes];
 }
 
-/** Never rejects. Each item gets its own result. */
+/** Commits a batch and settles each item separately. Never rejects. */
 async function commitBatch(
   bbs: Pick<Bbs, 'commit'>,
   batch: readonly Waiting[],

@@ -120,7 +120,7 @@ function enteredText({ kind, arg, path = '', port }: StreamQuery): string | unde
   return texts[kind];
 }
 
-/** One for each server. */
+/** The recent forwards, tracked separately for each server. */
 const recentForwards = new WeakMap<ApiContext, RecentForwards>();
 
 /**

@@ -238,7 +238,7 @@ export interface ApiContext {
   readonly certificates?: CertificateMaker | undefined;
   /** Encrypts secrets and passwords. */
   readonly vault?: Vault | undefined;
-  /** Absent without a local socket. */
+  /** Authentication tickets for the local socket. Absent if there is no such socket. */
   readonly tickets?: Tickets | undefined;
   readonly clusterId: string;
   /** The name of this server. */

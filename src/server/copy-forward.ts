@@ -58,7 +58,10 @@ export function indexToForwardTo(state: ClusterState, guid: ProcessGuid): number
   );
 }
 
-/** A browser opens hundreds of connections, which would push all other events out. */
+/**
+ * Repeated forwards are logged only once in this period, since a browser's hundreds of connections would flood the
+ * event log.
+ */
 export const repeatedForwardMs = 10 * 60_000;
 const rememberedMax = 4_096;
 
@@ -66,7 +69,7 @@ const rememberedMax = 4_096;
 export class RecentForwards {
   readonly #at = new Map<string, number>();
 
-  /** True once in ten minutes for each key. */
+  /** Returns true at most once every ten minutes for each key. */
   isNew(key: string, now: number): boolean {
     for (const [old, at] of this.#at) {
       if (now - at < repeatedForwardMs && this.#at.size < rememberedMax) break;

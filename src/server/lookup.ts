@@ -89,7 +89,7 @@ export function livingLrp(
   return refuseRemoved(state, guid, decodeRecord('desired', record));
 }
 
-/** The same for an LRP that was read already. */
+/** Like `livingLrp`, for an LRP that has already been decoded. */
 export function refuseRemoved(
   state: ClusterState,
   guid: ProcessGuid,

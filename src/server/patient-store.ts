@@ -100,7 +100,7 @@ export function commitPatiently(
       try {
         const [outcome] = await bbs.commit([once], { signal: within });
         if (outcome?.committed) return outcome.revision;
-        // The adapter may have sent it twice, too.
+        // The store adapter may also have sent the write twice.
         return isAgain || events.length > 0 ? await revisionIfStored(context, proof, within) : undefined;
       } catch (error) {
         if (!isPassing(error) || !(await pause(clock, againAfterMs, within))) throw error;

@@ -211,7 +211,7 @@ describe('a server with a stale replica', () => {
     };
     return { ...context, replica: replica as never };
   };
-  test('refuses within half a second, and says that nothing was changed', async () => {
+  test('rejects a write within half a second, and reports that nothing was changed', async () => {
     const started = clock.now();
     expect(await failure(readAndAdd(staleContext({ ...bbs, read: noLeader })))).toMatchObject({
       code: 'Unavailable',

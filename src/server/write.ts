@@ -165,7 +165,7 @@ export function put(key: string, record: RecordValue, leaseId?: string): Put {
   return { key, value: encodeAt(key, record), ...(leaseId === undefined ? {} : { leaseId }) };
 }
 
-/** An event. Write it together with the change that it describes. */
+/** Builds the put for an event. Commit it together with the change that it describes. */
 export function putEvent(
   context: Pick<ApiContext, 'clock' | 'rng'>,
   call: Partial<Pick<Call, 'actor' | 'requestId'>>,

@@ -33,7 +33,7 @@ export interface StoredBackup {
 }
 
 export interface Backups {
-  /** Newest first. */
+  /** Lists the stored backups, newest first. */
   list(): Promise<readonly StoredBackup[]>;
   /** Makes a backup now and keeps it. Throws `Busy` while another one is being made. */
   save(options: { readonly signal: AbortSignal }): Promise<StoredBackup>;
@@ -50,7 +50,7 @@ interface Streaming {
 }
 
 export interface BackupKeeperOptions {
-  /** Created if it is missing, with access only for its owner. */
+  /** The backup directory. If missing, it is created with owner-only access. */
   readonly folder: string;
   readonly pages: ReadPages;
   readonly clusterId: string;

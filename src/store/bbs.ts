@@ -13,7 +13,7 @@ export interface PagedRecord {
 }
 
 export interface RecordPage {
-  /** The same for every page. */
+  /** The store revision, which is the same for every page. */
   readonly revision: number;
   readonly records: readonly PagedRecord[];
 }

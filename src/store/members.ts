@@ -13,7 +13,7 @@ export interface EtcdMetrics {
   readonly fsyncP99Ms: number | undefined;
   /** p99 latency of database commits. */
   readonly commitP99Ms: number | undefined;
-  /** `NOSPACE`, `CORRUPT`. */
+  /** The active alarms, such as `NOSPACE` or `CORRUPT`. */
   readonly alarms: readonly string[];
 }
 
@@ -39,7 +39,7 @@ export interface AskingStatuses extends Asking {
 }
 
 export interface Members {
-  /** Always shows changes that were made through this object, whatever `maxAgeMs` is. */
+  /** Lists the members. Changes made through this object are always included, regardless of `maxAgeMs`. */
   list(options: Asking): Promise<readonly Member[]>;
   /**
    * Adds a learner, unless a member with this peer URL exists. Returns the value of `--initial-cluster` for it. Throws
@@ -62,13 +62,13 @@ export interface Members {
   defragment(server: string, options: { readonly signal: AbortSignal }): Promise<Defragmented>;
 }
 
-/** The size of the member's database. */
+/** The size of a member's database before and after defragmentation. */
 export interface Defragmented {
   readonly beforeBytes: number;
   readonly afterBytes: number;
 }
 
-/** This server's own member. */
+/** The status of this server's own etcd member. */
 export interface MemberStatus {
   readonly memberId: string;
   readonly version?: string;

@@ -72,7 +72,7 @@ export class ConsoleLink implements PaneLink {
     this.#session = options.request.session;
   }
 
-  /** '' until it is known. */
+  /** The cell that hosts the session, or '' until it is known. */
   get cell(): string {
     return this.#session === undefined ? '' : cellOfConsole(this.#session);
   }

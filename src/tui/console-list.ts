@@ -7,7 +7,7 @@ import type { CellId, TaskGuid } from '../model/ids.ts';
 import { type Subject, subjectName } from './core/subject.ts';
 
 export interface FoundConsoles {
-  /** Oldest first. */
+  /** The consoles that were found, oldest first. */
   readonly consoles: readonly ConsoleInfo[];
   readonly silent: readonly { readonly cell: string; readonly reason: string }[];
 }

@@ -56,7 +56,7 @@ describe('all instances of an LRP', () => {
     await world.log(0).line(10_000, 'last words');
     const end = { cellId: 'cell-1', at: 10_200, ranMs: 200, code: 3, nextTryAt: world.clock.now() + 96_000 };
     await world.log(0).says({ kind: 'exit', code: 3, end });
-    // An older cell.
+    // Simulate a cell that runs an older release.
     await world.log(1).line(20_000, 'older words');
     await world.log(1).says({ kind: 'exit', code: 4 });
     await world.clock.advance(1_000);

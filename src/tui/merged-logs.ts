@@ -12,7 +12,7 @@ const lookMs = 100;
 /** How long to wait for a source's first output. */
 const silentMs = 1_500;
 
-/** Ends when the signal aborts. */
+/** Merges the logs of all the request's targets until the signal aborts. */
 export async function* mergedLogs(
   request: LogRequest,
   open: OpenLogs,

@@ -11,7 +11,7 @@ import type { StoredAnswer, StoredAsk } from './core/logs/stored-part.ts';
 /** Caps a page's size, so it has fewer lines if they are very long. */
 const charsMax = 8 * 1024 * 1024;
 
-/** Never throws. */
+/** Fetches one page of stored logs. Never throws. */
 export async function storedPage(
   client: Client,
   { query, count }: StoredAsk,

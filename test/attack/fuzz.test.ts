@@ -31,7 +31,7 @@ test('every route of the API is among the targets', () => {
   expect(names).toEqual(expect.arrayContaining(Object.keys(routes)));
 });
 
-test('the same seed makes the same requests', () => {
+test('the same seed produces the same requests', () => {
   const [target] = allTargets().filter(({ name }) => name === 'desireLrp');
   const made = (seed: number): string[] => {
     const rng = seededRng(seed);

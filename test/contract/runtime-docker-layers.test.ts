@@ -56,7 +56,7 @@ async function opened(image: string) {
   return { image: archive.images[0], read };
 }
 
-test('a layer that was sent before is read only when a cell asks for it', async () => {
+test('a previously sent layer is read only when a cell requests it', async () => {
   const one = await loaded();
   const two = await loaded(one.top);
   const three = await loaded(one.top);

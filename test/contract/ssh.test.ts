@@ -64,7 +64,7 @@ function breakConnection(remote: Remote): Promise<unknown> {
   return remote.run('printf x; cat >/dev/null; kill -s KILL $PPID', { input, output });
 }
 
-describe.skipIf(because(noRoot))('over ssh', () => {
+describe.skipIf(because(noRoot))('running scripts over SSH', () => {
   it('runs a script verbatim and streams bytes both ways, despite a login banner', async () => {
     const sshd = ['ForceCommand echo Welcome; eval "$SSH_ORIGINAL_COMMAND"'];
     hosts.add('plain', { sshd, ssh: ['RequestTTY force', 'RemoteCommand tmux'] });
@@ -117,7 +117,7 @@ describe.skipIf(because(noRoot))('over ssh', () => {
     expect(hosts.connections('other')).toBe(1);
   });
 
-  it('becomes root with sudo, and asks for its password at a terminal', async () => {
+  it('becomes root with sudo, prompting for the password on a terminal', async () => {
     withAnn('free', 'ann ALL=(ALL) NOPASSWD: ALL');
     withAnn('asks', 'ann ALL=(ALL) ALL');
     for (const remote of [await openRemote(cliOf(), 'free'), await openRemote(cliOf('sesame\r'), 'asks')])

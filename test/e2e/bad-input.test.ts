@@ -171,7 +171,7 @@ describe('failure diagnostics', () => {
     await cluster.client().call('desireLrp', { body }, call());
     const bbs = openStore();
     const stored = (await bbs.read(['/skep/v1/desired/stored'], call())).records[0]?.value ?? '{}';
-    // Each was accepted by an earlier release.
+    // Invalid values that earlier releases accepted.
     const odd = {
       url: { image: 'http://127.0.0.1:1/x:1' },
       path: { image: 'x/../../info' },

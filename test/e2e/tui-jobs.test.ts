@@ -116,7 +116,7 @@ const limits = () => ({ signal: AbortSignal.timeout(20_000) });
 const volume = () =>
   cluster.client().call('getVolume', { params: { domain: 'shop', name: 'data' } }, limits());
 
-test('inspect a host', async () => {
+test('inspects a host', async () => {
   await skep('exec shop_db/0 -- dd if=/dev/zero of=/big bs=1M count=300');
   await press('2', /Enter inspect/);
   await select(/cell-2/);
@@ -133,14 +133,14 @@ test('inspect a host', async () => {
 test.each([
   ['the database', /[├└] db[ ~]/, 'database'],
   ['a sidecar', /\+tools/, 'toolbox'],
-])('open a shell in %s', async (_, row, role) => {
+])('opens a shell in %s', async (_, row, role) => {
   await select(row);
   await press('S', /\/ #/);
   terminal.type('echo I am the $ROLE\r');
   await terminal.untilScreen(new RegExp(`I am the ${role}`));
 });
 
-test('scale a service', async () => {
+test('scales a service', async () => {
   await select(/[├└] web[ ~]/);
   await press('s', /Scale shop_web/);
   terminal.type('2');
@@ -148,13 +148,13 @@ test('scale a service', async () => {
   await press('\r\r', /web +2\/2/);
 });
 
-test('read the logs of an application', async () => {
+test("shows an application's logs", async () => {
   await select(/^.. shop/);
   await press('l', /logs of shop[^]*database is ready/);
   await terminal.untilScreen(/INFO +serving blue \w+=/);
 });
 
-test('restart an application', async () => {
+test('restarts an application', async () => {
   const running = async () =>
     (await cluster.containers()).flatMap(({ instance, id }) => (instance.startsWith('shop_') ? id : []));
   const before = await running();
@@ -167,7 +167,7 @@ test('restart an application', async () => {
   });
 });
 
-test('change a variable, and watch the update', async () => {
+test('changes a variable and follows the update', async () => {
   await select(/^.. shop/);
   await press('e', /ROLE[^]*Apply/);
   await press('\t\r', /shop is deploying: revision 2/);
@@ -186,20 +186,20 @@ test('extra job: view the state before that update', async () => {
   await press('@\r', /serving green/);
 });
 
-test('plan a rollback', async () => {
+test('plans a rollback', async () => {
   await select(/^.. shop/);
   await press('H', /history of shop[^]*current/);
   await select(/^.. +1 /);
   await press('B', /rolls back to revision 1[^]*ROLE/);
 });
 
-test('run a schedule', async () => {
+test('runs a schedule', async () => {
   await select(/schedule db_vacuum/);
   await press('X', /Run schedule shop_db_vacuum/);
   await press('\t\r', /schedule db_vacuum +succeeded/);
 });
 
-test('make the first backup', async () => {
+test('creates the first backup', async () => {
   await select(/volume data/);
   await press('b', /No backups yet/);
   terminal.type(join(home, 'backups'));
@@ -221,7 +221,7 @@ test('fail over a volume', async () => {
   expect((await volume()).home).toBe('cell-1');
 });
 
-test('read the traceback of a crash', async () => {
+test('shows the traceback of a crash', async () => {
   await up('work', ' --detach');
   await select(/[├└] worker[ ~].*KeyError/);
   await press('l', /logs of work_worker[^]*Traceback\n.*in parse_order\n.*KeyError/);

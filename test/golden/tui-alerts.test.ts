@@ -47,7 +47,7 @@ test.each([
   ['Q enter enter enter', 'muteAlerts', { body: { target: 'shop_web', forMs: 3_600_000 } }],
   ['j ctrl-d right enter', 'removeAlertChannel', { params: { name: 'mail' } }],
   ['G ctrl-d right enter', 'unmuteAlerts', { query: { target: 'host-c' } }],
-])('%s calls %s', (keys, route, input) => {
+])('pressing %s calls %s', (keys, route, input) => {
   expect(open(keys).calls()).toMatchObject([{ route, input, changes: true }]);
 });
 

@@ -266,7 +266,7 @@ describe('the edited file', () => {
   });
 });
 
-describe('a drain', () => {
+describe('draining a host', () => {
   const volumes = [{ volume: 'shop/db', from: 'host-a', to: 'host-b', instances: ['shop_db/0'] }];
   const answers = { plan: { ...planThatFits, volumes }, moveVolume: { job: 'j7' } };
 

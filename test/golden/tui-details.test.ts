@@ -49,11 +49,11 @@ test.each(names)('%s', async (name) => {
 });
 
 /** These pages use a different layout on large screens. */
-test.each(['pulses', 'cell', 'instance'])('%s on a large screen', async (name) => {
+test.each(['pulses', 'cell', 'instance'])('renders %s on a large screen', async (name) => {
   await goldenScreen(open(name, largeScreen), `detail-${name}-large`);
 });
 
-test.each(['instance', 'tree'])('%s in ASCII', async (name) => {
+test.each(['instance', 'tree'])('renders %s in ASCII', async (name) => {
   await goldenScreen(open(name), `detail-${name}-ascii`, 'ascii');
 });
 

@@ -25,7 +25,7 @@ test.each([
   ['past', 80, 24, '@ 1 h enter'],
   ['app-logs', 80, 24, 'l'],
   ['pages', 80, 24, '0'],
-])('%s at %i by %i', async (name, columns, rows, keys) => {
+])('renders %s at %i by %i', async (name, columns, rows, keys) => {
   const { app, press } = openShop({ size: { columns, rows } });
   await press(...keys.split(' ').filter(Boolean));
   await expect(screenText(app.draw(theme), theme)).toMatchFileSnapshot(

@@ -50,7 +50,7 @@ test.each([
   [80, 24, 'unicode'],
   [160, 45, 'unicode'],
   [80, 24, 'ascii'],
-])('at %ix%i in %s', async (columns, rows, name) => {
+])('renders the host page at %ix%i in %s', async (columns, rows, name) => {
   const theme = roleTheme(name === 'ascii' ? asciiGlyphs : unicodeGlyphs);
   const frame = openPage({ columns, rows }).draw(theme);
   expect(/^[\n -~]*$/.test(frameText(frame))).toBe(name === 'ascii');

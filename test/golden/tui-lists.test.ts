@@ -75,7 +75,7 @@ describe('pages', () => {
   });
 });
 
-test.each(['mono', 'ascii'])('LRPs in %s', async (look) => {
+test.each(['mono', 'ascii'])('renders the LRP list in %s', async (look) => {
   await golden(drive(list('lrps')), `lrps-${look}`, look);
 });
 
@@ -100,7 +100,7 @@ describe('error states', () => {
     app.type('(wor');
     await golden(app, 'filter-refused');
   });
-  test('a filter that matches nothing', async () => {
+  test('renders a filter that matches nothing', async () => {
     const app = drive(list('instances'));
     app.press('/');
     app.type('nothing-like-it');
@@ -147,7 +147,7 @@ describe('prompts and navigation', () => {
     app.press('L', 'down', 'down', 'space');
     await golden(app, 'columns');
   });
-  test('all columns, scrolled sideways, times in UTC', async () => {
+  test('renders all columns, scrolled sideways, with times in UTC', async () => {
     const app = drive(list('cells'));
     app.press('ctrl-w', 'T', 'T', 'right', 'right', 'right', 'right');
     await golden(app, 'wide');
@@ -157,7 +157,7 @@ describe('prompts and navigation', () => {
     app.press('down', 'enter');
     await golden(app, 'drill-down');
   });
-  test('a screen of 40 by 10', async () => {
+  test('renders on a 40 by 10 screen', async () => {
     await golden(drive(list('instances'), { columns: 40, rows: 10 }), 'smallest');
   });
 });

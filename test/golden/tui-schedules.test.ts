@@ -49,6 +49,6 @@ test.each([
   ['l', 'dump-0'],
   ['enter G l', 'dump-2'],
   ['enter j l', 'this run has no log'],
-])('%s shows %s', (keys, words) => {
+])('pressing %s shows %s', (keys, words) => {
   expect(frameText(open(keys).draw())).toContain(words);
 });

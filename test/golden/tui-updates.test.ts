@@ -55,13 +55,13 @@ function planned(size: Size): TuiApp {
 
 describe.each(sizes)('at $columns by $rows', (size) => {
   const at = `${size.columns}x${size.rows}`;
-  test('an update', async () => {
+  test('renders the update page', async () => {
     await golden(
       open((pages) => pages.update('shop-api'), size),
       `update-${at}`,
     );
   });
-  test('the history', async () => {
+  test('renders the history page', async () => {
     await golden(
       open((pages) => pages.history('shop-api'), size),
       `history-${at}`,

@@ -36,7 +36,7 @@ import { socketPair } from './socket-pair.ts';
 import { type MemoryBbs, memoryBbs } from './store/memory/memory-bbs.ts';
 
 export interface ApiServer {
-  /** For a test that runs a leader loop. */
+  /** The server's context, for tests that run a leader loop. */
   readonly context: ApiContext;
   readonly bbs: MemoryBbs;
   readonly replica: Replica;

@@ -17,7 +17,7 @@ export interface HostClusterOptions {
   readonly rig: Rig;
   /** Every host runs a cell. */
   readonly hosts: readonly string[];
-  /** How many of them are servers too. */
+  /** How many of the hosts are also servers. */
   readonly servers: number;
   /** Node and the bundle, as the hosts see them. */
   readonly program: readonly string[];

@@ -5,7 +5,7 @@ import { onTestFinished, vi } from 'vitest';
 import { type Listener, listening } from './alerts/receivers.ts';
 
 export interface HttpProxy extends Listener {
-  /** `CONNECT a.test:443`, or `POST http://a.test/path`. */
+  /** The requests received, such as `CONNECT a.test:443` or `POST http://a.test/path`. */
   readonly requests: string[];
 }
 

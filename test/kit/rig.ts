@@ -10,7 +10,7 @@ const script = fileURLToPath(new URL('../rig/rig.sh', import.meta.url));
 const upDeadlineMs = 600_000;
 
 export interface RigOptions {
-  /** At most six letters. */
+  /** The rig's name, at most six letters. */
   readonly name: string;
   /** The first three octets of the addresses. Rigs are isolated, so they can share a range. */
   readonly network?: string;
@@ -32,7 +32,7 @@ export interface Rig {
   addressOf(host: string): string;
   /** Returns a host's root directory as seen from this machine, or undefined while the host is off. */
   rootOf(host: string): string | undefined;
-  /** For `nsenter --net=`. */
+  /** The path of the host's network namespace, for `nsenter --net=`. */
   networkOf(host: string): string;
 }
 

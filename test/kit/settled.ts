@@ -41,7 +41,7 @@ export async function settled(listRunning: () => readonly RunningAgent[]): Promi
       equal(view.cells.present, running.length, `${view.server} sees ${view.cells.present} cells`);
     }
 
-    // Fixed once, because a busy cluster never stops writing.
+    // Capture the target revision only once, because a busy cluster never stops writing.
     revision ??= Math.max(...views.map((view) => view.revision));
     for (const view of views) ok(view.revision >= revision, `${view.server} is behind revision ${revision}`);
 

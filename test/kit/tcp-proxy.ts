@@ -4,7 +4,7 @@ import { connect, createServer, type Socket } from 'node:net';
 export type Silence = 'nothing' | 'answers' | 'everything';
 
 export interface TcpProxy {
-  /** As `host:port`. */
+  /** The proxy's address, as `host:port`. */
   readonly address: string;
   /** The number of open connections. */
   readonly connections: number;

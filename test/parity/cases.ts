@@ -8,7 +8,7 @@ import type { Rig } from '../kit/rig.ts';
 const casesFolder = fileURLToPath(new URL('cases', import.meta.url));
 const imageScript = fileURLToPath(new URL('../../scripts/debian-image.sh', import.meta.url));
 
-/** By `PROBE, NAME`. */
+/** Observed values, keyed by `PROBE, NAME`. */
 export type Facts = Readonly<Record<string, string>>;
 
 export const allCases = readdirSync(casesFolder).filter((name) => !name.includes('.'));

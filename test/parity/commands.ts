@@ -10,7 +10,7 @@ import type { UnderSkep } from './under-skep.ts';
 
 const directory = fileURLToPath(new URL('commands', import.meta.url));
 const recordFile = join(directory, 'under-compose.txt');
-/** Ends a case that hangs. */
+/** The timeout for a case that hangs. */
 const deadlineMs = 420_000;
 
 const topics = new Map(

@@ -1,7 +1,7 @@
 /** Every deliberate difference from Compose in the cases. Compose's own results are in each case's recording. */
 
 export interface Difference {
-  /** `PROBE, NAME`. */
+  /** The fact's key, as `PROBE, NAME`. */
   readonly fact: string;
   /** The value under Skep. */
   readonly skep: string;

@@ -32,7 +32,7 @@ test.each(['skep launch', 'skep up --now', 'skep volume backup', 'skep https lis
   (line) => expect(parse(line)).rejects.toThrow(),
 );
 
-test('the README needs two lines for three hosts', async () => {
+test('the README sets up three hosts with two valid commands', async () => {
   expect(threeHosts).toHaveLength(2);
   for (const line of threeHosts) await parse(line);
 });

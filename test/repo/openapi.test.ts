@@ -34,7 +34,7 @@ function requestFields(name: RouteName) {
   return { params: fieldsOf(params), query: fieldsOf(query), body: fieldsOf(body) };
 }
 
-test('the document has each field of each request', () => {
+test('the OpenAPI document includes every field of every request', () => {
   const found = names.map((name) => {
     const { parameters = [] } = operationOf(name);
     const inPlace = (place: string) => parameters.filter((one) => one.in === place).map((one) => one.name);
@@ -70,7 +70,7 @@ test('the document has every response field, at every depth', () => {
   expect(missing).toEqual([]);
 });
 
-test('the page has each field of each request', () => {
+test('the HTTP reference includes every field of every request', () => {
   const sections = currentPage('docs/reference/http.md').split('\n### ');
   const missing = names.flatMap((name) => {
     const section = sections.find((one) => one.startsWith(`${routes[name].method} ${pathOf(name)}\n`));
@@ -146,7 +146,7 @@ describe('a validator agrees with the server', () => {
     [false, { instances: -1 }],
     [false, { instance: 1 }],
     [false, { image: undefined }],
-  ])('%s: %j', (isValid, fields) => {
+  ])('both return valid=%s for %j', (isValid, fields) => {
     const body = { guid: 'web', image: 'demo', ...fields };
     expect([validate(body), routes.desireLrp.body.safeParse(body).success]).toEqual([isValid, isValid]);
   });

@@ -23,7 +23,7 @@ test.each([
   ['skep restart --stop web', ['--stop']],
   ['choose one with --cell', ['--cell']],
   ['skep host drain h1 --force, or skep ps --host h1', []],
-])('the check reads "%s"', (line, hidden) => {
+])('finds the hidden spellings in "%s"', (line, hidden) => {
   expect(hiddenIn(line)).toEqual(hidden);
 });
 

@@ -46,7 +46,7 @@ function pathsOf(schema: z.core.$ZodType, path: string): string[] {
   return 'unwrap' in schema && typeof schema.unwrap === 'function' ? all([schema.unwrap()]) : [];
 }
 
-/** Lines such as `volume job.kind=move`. */
+/** Lists every stored field as a line such as `volume job.kind=move`. */
 export const storedFields = (
   records: Record<string, z.ZodType> = { ...schemas, ...plainRecords },
 ): string[] =>

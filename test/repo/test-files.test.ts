@@ -12,7 +12,7 @@ function filesOf(part: string): string[] {
   return all.filter((path) => !elsewhere.includes(path) && !skipped.some((one) => one.path === path));
 }
 
-test('each file is in one of the two commands, and CI calls both', () => {
+test('every test file is in either the quick or the slow suite, and CI runs both', () => {
   expect([...filesOf('quick'), ...filesOf('slow')].sort()).toEqual(all);
   expect(filesOf('')).toEqual(all);
   expect(readFileSync(join(root, '.ci/run'), 'utf8')).toContain('\nnpm test\nnpm run test:slow\n');

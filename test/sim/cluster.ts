@@ -57,7 +57,7 @@ export interface ClusterOptions {
 export class Cluster {
   readonly world: World;
   readonly network: Network;
-  /** A restore replaces it. */
+  /** The current store, which a restore replaces. */
   store: MemoryStore;
   readonly checker: StoreChecker;
   readonly containers: ContainerChecker;

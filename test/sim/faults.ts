@@ -69,7 +69,7 @@ export interface Fault {
 
 export interface ScriptOptions {
   readonly rng: Rng;
-  /** Every fault is over by then. */
+  /** The time by which every fault has ended. */
   readonly untilMs: number;
   /** The kinds to draw from. */
   readonly kinds: readonly FaultKind[];

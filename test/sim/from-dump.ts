@@ -22,7 +22,7 @@ export interface DumpedContainer {
 export interface DumpedCluster {
   /** The time of the dump, at which the simulation starts. */
   readonly at: number;
-  /** How many servers it had; at least 1. */
+  /** The number of servers in the dumped cluster, at least 1. */
   readonly servers: number;
   readonly cells: readonly CellPresence[];
   readonly records: readonly { readonly key: string; readonly value: string }[];

@@ -41,7 +41,7 @@ export const instantMaker: CertificateMaker = {
 const newKey = (): string =>
   String(generateKeyPairSync('ed25519').privateKey.export({ type: 'pkcs8', format: 'pem' }));
 
-/** A value in DER. */
+/** Encodes a value as DER. */
 function der(tag: number, ...parts: Buffer[]): Buffer {
   const body = Buffer.concat(parts);
   const { length } = body;
@@ -57,7 +57,7 @@ const nameOf = (name: string) => sequence(der(0x31, sequence(commonName, der(0x0
 const timeOf = (ms: number) =>
   der(0x17, Buffer.from(`${new Date(ms).toISOString().replace(/\D/g, '').slice(2, 14)}Z`));
 
-/** As in RFC 5280, section 4.1. */
+/** Builds a signed certificate as described in RFC 5280, section 4.1. */
 function signed(
   issuer: { readonly name: string; readonly key: string },
   key: string,

@@ -37,7 +37,7 @@ export interface Stated {
 }
 
 export class Ledger {
-  /** By name. */
+  /** The volume records, by name. */
   readonly volumes = new Map<string, Volume>();
   /** Keyed by data set ID. */
   readonly stated = new Map<string, Stated>();

@@ -103,7 +103,7 @@ function movedFault(
     case 'CLAIMED → UNCLAIMED':
     case 'RUNNING → UNCLAIMED':
       if (after.crashCount !== before.crashCount) return undefined;
-      // A reboot resets the count, so only the history shows a second one.
+      // A reboot resets the crash count, so a second reboot shows only in the crash history.
       if (wentDownWithHost(after.crashCause) && after.crashes?.at(-1)?.at !== before.crashes?.at(-1)?.at)
         return undefined;
       // A stopped instance with local data keeps a record that names its cell.

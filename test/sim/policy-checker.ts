@@ -8,7 +8,7 @@ import type { Rollout } from '../../src/model/rollout.ts';
 
 interface Known {
   readonly desired: ReadonlyMap<string, DesiredLrp>;
-  /** By key. */
+  /** The instance records, by store key. */
   readonly actual: ReadonlyMap<string, ActualLrp>;
   readonly rollouts: ReadonlyMap<string, Rollout>;
 }

@@ -50,7 +50,7 @@ async function scenarioWith(job: object, more: object = {}) {
   return { scene, host, run, task, log, execs, process: host.engine.processes.at(-1) };
 }
 
-test('a job inside an instance outlives the leader, and its output outlives the agent', async () => {
+test('a job inside an instance survives a leader failure, and its output survives an agent restart', async () => {
   const { scene, host, run, log, execs, process } = await scenarioWith(inside);
   process?.say('dumping\n');
   scene.leader.kill();

@@ -42,7 +42,7 @@ interface Running {
 export interface ServerOptions {
   readonly world: World;
   readonly name: string;
-  /** A restore replaces it. */
+  /** Returns the current store, which a restore replaces. */
   store(): MemoryStore;
   /** Defaults to the repository of `site`. */
   readonly git: Git | undefined;
@@ -73,7 +73,7 @@ export class SimServer {
   readonly #options: ServerOptions;
   #running: Running | undefined;
   #runs = 0;
-  /** Writes that may still reach the store before it dies. */
+  /** How many more writes reach the store before this server dies. */
   #writesLeft = Number.POSITIVE_INFINITY;
   #writes = 0;
 

@@ -41,7 +41,7 @@ interface Owner {
 
 export class StoreChecker {
   readonly desired = new Map<string, DesiredLrp>();
-  /** By key. */
+  /** The instance records, by store key. */
   readonly actual = new Map<string, ActualLrp>();
   readonly tasks = new Map<string, Task>();
   readonly presences = new Map<string, string>();
@@ -61,7 +61,7 @@ export class StoreChecker {
   readonly drained = new Set<string>();
   /** The cells of adopted records. Lost ones have no known capacity to check. */
   readonly #adopted = new Set<string>();
-  /** By key. */
+  /** The service records, by store key. */
   readonly #services = new Map<string, Service>();
   /** Restarts and updates in progress, by LRP. */
   readonly rollouts = new Map<string, Rollout>();

@@ -49,7 +49,7 @@ function changesOf({ model }: TuiApp, effects: readonly ShellEffect[]): string[]
   const calls = effects.flatMap((one) => {
     if (!('effect' in one)) return [];
     const { effect } = one;
-    // It only reads, but it makes a cell open the repository.
+    // This route only reads, although it makes a cell open the repository.
     if (effect.do === 'call' && effect.route === 'listVolumeBackups') return [];
     if (effect.do === 'call') return paths[effect.route].right === 'read' ? [] : effect.route;
     return effect.do === 'console' && !isLogs(effect.open) ? effect.open.target : [];

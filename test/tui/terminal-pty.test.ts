@@ -214,29 +214,32 @@ describe('terminal capabilities', () => {
     ),
   );
 
-  test.each(matrix)('TERM=%s LANG=%s NO_COLOR=%s', async (term, lang, noColour, colours) => {
-    const terminal = await shell({ TERM: term, LANG: lang, NO_COLOR: noColour });
-    await running(terminal);
-    terminal.type('a');
-    const screen = await terminal.untilScreen(/key a/);
-    const unicode = lang === 'C.UTF-8';
-    expect(screen).toContain(`program 70x16 colours=${colours} utf8=${unicode}`);
-    expect(screen).toContain(unicode ? '│é 世界 ✓' : '|? ? ?  ?');
-    const drawn = terminal.output().slice(terminal.output().indexOf('\x1b[?2004h\x1b[?25l'));
-    if (!unicode) expect(Array.from(drawn).every((character) => character < '\x7f')).toBe(true);
-    const coloursUsed = [...drawn.replaceAll('\x1b', 'ESC').matchAll(/ESC\[([\d;]+)m/g)].flatMap(
-      ([, codes = '']) =>
-        codes
-          .split(';')
-          .map(Number)
-          .filter((code) => code >= 30),
-    );
-    if (colours === 0) expect(coloursUsed).toEqual([]);
-    if (colours === 8) expect(coloursUsed.every((code) => code < 48)).toBe(true);
-    if (colours === 256) expect(coloursUsed).toContain(215);
-    terminal.type('q');
-    expect(await restored(terminal)).toBe(0);
-  });
+  test.each(matrix)(
+    'renders correctly with TERM=%s LANG=%s NO_COLOR=%s',
+    async (term, lang, noColour, colours) => {
+      const terminal = await shell({ TERM: term, LANG: lang, NO_COLOR: noColour });
+      await running(terminal);
+      terminal.type('a');
+      const screen = await terminal.untilScreen(/key a/);
+      const unicode = lang === 'C.UTF-8';
+      expect(screen).toContain(`program 70x16 colours=${colours} utf8=${unicode}`);
+      expect(screen).toContain(unicode ? '│é 世界 ✓' : '|? ? ?  ?');
+      const drawn = terminal.output().slice(terminal.output().indexOf('\x1b[?2004h\x1b[?25l'));
+      if (!unicode) expect(Array.from(drawn).every((character) => character < '\x7f')).toBe(true);
+      const coloursUsed = [...drawn.replaceAll('\x1b', 'ESC').matchAll(/ESC\[([\d;]+)m/g)].flatMap(
+        ([, codes = '']) =>
+          codes
+            .split(';')
+            .map(Number)
+            .filter((code) => code >= 30),
+      );
+      if (colours === 0) expect(coloursUsed).toEqual([]);
+      if (colours === 8) expect(coloursUsed.every((code) => code < 48)).toBe(true);
+      if (colours === 256) expect(coloursUsed).toContain(215);
+      terminal.type('q');
+      expect(await restored(terminal)).toBe(0);
+    },
+  );
 
   test.each(['dumb', ''])('rejects TERM=%j and suggests an alternative', async (term) => {
     const terminal = await shell();

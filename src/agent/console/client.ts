@@ -13,7 +13,7 @@ const highWaterBytes = 256 * 1024;
 export interface ConsoleClientOptions {
   readonly socket: Socket;
   readonly isWatching: boolean;
-  /** The name for the event log. */
+  /** The user's name, as recorded in the event log. */
   readonly by: string;
   /** Undefined if the client did not report a size. */
   readonly size: TerminalSize | undefined;
@@ -70,7 +70,7 @@ export class ConsoleClient {
     });
   }
 
-  /** Tells the client why, and disconnects it. */
+  /** Notifies the client that its input cannot be resumed, and disconnects it. */
   rejectInput(): void {
     const message = 'cannot resume sending input to this console after reconnecting';
     this.control({ kind: 'error', code: 'InvalidRequest', message, hint: 'open a new console' });

@@ -1,6 +1,6 @@
 /**
- * All consoles of this cell: opens and lists them, and writes to the event log. Consoles end with the agent. If an agent
- * was killed, the next one ends the programs that it left.
+ * Opens and lists this cell's consoles, and records them in the event log. Consoles close when the agent stops. After
+ * an agent is killed, the next one terminates the leftover programs.
  */
 
 import { type ConsoleInfo, consoleSessionsMax, loginShells } from '../../api/cells/console-shapes.ts';
@@ -243,7 +243,7 @@ export class Consoles implements StreamService<ConsoleRequest> {
   }
 }
 
-/** Throws when it is not a control message. */
+/** Parses a control message. Throws if the payload is invalid. */
 function controlOf(payload: Uint8Array) {
   return controlSchema.parse(JSON.parse(new TextDecoder().decode(payload)));
 }

@@ -113,7 +113,7 @@ test('when enabled, advertises host shells, applies the initial size and logs op
   ]);
 });
 
-test.each(['begun', 'joined', 'watched'])('a caller without the rights is refused: %s', async (how) => {
+test.each(['begun', 'joined', 'watched'])('rejects a caller without permission: %s', async (how) => {
   const { open, shells } = await fixture();
   const { mayEnterHost: _, ...stranger } = asked;
   const opened = how === 'begun' ? undefined : await open();

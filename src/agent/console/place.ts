@@ -14,7 +14,7 @@ import { type Program, startProgram, whyItEnded } from './program.ts';
 export interface ConsolePlace {
   /** `web/0`, the name of a task, or the cell. */
   readonly target: string;
-  /** '' on the host. */
+  /** Empty for a console on the host itself. */
   readonly instanceGuid: string;
   readonly isHost: boolean;
   /** The command, or empty for a login shell. */

@@ -29,7 +29,7 @@ export interface Program {
   readonly process: ProcessStream;
   /** The output of the program. Throws `NotRunning` when the container has none of the commands. */
   readonly output: AsyncIterable<Uint8Array>;
-  /** Known when the output has ended. */
+  /** The exit code, available once the output has ended. */
   exitCode(): Promise<number | undefined>;
 }
 
@@ -69,9 +69,9 @@ export async function startProgram(options: ProgramOptions): Promise<Program> {
   };
 }
 
-/** The time for a shell to save its history. */
+/** The grace period after SIGHUP, so that a shell can save its history. */
 const hangUpGraceMs = 2_000;
-/** The engine closes the streams of a killed process at once. */
+/** How long to wait after SIGKILL. The engine normally closes the process's streams immediately. */
 const killDeadlineMs = 5_000;
 /** The engine reports the end of a container a moment after that of its processes. */
 const inspectForMs = 1_000;
@@ -105,7 +105,7 @@ export async function endProgram({ program, clock, log, session }: EndOptions): 
   try {
     await process.kill('SIGHUP');
     await within(hangUpGraceMs);
-    // Also when the program has ended, because its children may have ignored SIGHUP.
+    // Send SIGKILL even if the program has exited, because its children may have ignored SIGHUP.
     await process.kill('SIGKILL');
     await within(killDeadlineMs);
   } catch (error) {

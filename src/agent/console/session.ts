@@ -20,7 +20,7 @@ import type { Program } from './program.ts';
 import { endProgram } from './program.ts';
 
 const scrollbackLines = 2_000;
-/** A larger terminal would only cost memory. */
+/** Caps the terminal size to limit memory use. */
 const maxSize: TerminalSize = { columns: 500, rows: 200 };
 /**
  * If processing output takes at least this long, the session sleeps for the same time. Normal typing stays below it.
@@ -47,7 +47,7 @@ export interface ConsoleEnd {
   readonly reason: string | undefined;
   /** Who closed it, if a client did. */
   readonly by: string | undefined;
-  /** Why it could not run at all. */
+  /** The error, if the program could not be started. */
   readonly error: SkepError | undefined;
 }
 
@@ -124,7 +124,7 @@ export class ConsoleSession {
       target,
       instanceGuid,
       ...(isHost ? { host: true } : {}),
-      // Viewers may list the sessions.
+      // Redact the command, because viewers can list sessions.
       args: shownCommand(args),
       by,
       openedAt: this.#openedAt,

@@ -14,7 +14,7 @@ export interface ContainerFiles {
   stat(path: string, signal: AbortSignal): Promise<PathStat | undefined>;
   /** The mount paths. For a tmpfs, the engine sees the empty directory underneath instead of its files. */
   mounts(signal: AbortSignal): Promise<{ readonly tmpfs: string[]; readonly others: string[] }>;
-  /** A tar whose first entry is the path. The reader may free its chunks. */
+  /** Streams a tar archive whose first entry is `path`. The reader may free its chunks. */
   read(path: string, signal: AbortSignal): AsyncIterable<Uint8Array>;
   /**
    * Extracts a tar archive, preserving owners. Never replaces a directory with a file or vice versa.

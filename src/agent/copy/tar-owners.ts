@@ -7,7 +7,7 @@ import { type Owner, remappedIds } from '../core/isolation.ts';
 const blockBytes = 512;
 /** Field offsets in a tar header. */
 const fields = { uid: 108, gid: 116, size: 124, sum: 148, type: 156 };
-/** Far more than the names and attributes of one file need. */
+/** The size limit for a PAX header, far more than one file's names and attributes need. */
 const paxMaxBytes = 2 ** 20;
 
 const inContainer = (id: number, root: number): number =>
@@ -75,7 +75,7 @@ export async function* withContainerOwners(
     }
     const done = Math.min(at, rest.length);
     const ready = rest.subarray(0, done);
-    // A copy, because the reader may free what it gets.
+    // Copy the remainder, because the reader may free the chunks it receives.
     [rest, at] = [Buffer.from(rest.subarray(done)), at - done];
     if (done > 0) yield ready;
   }

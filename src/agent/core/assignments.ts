@@ -12,9 +12,9 @@ interface View {
   readonly restoredAt: number;
   /** -1 until the first full message. Until then, nothing may be stopped. */
   readonly revision: number;
-  /** By instance guid. */
+  /** The assigned instances, keyed by instance guid. */
   readonly lrps: ReadonlyMap<string, AssignedLrp>;
-  /** By the name of the task. */
+  /** The assigned tasks, keyed by name. */
   readonly tasks: ReadonlyMap<string, Task>;
   readonly volumes: AssignedVolumes;
 }
@@ -33,7 +33,7 @@ export const nothingKnown: Assigned = {
   views: new Map(),
 };
 
-/** Takes in one message. Returns the same object when the message changes nothing. */
+/** Applies one assignments message. Returns the same object if nothing changed. */
 export function foldAssignments(before: Assigned, server: string, message: Assignments): Assigned {
   const told = before.views.get(server);
   if (told === undefined && !message.full) return before;

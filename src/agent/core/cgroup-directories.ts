@@ -8,7 +8,7 @@ export interface CgroupMount {
 }
 
 export interface CgroupMounts {
-  /** By controller, such as `cpuacct` or `memory`. */
+  /** The cgroup v1 mounts, keyed by controller, such as `cpuacct` or `memory`. */
   readonly v1: ReadonlyMap<string, CgroupMount>;
   readonly v2: CgroupMount | undefined;
 }

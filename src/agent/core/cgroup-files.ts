@@ -1,6 +1,6 @@
 /**
- * Reads the files of control groups, which count what a container uses. There are two versions; the kernel documents
- * them in cgroup-v1/ and cgroup-v2.rst.
+ * Parses cgroup v1 and v2 files, which report a container's resource usage. The kernel documents them in cgroup-v1/ and
+ * cgroup-v2.rst.
  */
 
 /** Values this high mean no limit, which cgroup v1 reports as the largest possible number. */
@@ -8,7 +8,10 @@ const noLimitBytes = 2 ** 60;
 /** Major numbers of devices layered on other disks, whose I/O would be counted twice. */
 export type StackedMajors = ReadonlySet<string>;
 
-/** Reads them from /proc/devices, because the kernel gives device-mapper any free number. */
+/**
+ * Parses the major numbers of loop, RAID and device-mapper devices from /proc/devices, since device-mapper's is
+ * assigned dynamically.
+ */
 export function parseStackedMajors(devices: string): StackedMajors {
   const blocks = devices.slice(devices.indexOf('Block devices:'));
   return new Set(

@@ -45,7 +45,7 @@ export interface Collecting {
 }
 
 interface Parent extends ProcessTraits {
-  /** It was stopped while it waited for a command in the foreground. */
+  /** The process was suspended while waiting for a foreground command. */
   readonly isWaiting: boolean;
   /** Process 1 of its container tolerates orphans. */
   readonly mayLeaveOrphans: boolean;

@@ -13,11 +13,11 @@ export interface ContainerIdentity {
   readonly kind: 'lrp' | 'task';
   /** Name of the LRP or task. */
   readonly guid: string;
-  /** 0 for a task. */
+  /** The instance index, or 0 for a task. */
   readonly index: number;
   /** The instance guid, or the attempt of a task. */
   readonly instanceGuid: string;
-  /** Its name, if it is a sidecar of the instance. */
+  /** The sidecar's name, if this container is a sidecar. */
   readonly sidecar?: string | undefined;
   /** A sidecar's position in the start order. The main container is 0. */
   readonly turn?: number | undefined;
@@ -33,9 +33,9 @@ export interface ContainerIdentity {
   readonly application?: string | undefined;
   /** The domain for its logs, set even without service networking. Absent for containers from older agents. */
   readonly domain?: string | undefined;
-  /** It had egress rules when it was made. */
+  /** The container was created with egress rules. */
   readonly isLimited?: boolean | undefined;
-  /** It belongs to a rehearsal. It reaches only the other copies, and none of its data is kept. */
+  /** The container belongs to a rehearsal. It can reach only the other copies, and its data is discarded. */
   readonly isCopy?: boolean | undefined;
   /** The MAC address that the kernel restricts it to, if any. */
   readonly mac?: string | undefined;
@@ -51,7 +51,7 @@ export interface ContainerIdentity {
   readonly secretsStamp?: string | undefined;
 }
 
-/** Tells the containers of one instance apart. */
+/** A key that distinguishes the containers of one instance. */
 export const containerKey = ({
   instanceGuid,
   sidecar,
@@ -82,7 +82,7 @@ export interface ExposedMapping extends PortMapping {
 
 /** A container's network attachment and DNS settings. */
 export interface ContainerPlace {
-  /** The network of the engine. */
+  /** The name of the engine network. */
   readonly network: string;
   readonly address: string;
   /** If set, the kernel lets the container send only from this MAC address and `address`. */
@@ -109,7 +109,7 @@ export type ContainerMount = { readonly target: string; readonly isReadOnly: boo
     }
   | {
       readonly kind: 'driver';
-      /** The same on every cell. */
+      /** The volume's name, which is the same on every cell. */
       readonly name: string;
       readonly driver: string;
       readonly options: Readonly<Record<string, string>>;
@@ -128,7 +128,7 @@ export interface ContainerSpec {
   /** Volumes and directories of the host. */
   readonly mounts?: readonly ContainerMount[] | undefined;
   readonly anonymousVolumes?: readonly string[] | undefined;
-  /** Labels of the workload, beside those of Skep. */
+  /** The workload's own labels, in addition to Skep's. */
   readonly labels?: Readonly<Record<string, string>> | undefined;
   readonly dir: string | undefined;
   readonly user: string | undefined;
@@ -174,14 +174,14 @@ export interface Container {
   readonly hostname?: string | undefined;
   /** Its processes are paused. The state is still `running`. */
   readonly isPaused?: boolean;
-  /** Set when it has ended. */
+  /** Set once the container has exited. */
   readonly exitCode: number | undefined;
   readonly oomKilled: boolean;
   readonly startedAt: number | undefined;
   readonly finishedAt: number | undefined;
   /** The main process's host PID, or 0 if it is not running. */
   readonly pid: number;
-  /** It is known before the start if Skep chose it. */
+  /** Known before the container starts if Skep assigned the address. */
   readonly ipAddress: string;
   readonly ports: readonly PortMapping[];
   /** The host address that its ports are bound to. Absent if bound to all addresses, or if it has no ports. */

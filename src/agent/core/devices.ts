@@ -7,7 +7,7 @@ import type { EnvVar } from '../../model/workload.ts';
 export interface DeviceFile {
   readonly path: string;
   readonly containerPath: string;
-  /** The group that owns it. A process that is not root needs this group. */
+  /** The group that owns the device. Non-root processes must belong to it. */
   readonly gid: number;
 }
 

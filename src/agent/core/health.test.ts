@@ -27,7 +27,7 @@ const failed = (output: string) => ({ kind: 'failed', output }) as const;
 const run = (health: Health, index: number, outcome: Parameters<typeof probeEnded>[2], now: number): Health =>
   probeEnded(probeStarted(health, index), index, outcome, now);
 
-test('without checks an instance is healthy and routable at once', () => {
+test('an instance without checks is healthy and routable immediately', () => {
   const health = startHealth(plan([]), { startedAt: 0 }, 0);
   expect(health).toMatchObject({ phase: 'healthy', routable: true });
   expect(nextHealthAt(health)).toBeUndefined();
@@ -66,7 +66,7 @@ test('[diego 134] waits indefinitely without a start timeout', () => {
   expect(checkStartDeadline(health, 1e12)).toBe(health);
 });
 
-test('[diego 155] either of two liveness checks ends the instance', () => {
+test('[diego 155] the instance fails if either of its two liveness checks fails', () => {
   const checks = [tcp(1), { ...tcp(2), failures: 1 }];
   const healthy = startHealth(plan(checks), { startedAt: 0, adopted: { routable: true } }, 0);
   expect(run(healthy, 1, failed('gone'), 30_000).verdict).toBe(

@@ -40,7 +40,7 @@ export interface ProbeState {
   readonly everPassed: boolean;
   /** The last conclusive result. */
   readonly passed: boolean;
-  /** Its output at the last failure. Undefined when it passes. */
+  /** The output of the last failure. Undefined while the check passes. */
   readonly output: string | undefined;
   /** It has never passed, and Docker would have marked the container unhealthy by now. */
   readonly isUnhealthy?: boolean;
@@ -63,7 +63,7 @@ export interface Health {
 export interface HealthPlan {
   readonly checks: readonly PacedCheck[];
   readonly readinessChecks: readonly PacedCheck[];
-  /** 0: no limit. */
+  /** How long the instance has to become healthy. 0 means no limit. */
   readonly startTimeoutMs: number;
 }
 

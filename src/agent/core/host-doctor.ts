@@ -8,7 +8,7 @@ import { type Owner, ownerText } from './isolation.ts';
 import { type VolumeDirectoryFacts, volumeDirectoryCheck } from './volume-doctor.ts';
 
 export interface EngineFacts {
-  /** Such as `docker 20.10.24`. */
+  /** The engine's name and version, such as `docker 20.10.24`. */
   readonly name: string;
   readonly driver: string;
   readonly liveRestore: boolean;
@@ -17,7 +17,7 @@ export interface EngineFacts {
   readonly cgroupVersion: string;
   /** Present when neither the engine nor the agent is root. */
   readonly rootless?: Rootless | undefined;
-  /** With `userns-remap`. */
+  /** The host IDs that container root maps to under `userns-remap`. */
   readonly remappedTo?: Owner | undefined;
   /** Warnings of the engine itself, about limits that this kernel cannot set. */
   readonly warnings: readonly string[];

@@ -1,4 +1,4 @@
-/** The ports that an image says it listens on (`EXPOSE` of its Dockerfile). */
+/** The ports that an image declares with `EXPOSE`. */
 import type { ExposedPort } from '../../model/service.ts';
 
 /** Some images expose thousands of ports, far more than they use. */

@@ -40,7 +40,7 @@ export interface FailureStreak {
   readonly againAt: number;
 }
 
-/** The instance and its worker. Times that this process measured are by the monotonic clock. */
+/** The state of an instance and its worker. Times measured by this process use the monotonic clock. */
 export interface ActivityView extends InstanceView {
   readonly deed: WorkerStep | undefined;
   readonly healthySince: number | undefined;

@@ -22,7 +22,7 @@ export interface Crash {
   readonly reason: string;
   /** The machine-readable reason. */
   readonly cause?: CrashCause | undefined;
-  /** By the monotonic clock. */
+  /** When the crash happened, on the monotonic clock. */
   readonly at: number;
   /** The crash count by Diego's rules. The cell needs it when no server answers. */
   readonly count: number;
@@ -48,13 +48,13 @@ export interface InstanceView extends Parts {
   readonly crash: Crash | undefined;
   /** Restarts that the cell performed on its own while no server was reachable. */
   readonly localRestart: Pick<Crash, 'count' | 'reason' | 'cause'> | undefined;
-  /** It did not end within this time after SIGTERM, so the engine killed it. */
+  /** Set if the engine killed the container because it had not exited this long after SIGTERM. */
   readonly killedAfterMs?: number | undefined;
   /** Why the servers permanently rejected this instance. */
   readonly refused: string | undefined;
   /** A quorum confirmed that the instance does not belong to this cell. */
   readonly foreign: boolean;
-  /** The servers know that it has ended. Nothing is started or reported for this instance guid again. */
+  /** The servers have recorded the exit. Nothing is started or reported for this instance guid again. */
   readonly ended: boolean;
   /** The last acknowledged `started` report, as JSON. */
   readonly reported: string | undefined;
@@ -81,7 +81,7 @@ export type InstanceStep =
 
 const none: InstanceStep = { kind: 'none' };
 
-/** @param now by the monotonic clock */
+/** @param now the current monotonic time */
 export function nextInstanceStep(seen: InstanceView, now: number): InstanceStep {
   if (seen.ended) return cleanUp(seen, 'its exit has been recorded');
   const unwanted = whyUnwanted(seen);
@@ -220,7 +220,7 @@ export function dueInstanceReport(
   return { method: 'started', params };
 }
 
-/** The cell hides its own short pauses, so somebody else paused it. The cell leaves it paused. */
+/** The cell never reports its own short pauses, so this pause is external. The cell does not undo it. */
 const pausedText =
   "its container is paused. To resume it, run 'docker unpause' or 'podman unpause' on its host";
 
@@ -232,7 +232,7 @@ function netInfoOf(
   { address, outerAddress }: HostAddresses,
   exposed: Exposed,
 ): NetInfo {
-  // These are all TCP. A fixed UDP port is among the exposed ones.
+  // Only TCP ports go here. Fixed UDP ports are reported with the exposed ports.
   const ports = container.ports.flatMap(({ containerPort, hostPort, protocol }) =>
     protocol === 'udp' ? [] : [{ containerPort, hostPort }],
   );

@@ -108,7 +108,7 @@ export function refuseRemappedGvisor(
   );
 }
 
-/** Docker gives containers this many ids, unless /etc/subuid has more. */
+/** The number of user IDs that Docker maps into containers, unless /etc/subuid grants more. */
 export const remappedIds = 65_536;
 
 /** Whether the owner is in the remapped ID range. Containers see all other owners as `nobody`. */

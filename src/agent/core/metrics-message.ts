@@ -30,7 +30,7 @@ export function metricsMessage(
   };
 }
 
-/** NaN when one of them was not measured. */
+/** Sums a metric over the containers. Returns NaN if any of them was not measured. */
 const sumOf = (containers: readonly ContainerNow[], name: 'cpuPercent' | 'memoryBytes'): number =>
   containers.reduce((sum, one) => sum + (one[name] ?? Number.NaN), 0);
 

@@ -26,7 +26,7 @@ export interface MemoryBytes {
   readonly swapUsed: number;
 }
 
-/** /proc/meminfo. */
+/** Parses /proc/meminfo. */
 export function parseMemory(meminfo: string): MemoryBytes {
   const bytesOf = (name: string): number =>
     1_024 * Number(new RegExp(`^${name}:\\s+(\\d+) kB`, 'm').exec(meminfo)?.[1] ?? 0);
@@ -38,7 +38,7 @@ export function parseMemory(meminfo: string): MemoryBytes {
   };
 }
 
-/** /proc/loadavg. */
+/** Parses the 1, 5 and 15 minute load averages from /proc/loadavg. */
 export function parseLoad(loadavg: string): [number, number, number] {
   const [one = 0, five = 0, fifteen = 0] = loadavg.split(' ').slice(0, 3).map(Number);
   return [one, five, fifteen];
@@ -54,7 +54,7 @@ export interface NetworkBytes {
  */
 const innerInterface = /^(lo|veth.*|docker\d+|docker_gwbridge|br-.*|virbr\d+|cni\d+|flannel.*|podman\d+)$/;
 
-/** /proc/net/dev of a container: everything but loopback. */
+/** Sums the traffic in a container's /proc/net/dev, excluding loopback. */
 export function parseContainerNetwork(dev: string): NetworkBytes {
   return sumInterfaces(dev, (name) => name !== 'lo');
 }
@@ -90,7 +90,7 @@ const wholeDisk = /^((s|h|v|xv)d[a-z]+|nvme\d+n\d+|mmcblk\d+|pmem\d+|nbd\d+)$/;
 /** Linux always counts in sectors of this size. */
 const sectorBytes = 512;
 
-/** /proc/diskstats. */
+/** Sums the bytes read and written in /proc/diskstats. */
 export function parseDisks(diskstats: string): DiskBytes {
   let readBytes = 0;
   let writtenBytes = 0;

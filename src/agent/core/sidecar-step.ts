@@ -76,7 +76,7 @@ function lastContainer(seen: InstanceView): Container | undefined {
   return all.findLast(({ state }) => state === 'running') ?? all.at(-1);
 }
 
-/** @param now by the monotonic clock */
+/** @param now the current monotonic time */
 export function nextPartStep(seen: InstanceView, now: number): PartStep {
   if (!hasSidecars(seen)) return nextInstanceStep(seen, now);
   if (!isEnding(seen)) return nextWanted(membersOf(seen), now);
@@ -155,7 +155,7 @@ export function duePartsReport(
   return seen.reported === JSON.stringify(params) ? undefined : { method: 'started', params };
 }
 
-/** Undefined until all containers are healthy. */
+/** The combined health of the instance. Undefined until all its containers are healthy. */
 function healthOf(seen: InstanceView): Health | undefined {
   const members = membersOf(seen);
   if (seen.health === undefined || !members.every(isHealthy)) return undefined;

@@ -26,7 +26,7 @@ const doing: Readonly<Record<string, string>> = {
   Z: 'is a zombie',
 };
 
-/** The reason with the findings, if there are any. */
+/** Appends any diagnostics about the container's process to the failure reason. */
 export function withFindings(verdict: string, container: Container, sight: ProcessLookup): string {
   const { pid, ipAddress } = container;
   if (sight === undefined) return verdict;
@@ -53,7 +53,7 @@ export function parseListening(...tables: readonly string[]): string[] {
 const listening = '0A';
 /** Docker itself listens at 127.0.0.11 in every container on a network of an application. */
 const dockerResolver = '0B00007F';
-/** In the byte order of the machine, which is little-endian wherever Skep runs. */
+/** Loopback addresses in host byte order, which is little-endian wherever Skep runs. */
 const loopbacks: Readonly<Record<string, string>> = {
   '0100007F': '127.0.0.1:',
   // The same address on an IPv6 socket, which Java uses by default.

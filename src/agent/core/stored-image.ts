@@ -3,9 +3,9 @@
 /** An image as the engine lists it. */
 export interface StoredImage {
   readonly id: string;
-  /** With tags and with digests. */
+  /** The image's references, by tag and by digest. */
   readonly names: readonly string[];
-  /** A container needs it, running or not. */
+  /** A running or stopped container uses the image. */
   readonly isUsed: boolean;
   readonly bytes: number;
 }

@@ -48,7 +48,7 @@ export interface TaskView {
   readonly isKept: boolean;
   /** The container as it was when this agent started running its steps. */
   readonly followed?: Container | undefined;
-  /** It is interactive, and its client has disconnected. */
+  /** The task is interactive and its client has disconnected. */
   readonly isLeft?: boolean | undefined;
 }
 

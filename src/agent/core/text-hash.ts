@@ -4,7 +4,7 @@
 
 const range = 2 ** 52;
 
-/** 52 bits, and never 0. */
+/** Returns a nonzero 52-bit hash of the text. */
 export function textHash(text: string): number {
   let [low, high] = [1, 2];
   // The last rounds spread the last characters over all bits.

@@ -21,7 +21,7 @@ export interface UsageReading {
   /** CPU time since the container started. */
   readonly cpuMs: number | undefined;
   readonly memoryBytes: number | undefined;
-  /** Undefined: there is no limit. */
+  /** Undefined if there is no limit. */
   readonly memoryLimitBytes: number | undefined;
   readonly rxBytes?: number | undefined;
   readonly txBytes?: number | undefined;
@@ -44,7 +44,7 @@ interface Track {
   readonly cpu: Float32Array;
   readonly memory: Float32Array;
   reading: UsageReading;
-  /** The last round in which it ran. */
+  /** The last sampling round in which the container was running. */
   round: number;
   /** The most recent reading, including those between rounds. `cpuNow` is the CPU usage up to it. */
   newest: UsageReading;
@@ -171,7 +171,7 @@ export class UsageHistory {
     };
   }
 
-  /** The oldest value first, with one decimal. */
+  /** Returns the ring buffer's values, oldest first, rounded to one decimal place. */
   #unrolled(ring: Float32Array): (number | null)[] {
     return Array.from(ring, (_, step) => {
       const value = ring[(this.#round + 1 + step) % usageValuesMax] ?? Number.NaN;

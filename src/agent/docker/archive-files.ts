@@ -21,7 +21,7 @@ export type Bytes = AsyncIterable<Uint8Array>;
 export type KnownLayers = Map<string, KnownLayer>;
 
 interface KnownLayer extends Layer {
-  /** The hash of its first MiB. A smaller layer has none. */
+  /** The hash of the layer's first MiB. Absent for smaller layers. */
   readonly head?: string | undefined;
 }
 
@@ -122,7 +122,7 @@ export class ArchiveFiles {
     const file = createUnlinkedFile(this.#folder).catch((error: Error) => {
       throw new NoFile(error.message);
     });
-    // The first write gets the error.
+    // A failure to open the file surfaces on the first write.
     file.catch(() => undefined);
     this.#opened.push(file);
     return file;

@@ -87,7 +87,7 @@ function connect(docker: Docker, id: string, stdin: boolean, abortSignal: AbortS
   });
 }
 
-/** Undefined when the container still runs, or was removed. */
+/** Returns the exit status, or undefined if the container is still running or was removed. */
 async function exitCode(engine: Engine, id: string, signal: AbortSignal): Promise<number | undefined> {
   const what = `get the exit status of container ${id.slice(0, 12)}`;
   for (const giveUpAt = engine.clock.monotonic() + settleDeadlineMs; ; ) {

@@ -65,11 +65,17 @@ for (const shell of ['dash', 'bash', 'busybox sh']) {
       for (const { result } of [asked, killed]) expect(await result()).toEqual({ orphans: [], files: [] });
     });
 
-    test.each(['% | cat', '% & wait'])('a trap leaves no orphan of %s', async (work) => {
-      const { processes, result } = await start(shell, `trap 'echo >clean; exit' TERM; ${work}; echo >next`);
-      processes.askToEnd('SIGTERM');
-      expect(await result()).toEqual({ orphans: [], files: shell === 'bash' ? [] : ['clean'] });
-    });
+    test.each(['% | cat', '% & wait'])(
+      'a shell with a SIGTERM trap leaves no orphans when it is running %s',
+      async (work) => {
+        const { processes, result } = await start(
+          shell,
+          `trap 'echo >clean; exit' TERM; ${work}; echo >next`,
+        );
+        processes.askToEnd('SIGTERM');
+        expect(await result()).toEqual({ orphans: [], files: shell === 'bash' ? [] : ['clean'] });
+      },
+    );
 
     test('runs traps in every shell if PID 1 does not monitor its children', async () => {
       const { processes, result } = await start(shell, `trap 'echo >clean; exit' TERM; %; echo >next`, true);

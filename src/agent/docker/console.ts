@@ -10,7 +10,7 @@ import { demultiplex, type Frame } from './frames.ts';
 
 export interface ConsoleOptions {
   readonly engine: Engine;
-  /** For messages, such as `run a command in container 3f2a…`. */
+  /** Describes the operation in messages, such as `run a command in container 3f2a…`. */
   readonly what: string;
   readonly connection: Duplex;
   readonly tty: boolean;
@@ -38,7 +38,7 @@ export function openConsole(options: ConsoleOptions): ProcessStream {
     exit.resolve(undefined);
     options.onLeft();
   };
-  /** The process has closed its output. */
+  /** Called once the process has closed its output. */
   const finish = async (): Promise<void> => {
     ended = true;
     signal.removeEventListener('abort', leave);

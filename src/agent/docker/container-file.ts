@@ -7,7 +7,7 @@ import type { Engine } from './engine.ts';
 
 /** The maximum symlink chain length. */
 const maxLinks = 8;
-/** Enough for the largest result on a busy disk. */
+/** Long enough to read the largest result file from a busy disk. */
 const readDeadlineMs = 120_000;
 const triesMax = 3;
 const retryMs = 200;
@@ -44,7 +44,7 @@ export async function readContainerFile(
   );
 }
 
-/** Podman 4 sends an empty archive while it unmounts a container that has just ended. */
+/** Retries the read, because Podman 4 sends an empty archive while it unmounts a container that has just exited. */
 async function readSettled(
   engine: Engine,
   id: string,

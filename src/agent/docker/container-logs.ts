@@ -29,7 +29,7 @@ export async function* readLogs(
     tail === undefined || tail === 0 ? undefined : await lastMessages(engine, id, { ...options, tail });
   // At least as many as were asked for, because a short log may have grown in the meantime.
   const count = last === undefined || tail === undefined ? tail : Math.max(last.length, tail);
-  // Podman counts whole lines.
+  // Podman's `tail` counts whole lines rather than messages.
   const isInLines = follow && count !== tail && isPodman((await info()).name);
   const messages = follow
     ? followed(engine, id, { ...options, tail: isInLines ? tail : count }, info)

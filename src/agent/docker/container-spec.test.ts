@@ -235,7 +235,7 @@ test('binds a published UDP port as UDP', () => {
   ]);
 });
 
-describe('GPUs and devices', () => {
+describe('GPU and device options', () => {
   const devices = ['GPU-a', 'GPU-b'].map((id) => ({ name: 'gpu', id, shares: 1, files: [] }));
 
   test('requests exactly the chosen GPUs from Docker, overriding the environment', () => {

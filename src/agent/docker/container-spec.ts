@@ -13,9 +13,9 @@ import { deviceOptions, hostOptions, networkOptions, processOptions } from './co
 import { containerName, devicesLabel, exposedLabel, labelsOf, withoutOurs } from './container-view.ts';
 import { mountOptions } from './mounts.ts';
 
-/** What the engine can do, as far as it matters here. */
+/** The engine capabilities that affect how a container is created. */
 export interface EngineAbility {
-  /** Such as `docker 20.10.24`. */
+  /** The engine's name and version, such as `docker 20.10.24`. */
   readonly name?: string;
   readonly cpus: number;
   readonly canLimitDisk: boolean;

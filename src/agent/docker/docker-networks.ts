@@ -9,7 +9,7 @@ import { connectEngine, findEngine } from './engine.ts';
 import { networkObstacle, usesNftables } from './engine-info.ts';
 
 export interface DockerNetworksOptions {
-  /** As for `dockerRuntime`. */
+  /** The engine's address, as in `dockerRuntime`. */
   readonly dockerHost?: string | undefined;
   readonly clock: Clock;
   readonly log: Log;

@@ -258,7 +258,7 @@ describe('events', () => {
   });
 });
 
-describe('a pull', () => {
+describe('pulling an image', () => {
   let pulling: ServerResponse | undefined;
 
   beforeEach(() => {

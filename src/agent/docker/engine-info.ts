@@ -35,7 +35,7 @@ export interface InfoAnswer extends IsolationInfo {
   readonly Driver?: string;
   readonly DriverStatus?: readonly (readonly string[])[] | null;
   readonly Runtimes?: Readonly<Record<string, unknown>> | null;
-  /** Since Docker 28. */
+  /** Reported since Docker 28. */
   readonly FirewallBackend?: { readonly Driver?: string } | null;
   readonly Swarm?: { readonly LocalNodeState?: string; readonly ControlAvailable?: boolean } | null;
   readonly Plugins?: { readonly Volume?: readonly string[] | null } | null;

@@ -28,7 +28,7 @@ export type EngineAddress =
 /** Docker comes first, because a host with both engines runs its workloads there. */
 const wellKnownSockets = ['/var/run/docker.sock', '/run/podman/podman.sock'] as const;
 
-/** Tests replace these. */
+/** The environment and file system access used to locate the engine. Tests replace them. */
 interface EngineSurroundings {
   readonly environment: Readonly<Record<string, string | undefined>>;
   readonly exists: (path: string) => boolean;
@@ -79,7 +79,7 @@ function parseDockerHost(dockerHost: string): DirectAddress {
 export const callDeadlineMs = 30_000;
 
 export interface EngineCall {
-  /** For messages, such as `start container 3f2a…`. */
+  /** Describes the call in messages, such as `start container 3f2a…`. */
   readonly what: string;
   readonly signal: AbortSignal;
   /** Default: `callDeadlineMs`. */

@@ -44,7 +44,7 @@ interface Member extends CommandProcess {
   readonly session: number;
 }
 
-/** Undefined when the process is gone. */
+/** Reads a process's parent and session from /proc. Returns undefined if it has exited. */
 function memberOf(pid: number): Member | undefined {
   const stat = readProc(`${pid}/stat`);
   if (stat === '') return undefined;

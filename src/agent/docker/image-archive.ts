@@ -64,7 +64,7 @@ function plainly(reason: string): string {
 
 async function addAll(files: ArchiveFiles, source: Bytes, known: KnownLayers): Promise<void> {
   const tar = extract();
-  // The loop gets the same error.
+  // A pipeline error also surfaces in the loop below.
   pipeline(unpacked(source), tar).catch(() => undefined);
   for await (const entry of tar) {
     const { type, name } = entry.header;

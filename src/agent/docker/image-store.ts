@@ -17,7 +17,7 @@ import { described } from './image-description.ts';
 
 const rememberedImages = 512;
 
-/** Undefined when this host has neither the image nor a copy of it. */
+/** Finds the image or a copy of it on this host. Returns undefined if neither exists. */
 export async function findImage(
   engine: Engine,
   image: string,

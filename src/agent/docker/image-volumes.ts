@@ -4,7 +4,7 @@ import type { Container } from '../core/container.ts';
 import { engineStatus } from './docker-errors.ts';
 import type { Engine } from './engine.ts';
 
-/** The engine deletes the files before it answers. */
+/** The timeout is long because the engine deletes the volume's files before it responds. */
 const removeDeadlineMs = 600_000;
 
 /**

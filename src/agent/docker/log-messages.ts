@@ -11,7 +11,7 @@ const nanosPerSecond = 1e9;
 
 export interface Message {
   readonly stream: Frame['stream'];
-  /** In ms since 1970. */
+  /** The timestamp, in ms since 1970. */
   readonly at: number;
   /** The timestamp in nanoseconds, without its highest digits. Wraps around after eleven days. */
   readonly stamp: number;

@@ -9,7 +9,7 @@ import { basicHeader } from './registry-client.ts';
 const connectionsMax = 64;
 
 export interface LoopbackRegistry {
-  /** `127.0.0.1:PORT` */
+  /** The registry's address, as `127.0.0.1:PORT`. */
   readonly host: string;
   /** One-time credentials that keep out the host's other users. */
   readonly login: NonNullable<Source['login']>;

@@ -46,7 +46,10 @@ export class MemoryKills {
   }
 }
 
-/** `oom-kill:constraint=CONSTRAINT_MEMCG,…,task_memcg=/system.slice/docker-ID.scope,task=sh,pid=812,uid=0` */
+/**
+ * Matches kernel log lines such as
+ * `oom-kill:constraint=CONSTRAINT_MEMCG,…,task_memcg=/system.slice/docker-ID.scope,task=sh,pid=812,uid=0`.
+ */
 const names = (log: string, id: string): boolean =>
   [...log.matchAll(/^oom-kill:.*?,task_memcg=([^,]*),/gm)].some(([, group]) => group?.includes(id));
 

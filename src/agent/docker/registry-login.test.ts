@@ -15,7 +15,7 @@ test.each([
   ['registry.example.org/app:2', 'registry.example.org'],
   ['127.0.0.1:5000/team/app@sha256:00', '127.0.0.1:5000'],
   ['localhost/app', 'localhost'],
-])('%s comes from %s', (image, registry) => expect(registryOf(image)).toBe(registry));
+])('the registry of %s is %s', (image, registry) => expect(registryOf(image)).toBe(registry));
 
 const basic = (pair: string) => ({ auth: Buffer.from(pair).toString('base64') });
 

@@ -11,7 +11,7 @@ import type { Log } from '../../base/log.ts';
 import { outputOfFailure, runShortProgram } from '../../base/short-program.ts';
 import { splitImage } from '../../model/image-name.ts';
 
-/** In the format of the header `X-Registry-Auth`. */
+/** Registry credentials, in the format of the `X-Registry-Auth` header. */
 export interface RegistryLogin {
   readonly username?: string;
   readonly password?: string;
@@ -75,7 +75,7 @@ export function storedLogin({ auths = {} }: DockerConfig, registry: string): Reg
   return { username: pair.slice(0, colon), password: pair.slice(colon + 1), serveraddress: registry };
 }
 
-/** Older clients wrote `https://registry.example.org/v1/`. */
+/** Extracts the host name, since older clients stored URLs such as `https://registry.example.org/v1/`. */
 const hostOf = (name: string): string => name.replace(/^https?:\/\//, '').replace(/\/.*$/, '');
 
 /** Returns undefined if the helper has no credentials for this registry, or fails. */

@@ -34,7 +34,7 @@ const requestDeadlineMs = 15_000;
 const pageTags = 1_000;
 /** Quay returns 100 tags per page, and a repository that tags every commit may have 200,000. */
 export const pagesMax = 2_000;
-/** The leader waits 2 minutes for the cell. */
+/** Stays below the 2 minutes that the leader waits for the cell. */
 export const listMaxMs = 90_000;
 const versionTagsMax = 100_000;
 const pageMaxBytes = 4_000_000;

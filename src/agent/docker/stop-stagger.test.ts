@@ -9,7 +9,7 @@ test.each([
   ['docker 20.10.24', 10_000, [10_000, 10_200, 10_400]],
   ['docker 20.10.27', 50, [50, 50, 50]],
   ['docker 26.1.5', 50, [50, 50, 50]],
-])('%s with stops that take %i ms', async (name, stopMs, expected) => {
+])('stops finish at the expected times on %s when each takes %i ms', async (name, stopMs, expected) => {
   const clock = virtualClock();
   const [stagger, start] = [stopStagger(clock, () => name), clock.now()];
 

@@ -57,7 +57,7 @@ export async function* unpackZstd(source: AsyncIterable<Uint8Array>): AsyncGener
     if (!isZstd(magic)) throw new Error('its zstd data is damaged');
     const unpacker = createZstdDecompress({ chunkSize });
     const fed = pipeline(frame(reader, magic), unpacker);
-    // The loop gets the same error.
+    // An input error also surfaces below.
     fed.catch(() => undefined);
     try {
       yield* unpacker.iterator({ destroyOnReturn: false });

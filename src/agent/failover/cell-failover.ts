@@ -9,9 +9,9 @@ import type { FailoverPorts, GuardedInstance } from './ports.ts';
 interface Options extends Omit<GuardOptions, 'ports' | 'instances' | 'kill'> {
   readonly ports: FailoverPorts | undefined;
   readonly runtime: Runtime;
-  /** Undefined until the engine has listed its containers. */
+  /** Returns the running containers, or undefined until the engine has listed them. */
   running(): readonly Container[] | undefined;
-  /** Also knows the address of a container that is still being created. */
+  /** Returns an instance's address, even while its container is still being created. */
   addressOf(instanceGuid: string): string | undefined;
 }
 

@@ -43,7 +43,7 @@ export class FailoverGuard {
   readonly #standby: StandbyRole;
   readonly #fenceTurn = limit(1);
   #instances: GuardedInstance[];
-  /** What is on disk. Other hosts are told only this. */
+  /** The state saved on disk. Only this state is reported to other hosts. */
   #durable: SavedFailover | undefined;
   /** A write that is in progress or has failed, and so may be on disk instead. */
   #unconfirmed: SavedFailover | undefined;
@@ -168,7 +168,7 @@ export class FailoverGuard {
     return [...this.#home.saved.map(({ pair }) => pair), ...this.#standby.pairs];
   }
 
-  /** Waits for neither the disk nor Docker. */
+  /** Enforces the permits without waiting for the disk or Docker. */
   async #enforcePermits(): Promise<void> {
     const { ports, clock } = this.#options;
     const guarded = new Set(this.#home.saved.map(({ pair }) => pair.data));
@@ -253,7 +253,7 @@ export class FailoverGuard {
     return { keys: this.#keys, homes: this.#home.saved, ...this.#standby.saved, instances: this.#instances };
   }
 
-  /** Joins a write that is already in progress. */
+  /** Saves the state, or joins a write that is already in progress. */
   #save(): Promise<void> {
     this.#saving ??= this.#write(this.#state).finally(() => (this.#saving = undefined));
     return this.#saving;

@@ -7,7 +7,7 @@ const standbyProgressSchema = z.object({
   boot: z.string(),
   /** When each copy's sync began, by set ID. */
   syncs: z.record(z.string(), z.object({ uptime: z.number(), wall: z.number() })),
-  /** By pair ID. */
+  /** The state of each watch, by pair ID. */
   watches: z.record(
     z.string(),
     z.object({

@@ -10,7 +10,7 @@ import type { Witness } from '../host.ts';
 import type { Relays } from './relays.ts';
 
 const connectDeadlineMs = 3_000;
-/** A container whose network is removed sends no reset. */
+/** Keepalives are needed because a container whose network is removed sends no TCP reset. */
 const keepAliveMs = 15_000;
 
 export interface Ways {

@@ -11,7 +11,7 @@ import type { Container } from '../core/container.ts';
 import { sendControl } from '../links/send.ts';
 import { closedPort, connectTo, type Ways } from './connect.ts';
 
-/** Resolves when both directions have ended. */
+/** Serves a forwarded connection until both directions have closed. */
 export async function serveForward(
   ways: Ways,
   container: Container,

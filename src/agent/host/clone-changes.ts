@@ -26,12 +26,12 @@ export interface Cloning {
 const clone = ['cp', '-a', '--reflink=always', '--remove-destination'];
 const remove = ['rm', '-rf', '--one-file-system', '--'];
 
-/** `to` must be empty. */
+/** Clones the whole directory into `to`, which must be empty. */
 export async function cloneAll({ from, to, isLive }: Cloning, call: Call): Promise<void> {
   await run([...clone, '-T', `${from}/`, to], { ...call, mayFail: isLive });
 }
 
-/** `changes.gone` must come from a listing of `to`. */
+/** Clones only the changes. `changes.gone` must come from a listing of `to`. */
 export async function cloneChanges(
   { from, to, isLive, changes, source }: Cloning & { readonly changes: Changes; readonly source: Listing },
   call: Call,

@@ -26,7 +26,7 @@ const orMissing = <T>(work: Promise<T>): Promise<T | undefined> =>
 
 const statOf = (...parts: string[]) => orMissing(lstat(join(...parts)));
 
-/** Undefined unless the path is a regular file, with no symlink below `root`. */
+/** Runs `work` on the file. Returns undefined unless it is a regular file with no symlink below `root`. */
 async function withRegularFile<T>(
   root: string,
   below: string,
@@ -132,7 +132,7 @@ export const databaseFiles: DatabaseFiles = {
     ]);
     if (version === undefined || control === undefined || !databases?.length) return undefined;
 
-    // File systems reuse inode numbers.
+    // Includes the birth time, because file systems reuse inode numbers.
     return {
       files: [control.ino, version.ino, version.birthtimeMs].join(),
       changedAt: String(version.ctimeMs),

@@ -83,7 +83,7 @@ async function listEntries(
   return files.list;
 }
 
-/** tar omits sockets without failing. */
+/** Lists the sockets in a directory, which tar omits without failing. */
 async function findSockets({ find }: Tools, folder: string): Promise<string[]> {
   const names: string[] = [];
   const onLine = (name: string): void => {

@@ -21,7 +21,7 @@ import {
 import type { EngineUsage, LocatedConsumer } from '../host.ts';
 import type { VolumeDirectories } from '../volumes/directories.ts';
 
-/** Applies to the engine's report, to known directories, and to the search for other files. */
+/** The timeout for each scan step: the engine's report, known directories and the search for other files. */
 export const scanStepMs = 20_000;
 const statDeadlineMs = 3_000;
 const consumersMax = 500;

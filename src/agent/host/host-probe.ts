@@ -45,7 +45,7 @@ const deadlineMs = 5_000;
 const bytesPerMb = 1_048_576;
 const writes = 24;
 
-/** Rejects only when the signal aborts. */
+/** Gathers information about the host. Rejects only when the signal aborts. */
 export async function probeHost(options: HostProbeOptions): Promise<HostProbe> {
   const { dataDir, agentPid } = options;
   const find = <T>(what: string, work: (signal: AbortSignal) => Promise<T>) => found(options, what, work);

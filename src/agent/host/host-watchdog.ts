@@ -25,7 +25,7 @@ const systemdDeadlineMs = 10_000;
 const dutyDeadlineMs = 3 * 3_600_000;
 
 interface Options {
-  /** In memory: a command may hold a password, the disk may be full, and a reboot ends every pause. */
+  /** Kept in memory, because a command may contain a password, the disk may be full, and a reboot ends every pause. */
   readonly notes: SecretDirectory;
   /** The command line of the program that reads a duty from stdin and runs it. */
   readonly program: () => Promise<readonly string[]>;

@@ -38,7 +38,7 @@ function look(folder: string, containerId: string): ProcessLookup {
   };
 }
 
-/** A kernel without IPv6 has no such table. */
+/** Returns '' if the table is missing, as on a kernel without IPv6. */
 function tableOrNone(path: string): string {
   try {
     return readKernelFile(path);

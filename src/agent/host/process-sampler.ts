@@ -19,7 +19,7 @@ const commandMaxLength = 300;
 /** Linux reports CPU time in hundredths of a second. */
 const tickMs = 10;
 
-/** Empty if the process has exited. */
+/** Reads one of a process's /proc files. Returns '' if the process has exited. */
 function readProcessFile(pid: number, name: string): string {
   try {
     return readKernelFile(`/proc/${pid}/${name}`);

@@ -122,7 +122,7 @@ type Output = { readonly stream: 'stdout'; readonly data: Uint8Array };
 interface PtyShellOptions {
   readonly clock: Clock;
   readonly log: Log;
-  /** Default: a login shell. */
+  /** Builds the command for a session. Defaults to a login shell. */
   readonly commandOf?: (session: string) => HostCommand;
 }
 

@@ -16,7 +16,7 @@ import { runShortProgram } from '../../base/short-program.ts';
 import { isUnderSystemd } from '../../base/systemd.ts';
 import type { Installer, InstallerAction } from '../host.ts';
 
-/** No installation takes this long. */
+/** A timeout well beyond the duration of a normal installation. */
 const runDeadlineMs = 15 * 60_000;
 const pollMs = 200;
 const systemdLimits = { deadlineMs: 120_000 };
@@ -50,7 +50,7 @@ export interface ReleaseInstallerOptions {
   readonly clock: Clock;
 }
 
-/** Undefined when the program was not installed with install.sh. */
+/** Returns the installer, or undefined if Skep was not installed with install.sh. */
 export function releaseInstaller(options: ReleaseInstallerOptions): Installer | undefined {
   if (!existsSync(options.script)) return undefined;
   const { folder, clock } = options;

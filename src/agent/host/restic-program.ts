@@ -33,7 +33,7 @@ export interface ResticOptions {
   readonly keyDirectory: SecretDirectory;
   readonly clock: Clock;
   readonly rng: Rng;
-  /** For tests. */
+  /** Overrides the restic executable in tests. */
   readonly program?: string | undefined;
   readonly silenceMs?: number | undefined;
 }
@@ -196,7 +196,7 @@ export class Restic {
 
   /** Runs a command with `--json` and returns the list it prints. */
   async list(args: readonly string[]): Promise<string> {
-    // A note about the cache may come first.
+    // Skips any note about the cache that restic prints before the JSON.
     return /^(\[|null).*/m.exec(await this.output([...args, '--json']))?.[0] ?? '';
   }
 

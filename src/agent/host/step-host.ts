@@ -29,7 +29,7 @@ function isStatic(path: string): boolean {
   }
 }
 
-/** Alpine calls it busybox.static. */
+/** Finds the BusyBox binary, which Alpine calls busybox.static. */
 export const findBusybox = (searchPath = process.env['PATH'] ?? ''): string | undefined =>
   [...searchPath.split(':'), '/bin']
     .flatMap((directory) => [join(directory, 'busybox'), join(directory, 'busybox.static')])

@@ -2,7 +2,7 @@
 import { SkepError } from '../../base/core/errors.ts';
 import { type ProgramEnd, type ProgramOptions, runProgram } from '../../base/run-program.ts';
 
-/** They show no progress, so this must suffice for a terabyte on a slow disk. */
+/** These programs report no progress, so the timeout must allow for a terabyte on a slow disk. */
 export const treeDeadlineMs = 12 * 3_600_000;
 
 /** Settles only once the program has ended, so that it cannot change the volume afterwards. */

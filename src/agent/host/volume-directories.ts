@@ -199,7 +199,7 @@ class DiskFolders implements VolumeDirectories {
     });
   }
 
-  /** An empty file needs no block, so this works on a full disk too. */
+  /** Records a pause as an empty file, which needs no data block and so works on a full disk. */
   notePause(containerId: string, isPaused: boolean): Promise<void> {
     const path = join(this.root, `${pausePrefix}${containerId}`);
     return onDisk('record the pause state', () =>

@@ -120,7 +120,7 @@ test('on a full disk, removes unreferenced images, then those of older definitio
   expect(on(b)).toEqual([1, 2, 3]);
 });
 
-test('two disks that fill at once keep a copy between them', async () => {
+test('one copy of an image survives when two hosts free disk space at the same time', async () => {
   const { a, b, on } = await withHistory();
   await Promise.all([a.exchange.makeRoom(), b.exchange.makeRoom()]);
   // b checks after a is cleared to delete its copy, but before it does.

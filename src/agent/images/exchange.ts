@@ -36,7 +36,7 @@ export interface ExchangeOptions {
 type Ensuring = Parameters<Runtime['ensureImage']>[1];
 type CopyRequest = Extract<StreamRequest, { kind: 'imageCopy' }>;
 
-/** Enough for an election, or for the restart of a server. */
+/** Enough retries to outlast an election or a server restart. */
 const retriesMax = 20;
 const retryMs = 1_000;
 /** How long a partial transfer is kept for resuming: normally, and when the disk is full. */

@@ -26,7 +26,7 @@ export interface ImageMemory {
 export interface PulledImagesOptions {
   readonly runtime: Pick<Runtime, 'ensureImage' | 'images' | 'removeImage'>;
   readonly imageMemory?: ImageMemory | undefined;
-  /** To ask which images the cluster needs. */
+  /** Used to query which images the cluster needs. */
   readonly links: Pick<Links, 'request'>;
   readonly clock: Pick<Clock, 'now'>;
   readonly log: Log;

@@ -60,7 +60,7 @@ async function ended<R>(turn: Turn<R>): Promise<Heard<R>> {
   }
 }
 
-/** Never resolves for a server without a limit. */
+/** Resolves when the server has been silent for too long, or never if it has no time limit. */
 async function fallenSilent<R>(turn: Turn<R>, over: AbortSignal): Promise<Heard<R>> {
   await (turn.silence?.(over) ?? new Promise<never>(() => undefined));
   return { turn, isSilent: true };

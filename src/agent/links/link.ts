@@ -49,7 +49,7 @@ export function newLink(address: string): Link {
   };
 }
 
-/** An older server disconnects when it gets a request or a message that it does not know. */
+/** Whether the server supports a request or message type. Older servers disconnect on unknown types. */
 export function knows(link: Link, word: string): boolean {
   if (word === 'sink' || word === 'sinks') return link.knowsSinks;
   return word !== 'openRequests' || link.knowsRequests;

@@ -8,7 +8,7 @@ export async function sendControl(socket: Socket, message: Control): Promise<voi
   await sendText(socket, 'control', JSON.stringify(message));
 }
 
-/** For streams whose frames are JSON. */
+/** Sends a value as a JSON frame. */
 export async function sendData(socket: Socket, data: unknown): Promise<void> {
   await sendText(socket, 'stdout', JSON.stringify(data));
 }

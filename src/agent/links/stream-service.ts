@@ -3,7 +3,7 @@
 import type { StreamRequest } from '../../api/cells/cell-protocol.ts';
 import type { Socket } from '../../base/socket.ts';
 
-/** Serves streams of some kinds until the client leaves. Throws the refusal. */
+/** Serves certain kinds of streams until the client disconnects. Throws if it rejects the request. */
 export interface StreamService<R> {
   /** @param signal aborts when the connection or the agent ends */
   serve(socket: Socket, request: R, signal: AbortSignal): Promise<void>;

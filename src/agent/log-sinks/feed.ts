@@ -46,7 +46,7 @@ interface Failure {
   readonly since: number;
   readonly reason: string;
   readonly count: number;
-  /** Both on the monotonic clock. */
+  /** `beganAt` and `retryAt` use the monotonic clock. */
   readonly beganAt: number;
   readonly retryAt: number;
 }
@@ -232,7 +232,7 @@ export class Feed {
     log.warn('sink.position_damaged');
   }
 
-  /** Lines keep flowing while the disk is full or slow. */
+  /** Saves the positions. A full or slow disk does not stop log delivery. */
   async #save(deadlineMs: number, signal: AbortSignal): Promise<void> {
     const { file, logs, clock, log } = this.#options;
     const text = this.#positions.text();

@@ -20,7 +20,7 @@ import {
 } from './sender.ts';
 
 const requestDeadlineMs = 30_000;
-/** Loki's own limit is 256 KB. */
+/** Stays below Loki's own line limit of 256 KB. */
 const textMaxBytes = 128 * 1_024;
 /** An error response may list every line. */
 const answerMaxBytes = 1_000_000;

@@ -40,7 +40,7 @@ export function openSender(target: SinkTarget, cellId: string, clock: Clock): Se
   };
 }
 
-/** Sends one line over a connection of its own. */
+/** Tests a target by sending one line over a separate connection. */
 export async function testTarget(
   { target, text }: SinkTest,
   { cellId, clock }: { readonly cellId: string; readonly clock: Clock },

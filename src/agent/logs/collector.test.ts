@@ -5,7 +5,7 @@ import { LogWorld, numbers, textOf } from '../../../test/kit/logs/log-world.ts';
 
 const lines = (from: number, to: number): string[] => numbers(from, to, '\n');
 
-describe("Docker's files", () => {
+describe("collecting from Docker's log files", () => {
   test.each([{ compress: false }, { compress: true }])(
     'each line is stored once through rotations and restarts of the agent: %o',
     async (how) => {

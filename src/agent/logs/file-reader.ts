@@ -4,7 +4,9 @@ import type { GapReason } from './core/log-entry.ts';
 import { chunkBytes, closeAll, type EngineFile, lookAt, openFiles } from './engine-files.ts';
 import type { LineFeed } from './line-feed.ts';
 
-/** Deleted files take disk space while they are open. A reader that is further behind gets a gap. */
+/**
+ * Limits open log files, since deleted ones use disk space until closed. A reader that falls further behind gets a gap.
+ */
 const heldMax = 8;
 const unseen = { inode: -1, size: 0, at: 0 };
 

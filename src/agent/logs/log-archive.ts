@@ -37,7 +37,7 @@ export class LogArchive {
   source: LogSource;
   containerId: string | undefined;
   isEnded = false;
-  /** Where the collector continues after all entries so far. */
+  /** The cursor at which the collector resumes after the entries received so far. */
   cursor: () => string = () => this.#cursor;
   /** The error from the last write, or undefined if it succeeded. */
   failure: unknown;

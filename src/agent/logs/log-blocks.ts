@@ -110,7 +110,7 @@ export async function blockTextAhead(block: Block): Promise<Buffer | undefined> 
 
 const isWhole = ({ body, bodySum }: Block): boolean => crc32(body) === bodySum;
 
-/** One chunk for the whole text saves a copy. */
+/** Sizes the output chunk to fit the whole text, which avoids a copy. */
 const chunksFor = ({ body }: Block) => ({ chunkSize: Math.min(384 * 1024, 1024 + 8 * body.length) });
 
 /** The blocks up to the first one that is damaged or missing. It decompresses nothing. */

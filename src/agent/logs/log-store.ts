@@ -9,7 +9,7 @@ export interface LogBatch {
 }
 
 export interface ReadOptions {
-  /** Default: 0. If entries after it were deleted, a gap comes first. */
+  /** The position to start from. Default: 0. If later entries were deleted, the output starts with a gap. */
   readonly position?: number | undefined;
   /** Leaves out entries before this time. */
   readonly since?: number | undefined;
@@ -31,12 +31,12 @@ export type UnsavedRun = EntryRun & { readonly first: number };
 /** Splits streamed output into lines and masks the secrets of its instance or task. */
 export interface LogWriter {
   write(stream: 'stdout' | 'stderr', data: Uint8Array | string): void;
-  /** Stores the rest. It never throws, and waits only a few seconds for the disk. */
+  /** Flushes the remaining lines. Never throws, and waits only a few seconds for the disk. */
   end(): Promise<void>;
 }
 
 export interface LogStore {
-  /** For the functions of `log-files.ts`. */
+  /** The log directory, to pass to the functions in `log-files.ts`. */
   readonly directory: string;
   /** The retention period in ms. */
   readonly keptMs: number;

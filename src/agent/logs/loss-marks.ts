@@ -9,7 +9,7 @@ import type { LogStore } from './log-store.ts';
 
 const nameOf = (from: number, to?: number): string => `unsaved-${from}${to === undefined ? '' : `-${to}`}`;
 
-/** Its methods never throw. */
+/** Records where logs were lost. Its methods never throw. */
 export class LossMarks {
   lost: LogStore['lost'] = [];
   readonly #directory: string;

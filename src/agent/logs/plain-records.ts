@@ -10,7 +10,7 @@ const afterText = {
   e: Buffer.from('\\n","stream":"stderr","time":"'),
 };
 const closing = Buffer.from('Z"}\n');
-/** `2026-03-04T03:12:` */
+/** The length of a timestamp prefix such as `2026-03-04T03:12:`. */
 const minuteBytes = 17;
 const timeDigits = 13;
 /** Length of the `TIME o ` prefix on each line. */
@@ -48,7 +48,7 @@ class RecordCopy {
 
   constructor(input: Buffer) {
     this.#input = input;
-    // An entry is shorter than its record.
+    // The output always fits, because an entry is shorter than the engine's record.
     this.output = Buffer.allocUnsafe(input.length);
   }
 
@@ -60,7 +60,7 @@ class RecordCopy {
     const isOut = this.#skip(afterText.o);
     const at = isOut || this.#skip(afterText.e) ? this.#time() : Number.NaN;
     if (!(at >= 1e12 && at < 1e13 && this.#skip(closing))) return Number.NaN;
-    // In two parts, because 32-bit numbers divide faster.
+    // Write the timestamp in two parts, because 32-bit division is faster.
     const high = Math.floor(at / 1e6);
     writeDigits(output, start, 7, high);
     writeDigits(output, start + 7, 6, at - high * 1e6);

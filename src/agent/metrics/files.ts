@@ -1,6 +1,6 @@
 /** Access to the metrics history directory. Paths are relative to a day directory. */
 export interface MetricFiles {
-  /** The names in the directory. */
+  /** Lists the entries of the metrics directory, one per day. */
   days(): Promise<string[]>;
   /** The paths of all files of a day. */
   list(day: string): Promise<string[]>;

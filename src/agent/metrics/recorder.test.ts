@@ -67,7 +67,7 @@ test('records one row per minute for an instance and its host, and keeps them ac
   expect(after.length).toBeGreaterThan(before.length);
 });
 
-test('a crash counts for the instance and for its host', async () => {
+test('records a crash for both the instance and its host', async () => {
   const { cell, began } = await world();
   for (const id of cell.runtime.containers.keys()) cell.runtime.exit(id, 137, { oom: true });
   await cell.clock.advance(2 * minuteMs);

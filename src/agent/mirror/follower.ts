@@ -128,7 +128,7 @@ export class FollowerRole {
     if (label.isAltered || !isSame || history === 'diverged')
       return await this.#setAside(record).then(() => true);
 
-    // A seed, or a follower that 0.4.0 built, has no ID yet.
+    // Seeds and followers created by 0.4.0 have no directory ID yet.
     if (label.directoryId === undefined) await volumes.folders.stamp(this.#id, { directoryId });
     return false;
   }

@@ -25,7 +25,7 @@ const unsupported = (reason: string): PrimaryStatus => ({ state: 'unsupported', 
 
 export class DatabaseInspector {
   readonly #host: MirrorHost;
-  /** By container ID. */
+  /** Cached results, keyed by container ID. */
   readonly #results = new Map<string, { expiresAt: number; readonly status: Promise<PrimaryStatus> }>();
 
   constructor(host: MirrorHost) {
@@ -84,7 +84,7 @@ export class DatabaseInspector {
 
     const subpath = inVolume(directory);
     const files = subpath === undefined ? undefined : await ports.databaseFiles.describe(root, subpath);
-    // The mirror is about to be needed, and `unsupported` would give it up.
+    // Failover is about to need the mirror, and reporting `unsupported` would discard it.
     if (files === undefined && subpath !== undefined && isPrepared)
       return { state: 'unresponsive', reason: 'its data directory is missing from the volume' };
     if (subpath === undefined || files === undefined)

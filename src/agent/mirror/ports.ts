@@ -13,7 +13,7 @@ import type { CellVolumes } from '../volumes/cell-volumes.ts';
 import type { ImageDefaults } from './postgres/core/command.ts';
 import type { DataDirectory } from './postgres/core/qualify.ts';
 
-/** Survives a restart of the agent, but not of the host. */
+/** A primary's saved state, which survives an agent restart but not a reboot. */
 export const savedPrimarySchema = z.object({
   awaited: z.string().optional(),
   isGateOpen: z.boolean(),
@@ -25,7 +25,7 @@ export const savedPrimarySchema = z.object({
   startedAt: z.string().optional(),
   /** The followers that are not known to share this run's history. The tunnel refuses them. */
   excluded: z.array(exclusionSchema).readonly().optional(),
-  /** By follower ID. */
+  /** WAL marks, keyed by follower ID. */
   marks: z.record(z.string(), walMarkSchema).optional(),
 });
 export type SavedPrimary = Readonly<z.infer<typeof savedPrimarySchema>>;

@@ -25,7 +25,7 @@ export const lockedOutMs = 10_000;
 /** A reload cannot be verified without a session, so it is repeated. */
 const blindReloadEveryMs = 30_000;
 const blindCheckEveryMs = 10_000;
-/** Longer than any wait that the safety rules call for. */
+/** Blocking clients for this long is an outage, since it exceeds every wait that the safety rules require. */
 export const outageAfterMs = 20_000;
 
 /** Identifies one period in which a copy is active. */
@@ -63,7 +63,7 @@ export class MirrorPrimary {
   #lockout: Lockout | undefined;
   #closedAt: number | undefined;
   #blockedAt: number | undefined;
-  /** Its position is infinite until the checkpoints have finished. */
+  /** `lsn` is Infinity until the checkpoints have finished. */
   #proof: { lsn: number } | undefined;
   #proofError: string | undefined;
   #progress: { readonly replayed: number | undefined; readonly at: number } | undefined;

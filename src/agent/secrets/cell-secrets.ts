@@ -199,7 +199,7 @@ export class CellSecrets {
     return problem === undefined ? {} : { trouble: { ...problem, againAt: this.#options.clock.now() } };
   }
 
-  /** Call it when assignments or containers have changed. */
+  /** Schedules a refresh of the secrets. Call it when assignments or containers change. */
   look(): void {
     if (this.#held.size === 0) return;
     const pace = { everyMs: defaults.cellSweepMs, debounceMs: 20, maxDelayMs: 200 };

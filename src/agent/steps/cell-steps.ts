@@ -23,13 +23,15 @@ interface Followed {
 
 let code: Promise<typeof import('./tree-run.ts')> | undefined;
 
-/** The simulation calls it before its clock runs, because an import takes real time. */
+/**
+ * Lazily loads the step runner. The simulation calls this before starting its clock, because an import takes real time.
+ */
 export const treeCode = () => (code ??= import('./tree-run.ts'));
 
 export class CellSteps {
   readonly #host: StepHost | undefined;
   readonly #cell: () => CellParts;
-  /** By the id of the container. */
+  /** Keyed by container ID. */
   readonly #followed = new Map<string, Followed>();
   #prunedAt = -Infinity;
   #leftRemoved: Promise<void> | undefined;

@@ -8,7 +8,7 @@ export interface HttpRequest {
   readonly url: string;
   readonly method: 'GET' | 'POST' | 'PUT';
   readonly headers?: Readonly<Record<string, string>>;
-  /** A stream needs the header `content-length`. */
+  /** A streamed body requires a `content-length` header. */
   readonly body?: Uint8Array | AsyncIterable<Uint8Array>;
   /** The request fails if no bytes are transferred for this long. */
   readonly silenceMs: number;
@@ -37,7 +37,7 @@ export interface StepPlace extends InContainer {
   /** The number of the step in its tree. */
   readonly number: number;
   readonly application: string;
-  /** 0: no limit. */
+  /** The container's disk limit. 0 means unlimited. */
   readonly diskMb: number;
 }
 
@@ -79,7 +79,7 @@ export interface StepTools {
   say(place: InContainer, line: Line): Promise<void>;
   /** Tells the init process to exec the container's own command, or to exit. Later calls are ignored. */
   end(place: InContainer, how: 'command' | number): Promise<void>;
-  /** For a running container that was made by `withRunner` or `asSleeper`. */
+  /** Returns an HTTP client that connects from a running container created with `withRunner` or `asSleeper`. */
   http(containerId: string): SendHttp;
 }
 

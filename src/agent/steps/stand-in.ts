@@ -31,7 +31,7 @@ export async function runWithStandIn<T>(
   const spec = tools.asSleeper(
     {
       identity: { ...identity, ...owner },
-      // A task may have failed because its own image is missing.
+      // Use an empty image, since the task may have failed because its own image is missing.
       image: await tools.emptyImage(signal),
       hostAddress,
       ...program,

@@ -29,7 +29,7 @@ export const transferLimits = {
   redirects: 5,
   silenceMs: 60_000,
   totalMs: 3_600_000,
-  /** For a container without a disk limit. */
+  /** The transfer size limit for a container without a disk limit. */
   maxMb: 10_240,
   cacheMb: 2_048,
 };
@@ -38,7 +38,7 @@ interface Options {
   readonly runner: Pick<Runner, 'call' | 'output'>;
   readonly http: (containerId: string) => SendHttp;
   readonly clock: Clock;
-  /** Two directories on one file system. */
+  /** `work` and `cache` must be on the same file system. */
   readonly work: string;
   readonly cache: string;
   readonly limits: typeof transferLimits;

@@ -66,7 +66,7 @@ export interface StreamsOptions extends RebootParts, NetworkParts {
   copyForward?(): Promise<StreamService<CopyForwardRequest>>;
   /** Absent when this host cannot be a server. */
   readonly serverRole?: ServerRole | undefined;
-  /** Runs the checks of the doctor on this host. */
+  /** Runs the `skep doctor` checks on this host. */
   readonly doctor?: (() => Promise<readonly Check[]>) | undefined;
   readonly inspector?: HostInspector | undefined;
   readonly witness?: Witness | undefined;

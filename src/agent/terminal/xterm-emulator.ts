@@ -11,9 +11,9 @@ import type { CreateEmulator, EmulatorOptions } from '../emulator.ts';
 // Some sequences take a count that determines how much work the emulator does. Scrolling by two billion lines would
 // block the agent.
 
-/** These count lines: insert, delete, scroll up and down. */
+/** Control sequences that take a line count: insert, delete, scroll up and scroll down. */
 const byRows = ['L', 'M', 'S', 'T'] as const;
-/** These count characters: insert, repeat, tabs in both directions. */
+/** Control sequences that take a character count: insert, repeat, and forward and backward tab. */
 const byCells = ['@', 'b', 'I', 'Z'] as const;
 
 /**

@@ -13,7 +13,7 @@ import { compareWithImport, composeContainers, usedPaths } from './host-director
 import { MountWait } from './mount-wait.ts';
 import { onDisk } from './open.ts';
 
-/** A plan does not wait for the size of a volume with millions of files. */
+/** Limits the time spent measuring a volume, so that millions of files do not delay a plan. */
 const measureMs = 3_000;
 /** A waiting container retries more often than this. */
 const awaitedMs = 5_000;

@@ -36,7 +36,7 @@ export interface VolumeDirectories {
    * Returns a copy's data directory, which may not exist. For an adopted volume, the label must have been read first.
    */
   pathOf(id: string): string;
-  /** Directories without a readable label are left out. */
+  /** Lists the labels of all volume directories, skipping those without a readable label. */
   list(): Promise<SetLabel[]>;
   /** Returns undefined if the label or the data directory is missing. */
   read(id: string): Promise<SetLabel | undefined>;

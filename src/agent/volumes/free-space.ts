@@ -3,7 +3,7 @@ import { sizeText } from '../../api/volumes/volume-text.ts';
 import { SkepError } from '../../base/core/errors.ts';
 import type { VolumeDirectories } from './directories.ts';
 
-/** A copy must not fill the disk that other volumes live on. */
+/** The space to keep free, so that a copy cannot fill a disk that other volumes use. */
 const reserveOf = (totalBytes: number): number => Math.min(2 ** 30, totalBytes / 20);
 
 export async function requireFreeSpace(folders: VolumeDirectories, needed: number): Promise<void> {

@@ -46,7 +46,7 @@ test.each([
   ['stays in such a grant', '/srv/old/own', false, '/srv/old/v2'],
   ['leads into such a grant', '/srv/shop/old', false, lacks('/srv/old')],
   ['only an operator can have named', '/srv/admin', false, '/srv/blog'],
-])('a link that %s', async (_what, source, readOnly, expected) => {
+])('checks a bind mount through a symlink that %s', async (_what, source, readOnly, expected) => {
   expect(await outcomeOf({ kind: 'host', source, path: '/in', readOnly })).toEqual(expected);
 });
 

@@ -8,7 +8,7 @@ import type { CellParts } from '../cell-parts.ts';
 import type { Foreign } from '../foreign.ts';
 import type { HostPaths } from './host-paths.ts';
 
-/** A file or an unreadable path counts as data. */
+/** Returns the paths that contain data. A file or an unreadable path counts as data. */
 export async function usedPaths(host: HostPaths | undefined, paths: readonly string[]): Promise<string[]> {
   if (host === undefined) return [];
   const isUsed = async (given: string): Promise<boolean> => {

@@ -123,7 +123,7 @@ export class VolumeKeeper {
     }
   }
 
-  /** Undefined until a server has sent the assignments. */
+  /** The assigned volumes, or undefined until a server has sent them. */
   get #assigned(): AssignedVolumes | undefined {
     const { revision, volumes } = this.#options.assigned();
     return revision < 0 ? undefined : volumes;

@@ -29,7 +29,7 @@ export interface Opening {
   /** Whether a quorum has already confirmed this epoch and the container only replaces a crashed one. */
   readonly isAgreed: boolean;
   readonly signal: AbortSignal;
-  /** For `skep why`. */
+  /** Reports the reason for a wait, which `skep why` shows. */
   onWait(reason: string): void;
 }
 

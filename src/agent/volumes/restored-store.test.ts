@@ -73,7 +73,7 @@ test.each([
   expect([world.running(), world.problems()]).toEqual([['i3 db:17.4'], []]);
 });
 
-test('a task with the older image does not get the volume', async () => {
+test('a task with the older image cannot mount the volume', async () => {
   const world = await restoredAfter(newer, { isGone: true });
   const task = buildTask({ cellId: cell, image: old.image, mounts: old.mounts });
   await world.put(taskKey(task.guid), task);

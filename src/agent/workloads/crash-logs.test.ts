@@ -1,4 +1,4 @@
-/** How long a cell keeps the log of a crash, on a virtual clock with an engine and servers in memory. */
+/** Tests how long a cell retains crash logs, using a virtual clock and an in-memory engine and servers. */
 import { describe, expect, test } from 'vitest';
 import { type CellWorld, type CellWorldOptions, cellWorld } from '../../../test/kit/cells/cell-world.ts';
 import type { HostProblem } from '../../model/host-problem.ts';

@@ -186,7 +186,7 @@ test('[diego 150] a healthy instance whose check fails three times in a row cras
   await world.stopAgent();
 });
 
-test('only 200 is healthy', async () => {
+test('an HTTP check accepts only status 200 by default', async () => {
   const world = await cellWorld({ images: { app: { answers: () => 204 } } });
   world.servers.desire({ guid: 'web', image: 'app', checks: [http], startTimeoutMs: 5_000 });
   world.servers.claim('web');

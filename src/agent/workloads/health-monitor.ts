@@ -257,7 +257,7 @@ function failureOf(check: Check, container: Container, cause: string): string {
   }
 }
 
-/** Exit status 0 means healthy. The end of its output is kept. */
+/** Runs a command check and keeps the end of its output. Exit status 0 means healthy. */
 async function probeCommand(
   { runtime, hide = (text) => text, fill = (text) => text }: HealthChecks,
   args: readonly string[],

@@ -11,7 +11,7 @@ test.each([
   ['http,host=shop.test', false],
   ['http,host=shop.test,status=200-399', true],
   ['http,status=204,status=400', true],
-])('%s against a virtual host that redirects passes: %s', async (options, ok) => {
+])('the check %s against a redirecting virtual host returns ok=%s', async (options, ok) => {
   const server = createServer(({ headers }, response) =>
     response.writeHead(headers.host === 'shop.test' ? 302 : 400).end(),
   );
@@ -26,7 +26,7 @@ test.each([
 });
 
 test.each(['http,status=399-200:80', 'http,status=ok:80', 'http,host=a b:80', 'tcp,host=a:80'])(
-  '%s is rejected',
+  'rejects the invalid check %s',
   (text) => {
     expect(() => checkSchema.parse(parseCheck('--check', text))).toThrow(/status|host/);
   },

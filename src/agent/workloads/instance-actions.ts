@@ -281,7 +281,7 @@ export class InstanceActions {
     }
   }
 
-  /** Undefined when the container exists, because an earlier agent created it. */
+  /** Creates the container. Returns undefined if an earlier agent already created it. */
   async #create(
     instance: Instance,
     asked: ContainerSpec,

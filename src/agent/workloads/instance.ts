@@ -112,7 +112,7 @@ export function stopMonitors(instance: Instance): void {
   for (const part of partsOf(instance)) stopMonitor(part);
 }
 
-/** Reads these containers again. */
+/** Refreshes the state of these containers from the engine. */
 export async function reread(
   { runtime, signal }: Pick<CellContext, 'runtime' | 'signal'>,
   parts: Iterable<Part>,

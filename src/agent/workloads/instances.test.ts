@@ -1,4 +1,4 @@
-/** What a cell does with instances of LRPs, on a virtual clock with an engine and servers in memory. */
+/** Tests how a cell runs LRP instances, using a virtual clock and an in-memory engine and servers. */
 import { expect, test } from 'vitest';
 import { cellWorld } from '../../../test/kit/cells/cell-world.ts';
 import { SkepError } from '../../base/core/errors.ts';

@@ -7,7 +7,7 @@ import { instanceName, type Millis } from '../../model/ids.ts';
 import { withSidecarName } from '../../model/sidecar-use.ts';
 import { type Container, containerKey } from '../core/container.ts';
 
-/** For all indexes together. */
+/** The maximum number of retained containers across all indexes. */
 export const keptMax = 256;
 /** Retention period when the servers are too old to report which LRPs exist. */
 const unheardMs = 24 * 3_600_000;

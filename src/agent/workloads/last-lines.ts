@@ -10,7 +10,7 @@ import type { CellContext } from '../cell-context.ts';
 import { exitCause } from '../core/exit-reason.ts';
 import type { Container, LogLine } from '../runtime.ts';
 
-/** A busy host needs seconds to read a log. */
+/** The timeout for reading a log, which can take seconds on a busy host. */
 const deadlineMs = 3_000;
 /** Older lines are included only as part of a stack trace that continues into the recent ones. */
 const recentLines = 40;

@@ -35,13 +35,16 @@ export function networkProber(): Prober {
   };
 }
 
-/** `failed to make TCP connection to 172.17.0.2:8080: dial tcp 172.17.0.2:8080: connect: connection refused`. */
+/**
+ * Formats an error such as `failed to make TCP connection to 172.17.0.2:8080: dial tcp 172.17.0.2:8080: connect:
+ * connection refused`.
+ */
 export function tcpFailure(address: string, port: number, cause: string): string {
   const target = withPort(address, port);
   return `failed to make TCP connection to ${target}: dial tcp ${target}: connect: ${cause}`;
 }
 
-/** `failed to make HTTP request to '/ping' on port 8080: connection refused`. */
+/** Formats an error such as `failed to make HTTP request to '/ping' on port 8080: connection refused`. */
 export function httpFailure(path: string, port: number, cause: string): string {
   return `failed to make HTTP request to '${shownPath(path)}' on port ${port}: ${cause}`;
 }

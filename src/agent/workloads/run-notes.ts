@@ -29,7 +29,7 @@ const localHostnamesMax = 1_000;
 export const noNotes: Notes = { runs: [], lastStarts: [] };
 
 export interface RunFile {
-  /** Never throws. A file that cannot be read has no notes. */
+  /** Returns empty notes if the file is unreadable. Never throws. */
   read(): Notes;
   write(notes: Notes): Promise<void>;
 }
@@ -78,7 +78,7 @@ export class RunNotes {
     return { reason: 'It may have run before the cluster state was restored', cause: { code: 'vanished' } };
   }
 
-  /** Call it before the first container of an instance starts. */
+  /** Records a start. Call it before the instance's first container starts. */
   async noteStart(assigned: AssignedLrp, withAnonymousVolume?: string): Promise<void> {
     const { restoredAt, volumes } = this.#options.assigned();
     const idOf = (id: VolumeId) => volumes.records.find((one) => isSameVolume(one, id))?.volumeId;

@@ -48,7 +48,7 @@ test.each([
   ['/out', '/out has more than 51200 bytes'],
   ['/none', '/none does not exist'],
   ['/tmp', 'cannot read /tmp: it is a directory, not a regular file'],
-])('[diego 15] a result that cannot be read fails a task that succeeded: %s', async (resultFile, why) => {
+])('[diego 15] an unreadable result file fails an otherwise successful task: %s', async (resultFile, why) => {
   const world = await cellWorld({ images: { big: { ...job, files: { '/out': 'x'.repeat(51_201) } } } });
   if (resultFile === '/tmp') world.runtime.failNext('readFile', new SkepError('InvalidRequest', why));
   world.servers.task({ guid: 'job', image: 'big', resultFile });
@@ -124,7 +124,7 @@ test('starts no container if the servers reject the attempt', async () => {
   await world.stopAgent();
 });
 
-test('[diego 52] a failure before the action starts is a rejection, and a later attempt may work', async () => {
+test('[diego 52] a task that fails before its action starts is rejected, and a later attempt can succeed', async () => {
   const world = await cellWorld({ images: { job } });
   world.runtime.failNext('create', new SkepError('Internal', 'no space left on device'));
   world.servers.task({ guid: 'job', image: 'job' });

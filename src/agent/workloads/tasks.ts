@@ -209,7 +209,7 @@ export class Tasks {
   }
 }
 
-/** The same name may be used for another task, or for the same task after a rejection. */
+/** Compares more than the name, which may be reused by another task or by the same task after a rejection. */
 function isSamePlacement({ definition }: TaskAttempt, task: Task): boolean {
   return (
     definition?.guid === task.guid &&

@@ -13,7 +13,7 @@ import type { CellContext } from '../cell-context.ts';
 import type { FailureStreak } from '../core/instance-activity.ts';
 import { isDefinite } from '../links/links.ts';
 
-/** More than a cell has container slots, so a slow unit does not delay the others. */
+/** Exceeds a cell's container slots, so that a slow unit does not delay the others. */
 const maxWorkers = 512;
 const maxReports = 64;
 const maxStepsInRow = 16;
@@ -22,7 +22,7 @@ const reportRetry = { firstMs: 100, maxMs: 5_000 } as const;
 
 /** Worker state for one unit. */
 export interface Unit {
-  /** The instance guid, or the attempt. */
+  /** The instance guid or the task attempt ID. */
   readonly key: string;
   /** The name for logs: `web/2`, or the name of a task. */
   readonly label: string;
@@ -49,7 +49,7 @@ export interface UnitRules<U extends Unit, N extends CellRequestName> {
   has(unit: U): boolean;
   /** Whether a step is due, based on cached state. */
   hasStep(unit: U): boolean;
-  /** Reads its container again. */
+  /** Refreshes the state of the unit's container. */
   reread(unit: U): Promise<void>;
   /** Takes the next step, or returns false if none is due. */
   takeStep(unit: U): Promise<boolean>;

@@ -35,7 +35,7 @@ interface KindRules<U extends HeldUnit, N extends CellRequestName, A extends { r
   act(unit: U, step: A): Promise<void>;
   /** Records the container just inspected, or undefined if there is none. */
   saw(unit: U, container: Container | undefined): void;
-  /** Reads its other containers again. */
+  /** Refreshes the state of the unit's other containers. */
   rereadOthers?(unit: U): Promise<void>;
   /** Stops everything that could still act for the unit. */
   retire(unit: U): void;

@@ -7,7 +7,7 @@ export interface AlertMessage {
   readonly id: string;
   readonly state: 'firing' | 'resolved' | 'test';
   readonly cluster: string;
-  /** The server that sends it. */
+  /** The server that sends the alert. */
   readonly server: string;
   readonly at: Millis;
   readonly code: string;
@@ -17,7 +17,7 @@ export interface AlertMessage {
   readonly applications: readonly string[];
   /** One line, without the state: the channel puts `Resolved` or the severity before it. */
   readonly title: string;
-  /** The reason. */
+  /** The reason for the alert. */
   readonly text: string;
   /** The suggested command to run next. */
   readonly hint?: string | undefined;

@@ -28,7 +28,7 @@ const alertViewSchema = alertFactsSchema.extend({
   isMuted: z.boolean(),
   /** The problem has cleared. A resolved message is sent unless it recurs soon. */
   isEnding: z.boolean(),
-  /** Names of channels. */
+  /** The names of the channels that the alert was sent to. */
   sentTo: z.array(z.string()),
   waitsFor: z.array(z.string()),
 });

@@ -7,7 +7,7 @@ import type { AlertView, ChannelView } from './alert-routes.ts';
 
 export const noChannelText = 'no alert channel is configured, so outages will not be reported';
 
-/** A heartbeat gets no alerts. */
+/** True if no channel can receive alerts. Heartbeat channels never do. */
 export const reachesNobody = (channels: readonly ChannelView[]): boolean =>
   channels.every(({ kind }) => kind === 'heartbeat');
 

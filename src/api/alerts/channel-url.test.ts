@@ -19,7 +19,7 @@ test.each<[string, string, string, ChannelOptions?]>([
   ['smtp://ops@example.com:s3cret@mail.example.com:587', 'mail', 'smtp://mail.example.com:587'],
   ['smtp://localhost', 'mail', 'smtp://localhost', { to: ['root@localhost'] }],
   ['https://ping.example.com/s3cret', 'heartbeat', 'https://ping.example.com/...', { kind: 'heartbeat' }],
-])('%s is %s, shown as %s', (url, kind, shown, options = {}) => {
+])('parses %s as a %s channel displayed as %s', (url, kind, shown, options = {}) => {
   expect(parseChannelUrl(url, options)).toEqual({ kind, shown });
 });
 
@@ -45,7 +45,7 @@ test.each<[string, string, ChannelOptions?]>([
   ['https://example.com/s3cret', 'only mail', { to }],
   ['https://ntfy.sh/', 'must end with a topic'],
   ['https://ntfy.sh/s3cret?priority=9', 'invalid ntfy priority'],
-])('%j is refused: %s', (url, words, options = {}) => {
+])('rejects the channel URL %j: %s', (url, words, options = {}) => {
   const refuse = () => parseChannelUrl(url, options);
   expect(refuse).toThrow(SkepError);
   expect(refuse).toThrow(words);

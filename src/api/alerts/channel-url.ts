@@ -37,7 +37,7 @@ const recipientsMax = 20;
 const refusal = (message: string, hint: string, field = 'url'): SkepError =>
   new SkepError('InvalidRequest', message, { field, hint });
 
-/** Throws `InvalidRequest` for a channel that could never get a message. */
+/** Parses a channel URL. Throws `InvalidRequest` if the channel could never receive a message. */
 export function parseChannelUrl(text: string, options: ChannelOptions = {}): ChannelAddress {
   if (!/^(https?|smtps?):\/\//i.test(text)) {
     throw refusal(

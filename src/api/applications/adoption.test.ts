@@ -39,7 +39,7 @@ test.each<[string, Partial<Adoptable> & Choices, string]>([
   ['a:hosta-v b:hosta-v', { pattern: '{{ .Node.Hostname }}-v', each: 'cell' }, 'data.a=a'],
   ['a:v*2 b:v c:v*1', { each: 2 }, 'data.0=c data.1=a'],
   ['a:v b:v c:v', { each: 2, adopt: { 'data.0': 'c', 'data.1': 'b' } }, 'data.0=c data.1=b'],
-])('%s with %j gives "%s"', (text, more, expected) => {
+])('the adoption decision for %s with %j is "%s"', (text, more, expected) => {
   expect(decide(surveyOf(text), more)).toBe(expected);
 });
 
@@ -52,7 +52,7 @@ test.each<[string, Partial<Adoptable>, RegExp]>([
   ['a? b:v', {}, /host a may have/],
   ['a? b:v-1*1', slots, /host a may have/],
   ['a? b:v*', { each: 'cell' }, /host a may have/],
-])('%s with %j is refused', (text, more, words) => {
+])('rejects adoption for %s with %j', (text, more, words) => {
   expect(() => decide(surveyOf(text), more)).toThrow(words);
 });
 

@@ -115,7 +115,7 @@ export const applicationViewSchema = applicationRowSchema.extend({
    * monitored.
    */
   watchedUntil: z.number().optional(),
-  /** Newest first. */
+  /** The application's revisions, newest first. */
   history: z.array(revisionFactsSchema),
 });
 export type ApplicationView = z.infer<typeof applicationViewSchema>;
@@ -160,7 +160,7 @@ export const applicationPlanSchema = z.object({
   hasChanges: z.boolean(),
   /** All services in dependency order, with removed services last. */
   services: z.array(servicePlanSchema),
-  /** Only routes that change. */
+  /** The routes that would change. */
   routes: z.array(
     z.object({
       name: z.string(),

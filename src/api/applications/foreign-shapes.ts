@@ -11,9 +11,9 @@ const engineIdSchema = z.string().regex(/^[a-z0-9]{12,64}$/, 'must be a containe
 
 const foreignContainerSchema = z.object({
   name: z.string(),
-  /** Its Swarm service. */
+  /** The container's Swarm service. */
   service: z.string().optional(),
-  /** Its Swarm slot, from 1. */
+  /** The container's Swarm slot, starting at 1. */
   slot: z.number().int().optional(),
 });
 export type ForeignContainer = z.infer<typeof foreignContainerSchema>;
@@ -46,7 +46,7 @@ const composeContainerSchema = z.object({
   name: z.string(),
   service: z.string(),
   isRunning: z.boolean(),
-  /** Its writable bind mounts that contain data. */
+  /** The container's writable bind mounts that contain data. */
   directories: z.array(z.object({ source: z.string(), target: z.string() })),
 });
 export type ComposeContainer = z.infer<typeof composeContainerSchema>;
@@ -54,7 +54,7 @@ export type ComposeContainer = z.infer<typeof composeContainerSchema>;
 export const importedPathSchema = z.object({
   /** `unknown`: the directory has data, but this host has no record of importing it into the volume. */
   state: z.enum(['empty', 'unchanged', 'changed', 'unknown']),
-  /** The running containers that can write to it. */
+  /** The running containers that can write to the directory. */
   writers: z.array(z.string()),
 });
 export type ImportedPath = z.infer<typeof importedPathSchema>;

@@ -41,7 +41,7 @@ export const hostCertificatesSchema = z.object({
   /** The cluster CA and the certificate that it signed, as PEM. */
   ca: z.string(),
   certificate: z.string(),
-  /** Only for servers. */
+  /** The etcd CA and certificate. Issued only to servers. */
   store: z.object({ ca: z.string(), certificate: z.string() }).optional(),
   /** The trust epoch of these certificates. Defaults to 0. */
   trust: z.number().int().optional(),

@@ -115,7 +115,7 @@ describe('admit', () => {
       { token: { ...token, usesLeft: 0 }, host: undefined },
       'token abc has reached its usage limit',
     ],
-  ])('refuses %s', (_, asks, known, why) => {
+  ])('rejects a join request: %s', (_, asks, known, why) => {
     expect(() => admit(asks, known, now)).toThrow(why);
   });
 
@@ -150,7 +150,7 @@ describe('renewal', () => {
     expect(renewalOf(cell, false, all, now)).toEqual({ roles: ['cell'], left: [] });
   });
 
-  test('is refused after a revocation; a removed server may become a cell', () => {
+  test('rejects renewal after a revocation, but lets a removed server become a cell', () => {
     const revoked: Revocation = { v: 1, serial: '02', name: 'h1', at: now, by: 'root' };
     const removed = { ...revoked, cellUntil: now + 1 };
     expect(() => checkRenewal('h1', undefined, true, now)).not.toThrow();

@@ -27,7 +27,7 @@ import type { CellId } from '../../model/ids.ts';
 import { type Caller, serverAgain } from '../access.ts';
 import type { IssuedHost, JoinRequest } from './auth-shapes.ts';
 
-// The token.
+// The parts of a join token.
 
 export interface TokenText {
   /** SHA-256 of the CA's certificate. */
@@ -95,7 +95,7 @@ function fromBase32(text: string): Uint8Array {
   return bytes;
 }
 
-// The new host.
+// The joining host's keys.
 
 export interface JoiningKeys {
   readonly key: string;
@@ -137,9 +137,9 @@ export const rolesFor: Readonly<Record<TokenRole, readonly Role[]>> = {
 export interface Applicant {
   readonly name: CellId;
   readonly role: TokenRole;
-  /** Hash of its public key. */
+  /** The hash of the joining host's public key. */
   readonly keyHash: string;
-  /** Whether it knows the secret of the token. */
+  /** Whether the host presented the token's secret. */
   readonly hasSecret: boolean;
 }
 
@@ -207,7 +207,7 @@ export class FailedJoins {
   }
 }
 
-// Renewal.
+// Certificate renewal.
 
 /** The valid server certificates of this name. */
 export const serverCertificatesOf = (

@@ -8,7 +8,7 @@ import type { Millis } from '../../model/ids.ts';
 
 /** The stored state of a host. */
 export interface Listed {
-  /** Its newest certificate. */
+  /** The host's newest certificate. */
   readonly record: CertificateRecord;
   /** The host has not been removed or forgotten. */
   readonly isMember: boolean;

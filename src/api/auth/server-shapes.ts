@@ -10,7 +10,7 @@ import { quorumSchema } from '../../model/quorum.ts';
 export const upgradeActionSchema = z.enum(['install', 'check', 'rollback', 'last']);
 export type UpgradeAction = z.infer<typeof upgradeActionSchema>;
 
-/** Larger than any release. A larger file is refused before it is sent. */
+/** The size limit for a release file, well above any real release. Larger files are rejected before upload. */
 const releaseMaxBytes = 1024 ** 3;
 
 const file = {

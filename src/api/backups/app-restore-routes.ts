@@ -33,9 +33,9 @@ const appRestorePlanSchema = z.object({
   /** Images that are loaded from the backup. */
   images: z.array(z.string()),
   warnings: z.array(z.string()),
-  /** For a restore in place. */
+  /** The deployment plan, when restoring in place. */
   deployment: applicationPlanSchema.optional(),
-  /** For a copy. */
+  /** The plan for the copy, when restoring as a copy. */
   copy: rehearsalPlanSchema.optional(),
 });
 export type AppRestorePlan = z.infer<typeof appRestorePlanSchema>;

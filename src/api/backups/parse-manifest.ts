@@ -23,7 +23,7 @@ export function parseManifest(text: string): Manifest {
   throw new SkepError('InvalidRequest', 'cannot read the backup manifest');
 }
 
-/** The parser's own message would quote the passwords. */
+/** Returns undefined for invalid JSON, because the parser's error message would quote passwords. */
 function jsonOrNothing(text: string): unknown {
   try {
     return JSON.parse(text);

@@ -54,7 +54,7 @@ const instanceRef = {
 
 /** The container's start time by the cell's clock. Omitted by older cells. */
 const startedAt = z.number().optional();
-/** `definitionOf` the LRP when the container was created. */
+/** The LRP's `definitionOf` value when the container was created. */
 const definition = z.string().max(256).optional();
 
 /** The machine-readable reason. Older releases ignore it. */
@@ -101,7 +101,7 @@ export const cellRequests = {
       crashCount: z.number().int().optional(),
       crashReason: z.string().optional(),
       crashCause,
-      /** Sent until the servers have recorded it with the instance's volumes. */
+      /** The instance's hostname, sent until the servers have recorded it with its volumes. */
       hostname: hostnameSchema.optional(),
       imageFolders: imageDirectoriesSchema.optional(),
       endedSidecars: z.array(z.string().max(63)).max(16).optional(),
@@ -230,7 +230,7 @@ export const assignedLrpSchema = z.object({
   desired: desiredLrpSchema,
   /** When it changes, the cell rewrites the secrets and files that have a signal. */
   secretsStamp: z.string().optional(),
-  /** Only with `completes`. */
+  /** Set only for services with `completes`. */
   run: runOrderSchema.optional(),
   /** The definition may be older than its data, so the cell calls `mayStart` first. */
   asksFirst: z.boolean().optional(),

@@ -19,7 +19,7 @@ export const consoleSessionSchema = z
   .max(160)
   .regex(/^[a-zA-Z0-9][a-zA-Z0-9._-]*\.[a-z0-9]+$/, 'must be a console session ID in the form HOST.SUFFIX');
 
-/** The cell that has the session. */
+/** Returns the ID of the cell that hosts the session. */
 export function cellOfConsole(session: string): string {
   return session.slice(0, session.lastIndexOf('.'));
 }
@@ -28,7 +28,7 @@ export const consoleInfoSchema = z.object({
   session: z.string(),
   /** `web/0`, a task name, or the host name for a host shell. */
   target: z.string(),
-  /** '' for a shell on the host. */
+  /** Empty for a host shell. */
   instanceGuid: z.string(),
   /** True for a host shell, where `target` is the host. */
   host: z.boolean().optional(),

@@ -38,7 +38,7 @@ const fileSystemSchema = z.object({
 export type FileSystemUsage = Readonly<z.infer<typeof fileSystemSchema>>;
 
 export const hostDisksSchema = z.object({
-  /** Fullest first. */
+  /** The host's file systems, fullest first. */
   fileSystems: z.array(fileSystemSchema),
   /** A scan is in progress. Repeat the request for its result. */
   isScanning: z.boolean(),
@@ -50,7 +50,7 @@ export type HostDisks = Readonly<z.infer<typeof hostDisksSchema>>;
 const processSchema = z.object({
   pid: z.number().int(),
   name: z.string(),
-  /** 100 is one core. */
+  /** CPU usage, where 100 is one core. */
   cpuPercent: z.number(),
   /** Resident memory. */
   memoryBytes: z.number(),

@@ -10,7 +10,7 @@ export function hostShellIsOff(cell: string): SkepError {
   return new SkepError('Unauthorized', message, { field: 'cell', hint: remedy });
 }
 
-/** The caller needs `admin` and `console`. */
+/** The error for a caller who lacks the `admin` and `console` roles needed for a host shell. */
 export function mayNotEnterHost(cell: string): SkepError {
   return new SkepError('Unauthorized', `a host shell on ${cell} requires the admin and console roles`, {
     hint: "grant these roles with 'skep user add NAME --role admin --console', or run as root on a server: sudo skep",

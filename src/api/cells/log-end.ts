@@ -10,9 +10,9 @@ import { nextStartOf } from '../../model/restart-policy.ts';
 /** All times use the host's clock. Older hosts send at most the exit status. */
 export const logEndSchema = z.object({
   cellId: z.string().optional(),
-  /** When it ended. */
+  /** When the container exited. */
   at: z.number().optional(),
-  /** How long it had run. */
+  /** How long the container ran. */
   ranMs: z.number().optional(),
   /** The exit status. */
   code: z.number().int().optional(),
@@ -74,7 +74,7 @@ const units: readonly (readonly [ms: number, unit: string])[] = [
   [1_000, 's'],
 ];
 
-/** `0.2s`, `45s`, `3m`, `4d`. */
+/** Formats a duration as `0.2s`, `45s`, `3m` or `4d`. */
 function lifeText(ms: number): string {
   if (ms < 9_950) return `${Math.max(0.1, ms / 1_000).toFixed(1)}s`;
   const [size, unit] = units.find(([unitMs]) => ms >= unitMs) ?? [1_000, 's'];

@@ -28,7 +28,7 @@ export const metricsMessageSchema = z.object({
    * message on this connection.
    */
   of: z.array(z.string().max(200)).max(containersMax).optional(),
-  /** 1,000 is one core. */
+  /** CPU usage, where 1,000 is one core. */
   cpu: tenths,
   memoryMb: tenths,
   /** Relative to the container's memory limit. */

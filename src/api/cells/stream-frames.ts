@@ -31,7 +31,7 @@ export const controlSchema = z.discriminatedUnion('kind', [
     size: sizeSchema.optional(),
     /** For logs: when the container started. Omitted by older hosts. */
     startedAt: z.number().optional(),
-    /** For a copy. */
+    /** For a copy, what the host found at the path. */
     found: foundPathSchema.optional(),
     /** For port forwarding: the connected instance or task. */
     instance: z.string().optional(),
@@ -116,7 +116,7 @@ export function framePacker(channel: ChannelName): (payload: Uint8Array) => Uint
   };
 }
 
-/** Undefined for an empty frame or an unknown channel. */
+/** Splits a frame into channel and payload. Returns undefined for an empty frame or an unknown channel. */
 export function unpackFrame(frame: Uint8Array): { channel: ChannelName; payload: Uint8Array } | undefined {
   const name = (Object.keys(channels) as ChannelName[]).find((channel) => channels[channel] === frame[0]);
   return name === undefined ? undefined : { channel: name, payload: frame.subarray(1) };

@@ -3,7 +3,7 @@ import { z } from 'zod';
 
 /** How often a cell measures all its containers. */
 export const usageEveryMs = 15_000;
-/** How many values a cell keeps of each container: the last 15 minutes. */
+/** The number of samples kept per container, covering the last 15 minutes. */
 export const usageValuesMax = 60;
 /** The maximum number of containers in a response. */
 export const usageRowsMax = 100;
@@ -51,7 +51,7 @@ export const usageRowSchema = containerUsageSchema.extend({
   cell: z.string(),
   /** When the newest value was measured, in ms since 1970. */
   at: z.number(),
-  /** Time between two values. */
+  /** The interval between samples. */
   everyMs: z.number(),
 });
 export type UsageRow = Readonly<z.infer<typeof usageRowSchema>>;

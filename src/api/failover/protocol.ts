@@ -3,7 +3,9 @@ import { z } from 'zod';
 import { failoverPairSchema } from '../../model/volume-failover.ts';
 import { pairVerdicts, standbyVerdicts } from './rules.ts';
 
-/** Asks a quorum about the pairs that a host has saved. The response also has any new ones. */
+/**
+ * Asks a quorum for a verdict on each failover pair that a host has saved. The response also includes any new pairs.
+ */
 export const renewPairsRequest = {
   params: z.object({ pairs: z.array(failoverPairSchema).max(10_000) }),
   result: z.array(z.object({ pair: failoverPairSchema, verdict: z.enum(pairVerdicts) })),

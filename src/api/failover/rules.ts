@@ -6,7 +6,9 @@ import type { Volume } from '../../model/volume.ts';
 import type { Failover, FailoverPair } from '../../model/volume-failover.ts';
 
 export const renewEveryMs = 2_000;
-/** Counted from when the home sent its request, so a delayed response gains nothing. */
+/**
+ * How long a permit lasts, measured from when the home sent its request so that a delayed response cannot extend it.
+ */
 export const permitMs = 30_000;
 /** An agent that restarts or stalls gets this many attempts before it fences. */
 const attemptsBeforeFencing = 10;
@@ -20,7 +22,7 @@ const reactionMs = failoverDelayMs + 30_000;
 /** Leaves time for a slow sync, and for retrying one that fails. */
 export const syncIntervalMs = (maxLossMs: number): number => Math.floor((maxLossMs - reactionMs) / 3);
 
-// The home.
+// Rules for the volume's home host.
 
 export interface Permit {
   readonly until: number;
@@ -52,7 +54,7 @@ export function permitAfterGrant(permit: Permit, sentAt: number, now: number): P
 /** Running containers get a grace period after an agent starts, but new ones do not. */
 export const mayStart = ({ until }: Permit, now: number): boolean => now < until;
 
-// The standby host.
+// Rules for the standby host.
 
 /** How long the home has been cut off during one attempt. It outlasts leaders and agent restarts. */
 interface Outage {
@@ -132,7 +134,7 @@ export const standbyVerdicts = [
 export type StandbyVerdict = (typeof standbyVerdicts)[number];
 
 export interface CopyFacts {
-  /** Measured from the start of its sync. Undefined if it arrived before the host last booted. */
+  /** The copy's age, measured from the start of its sync. Undefined if it arrived before the host last booted. */
   readonly ageMs: number | undefined;
   readonly maxLossMs: number;
 }
@@ -166,7 +168,7 @@ export function consent(watch: Watch, copy: CopyFacts, silentMs: number, now: nu
   return copy.ageMs - fencedForMs <= copy.maxLossMs ? 'ready' : 'too-old';
 }
 
-// The servers.
+// Rules for the servers.
 
 /** A gap between probes counts only up to this long, since the home may have been reachable during it. */
 const probeGapMaxMs = 10_000;

@@ -42,7 +42,7 @@ export function pauseText({ cause, by }: { readonly cause: PauseCause; readonly 
   }[cause];
 }
 
-/** The rehearsal of the commit cannot begin yet. */
+/** Whether the commit is still waiting for its rehearsal to start. */
 export const awaitsRehearsal = (head: FollowStatus['head']): boolean =>
   head?.state === 'rehearsing' && head.rehearsal === undefined;
 

@@ -5,7 +5,7 @@ import { SkepError } from '../../base/core/errors.ts';
 
 export interface GitAddress {
   readonly kind: 'ssh' | 'https';
-  /** An IPv6 address has no brackets. */
+  /** The hostname or IP address, without brackets for IPv6. */
   readonly host: string;
   readonly port: number;
 }

@@ -8,7 +8,7 @@ import { digestSchema, type ImageContent, layersMax, platformText } from '../../
 import { isExact } from '../../model/image-name.ts';
 import { imageReferenceSchema } from '../../model/image-reference.ts';
 
-/** Where a cell asks for an image that it lacks. */
+/** The endpoint from which a host requests a missing image. */
 export const cellImagePath = '/v1/cell/image';
 
 export const copyQuerySchema = z.object({
@@ -45,7 +45,7 @@ export type ImageCopy = z.infer<typeof copySchema>;
 
 /** The requested images that a cell has and is not about to delete. */
 export const copiesSchema = z.object({
-  /** The same for cells that share one engine. */
+  /** Identifies the image store. Hosts that share an engine report the same value. */
   store: z.string().max(8_192),
   copies: z.array(copySchema).max(askedCopiesMax),
 });
@@ -58,7 +58,7 @@ export interface PushCell extends Pick<CellPresence, 'cellId' | 'zone' | 'os' | 
   readonly isWell: boolean;
 }
 
-/** So that the image survives the loss of a cell. */
+/** The minimum number of copies, so that an image survives the loss of a host. */
 const leastCopies = 2;
 
 /** Chooses the cells to push to. Throws if there are none, or if a requested cell cannot run the image. */

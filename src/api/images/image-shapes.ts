@@ -37,7 +37,7 @@ export const registryImageSchema = z.object({
 });
 export type RegistryImage = Readonly<z.infer<typeof registryImageSchema>>;
 
-/** A name with a tag and a digest. */
+/** The maximum length of an image reference, including its tag and digest. */
 export const imageMaxChars = 1_024;
 const sources = z.array(sourceSchema).optional();
 
@@ -77,20 +77,20 @@ export const sourcesRequest = {
   result: z.object({ sources }),
 };
 
-/** The streams that a server may ask a cell for. */
+/** The image requests that a server can send to a host. */
 export const imageQuestions = [
-  /** One frame about an image: what the host has under this name or, with `inRegistry`, what the registry has. */
+  /** Looks up an image on the host or, with `inRegistry`, in the registry. The response is one frame. */
   z.object({
     kind: z.literal('image'),
     image: z.string().max(imageMaxChars),
     inRegistry: z.boolean(),
     sources,
   }),
-  /** One frame that says whether the registry has a newer image. */
+  /** Checks whether the registry has a newer image. The response is one frame. */
   newsQuestionSchema.extend({ kind: z.literal('imageNews') }),
-  /** One frame with all images of the host. */
+  /** Lists all images on the host. The response is one frame. */
   z.object({ kind: z.literal('images') }),
-  /** One frame that says whether the image is gone. */
+  /** Removes an image. The response is one frame that reports whether it is gone. */
   z.object({ kind: z.literal('removeImage'), id: z.string().max(200) }),
   /**
    * One frame with the unreferenced images that Skep put on the host. With `ids`, removes them and lists those removed.

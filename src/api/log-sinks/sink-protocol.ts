@@ -28,13 +28,13 @@ export const sinkListSchema = z.object({
 });
 export type SinkList = z.infer<typeof sinkListSchema>;
 
-/** The target of a sink. A cell keeps it only in memory. */
+/** Fetches a sink's target. Hosts keep it only in memory. */
 export const sinkRequest = {
   params: cellSinkSchema.pick({ name: true, id: true, version: true }),
   result: sinkTargetSchema,
 };
 
-/** The cell sends one line to the target, and answers with one frame. */
+/** Asks a host to send a test line to the target. The response is one frame. */
 export const sinkTestRequest = z.object({
   kind: z.literal('sinkTest'),
   target: sinkTargetSchema,

@@ -5,7 +5,7 @@ import { type Login, loginOf, readUrl } from '../alerts/channel-url.ts';
 
 export interface SinkAddress extends Pick<Sink, 'kind' | 'shown'> {
   readonly isTls: boolean;
-  /** An IPv6 address has no brackets. */
+  /** The hostname or IP address, without brackets for IPv6. */
   readonly host: string;
   readonly port: number;
   /** The path of Loki's push API, including the query string. */
@@ -30,7 +30,7 @@ interface Options {
   readonly ca?: string | undefined;
 }
 
-/** Throws `InvalidRequest` for a sink that could never get a line. */
+/** Parses a sink URL. Throws `InvalidRequest` if logs could never be delivered to it. */
 export function parseSinkUrl(text: string, { tenant, ca }: Options = {}): SinkAddress {
   const [, name = ''] = /^([a-z+-]+):\/\//.exec(text.slice(0, 20).toLowerCase()) ?? [];
   if (name.includes('udp')) {

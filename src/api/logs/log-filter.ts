@@ -16,7 +16,7 @@ export interface LogOwner {
 export const ownerName = ({ kind, guid, index }: LogOwner): string =>
   kind === 'task' ? guid : instanceName(guid, index);
 
-/** `web/2:proxy` for a sidecar. */
+/** The log's display name, such as `web/2`, or `web/2:proxy` for a sidecar. */
 export const logName = (log: LogOwner): string =>
   log.sidecar === undefined ? ownerName(log) : `${ownerName(log)}:${log.sidecar}`;
 

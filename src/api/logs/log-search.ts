@@ -51,7 +51,7 @@ export const logSearchRequestSchema = z.object({
 
 /** The log of one container. */
 const foundLogSchema = z.object({
-  /** Its lines have this number in `log`. */
+  /** The ID that this log's lines carry in their `log` field. */
   id: z.number().int(),
   kind: z.enum(['lrp', 'task']),
   guid: z.string(),
@@ -74,7 +74,7 @@ const foundLineSchema = z.object({
   stream: z.enum(['stdout', 'stderr', 'gap', 'dropped']),
   /** The workload's raw output, with secrets masked. Escape it before printing to a terminal. */
   text: z.string(),
-  /** The next line of this stream continues it. */
+  /** Set on a partial line that continues in the stream's next line. */
   goesOn: z.boolean().optional(),
   /** With `before` or `after`, marks a context line. */
   isContext: z.boolean().optional(),

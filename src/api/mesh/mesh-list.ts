@@ -16,7 +16,7 @@ export const meshListSchema = z.object({
 });
 export type MeshList = z.infer<typeof meshListSchema>;
 
-/** A server that is cut off must not bring back a revoked host. */
+/** Detects an outdated list, so that a partitioned server cannot bring back a revoked host. */
 export const isOlderList = (list: MeshList, than: MeshList): boolean =>
   list.epoch < than.epoch || (list.epoch === than.epoch && list.revision < than.revision);
 
@@ -25,11 +25,11 @@ export const peerViewSchema = z.object({
   name: cellIdSchema,
   /** False if its agent has stopped reporting, so it cannot change its paths. */
   isFresh: z.boolean(),
-  /** Its direct path to you works. */
+  /** Whether the peer has a working direct path to the requesting host. */
   reachesYou: z.boolean(),
-  /** Its relay to you. */
+  /** The relay through which the peer reaches the requesting host. */
   via: cellIdSchema.optional(),
-  /** Hosts with an endpoint to which it has no direct path. */
+  /** Hosts with an endpoint that the peer cannot reach directly. */
   misses: z.array(cellIdSchema),
   /** Its source address, as seen by a host with an endpoint. */
   seenAt: meshEndpointSchema.optional(),

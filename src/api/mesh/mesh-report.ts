@@ -34,7 +34,7 @@ export const meshReportSchema = z.object({
   driver: z.enum(['kernel', 'wireguard-go']).optional(),
   /** Why the host cannot set up its interface, or cannot register its key or its endpoint. */
   trouble: z.string().max(1_000).optional(),
-  /** Where hosts behind the same NAT may reach it. */
+  /** Local endpoints at which peers behind the same NAT may reach this host. */
   local: z.array(meshEndpointSchema).max(4),
   /** A new peer is omitted for a few seconds, until its first probe succeeds or fails. */
   peers: z.array(peerReportSchema).max(meshHostsMax),

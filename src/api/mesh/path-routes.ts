@@ -5,7 +5,7 @@ import { paths } from '../paths.ts';
 const meshPathSchema = z.object({
   /** The two hosts, sorted by name. */
   hosts: z.tuple([z.string(), z.string()]),
-  /** `unknown`: neither host has reported on it lately. */
+  /** The path's state. `unknown` means that neither host has reported on it recently. */
   state: z.enum(['direct', 'relayed', 'broken', 'unknown']),
   /** The relay host. */
   via: z.string().optional(),
@@ -14,7 +14,7 @@ const meshPathSchema = z.object({
   handshakeAgeMs: z.number().optional(),
   /** The largest packet that gets through, in bytes, if measured. */
   largestPacket: z.number().int().optional(),
-  /** What is wrong with it, and what to do. */
+  /** The problem with the path, and a suggested fix. */
   fault: z.object({ text: z.string(), hint: z.string() }).optional(),
 });
 export type MeshPath = z.infer<typeof meshPathSchema>;

@@ -41,7 +41,7 @@ const pointSchema = z.object({
   diskPercent: measure,
   /** The largest size of a volume. */
   sizeBytes: measure,
-  /** For a TCP route, connections. */
+  /** The number of requests, or of connections for a TCP route. */
   requests: measure,
   /** Requests that got status 5xx or found no instance. */
   errors: measure,
@@ -92,7 +92,7 @@ export const historyQuerySchema = z.object({
   cell: cellIdSchema.optional(),
   /** Start time in Unix milliseconds. Defaults to `minutes` before `until`. */
   since: z.coerce.number().pipe(time).optional(),
-  /** Defaults to now. */
+  /** End time in Unix milliseconds. Defaults to now. */
   until: z.coerce.number().pipe(time).optional(),
   /** Length of the time range if `since` is omitted. */
   minutes: z.coerce.number().int().min(1).max(527_040).default(60),
@@ -110,7 +110,7 @@ export type HistoryQuery = z.infer<typeof historyQuerySchema>;
 export const seriesSchema = cellSeriesSchema.extend({
   /** The hosts that have data for this series in the period. */
   cells: z.array(z.string()),
-  /** The whole period as one point. */
+  /** The whole period aggregated into one point. */
   total: pointSchema,
 });
 export type Series = Readonly<z.infer<typeof seriesSchema>>;
@@ -143,7 +143,7 @@ export const historySchema = z.object({
   until: z.number(),
   /** Interval between points. */
   stepMs: z.number(),
-  /** In the order of `sort`. */
+  /** The series, ordered by `sort`. */
   series: z.array(seriesSchema),
   /** Number of series omitted because of `limit`. */
   more: z.number(),

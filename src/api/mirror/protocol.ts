@@ -74,12 +74,12 @@ export type PrimaryStatus = z.infer<typeof primaryStatusSchema>;
 export const followerStatusSchema = z.object({
   phase: z.enum(['cloning', 'following', 'sealed']),
   percent: z.number().optional(),
-  /** The error is its own, rather than a failure to reach the primary. */
+  /** Whether the follower itself has failed, as opposed to being unable to reach the primary. */
   isDown: z.boolean().optional(),
   error: sentence.optional(),
   /** Its directory was emptied, replaced or rolled back. */
   isAltered: z.boolean().optional(),
-  /** The primary refuses it, because it has more log than the primary. */
+  /** The primary rejects the follower because the follower's log is ahead of its own. */
   isAhead: z.boolean().optional(),
   certificate: mirrorCertificateSchema.optional(),
   /** Identifies the configuration files that it last copied from the primary. */

@@ -34,7 +34,7 @@ export type ListenersAnswer = Readonly<z.infer<typeof listenersAnswerSchema>>;
 
 /** Checks that a server runs on a cell before allocating a port or address. */
 export const useQuestions = [
-  /** One frame about the programs of the host that listen on these ports. */
+  /** Lists the host's processes that listen on these ports. The response is one frame. */
   z.object({ kind: z.literal('listeners'), ports: z.array(wantedPortSchema).max(64) }),
   /** Asks why the host cannot take a new public address. */
   z.object({ kind: z.literal('address'), wanted: wantedAddressSchema }),

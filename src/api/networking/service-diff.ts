@@ -28,13 +28,13 @@ function factsOf(service: ServiceSettings = {}): Readonly<Record<string, string>
 
 const listText = (items: readonly string[]): string => (items.length === 0 ? 'none' : items.join(', '));
 
-/** As in `skep run -p`. */
+/** Formats a published port in the syntax of `skep run -p`. */
 function publishedText({ hostPort, containerPort, protocol, hostOnly, allowFrom }: PublishedPort): string {
   const port = `${hostOnly === true ? '127.0.0.1:' : ''}${hostPort}:${containerPort}${protocol === 'udp' ? '/udp' : ''}`;
   return allowFrom === undefined ? port : `${port} from ${allowFrom.join(' and ')}`;
 }
 
-/** As in `skep run --egress`. */
+/** Formats an egress rule in the syntax of `skep run --egress`. */
 function egressText({ protocol, destinations, ports }: EgressRule): string {
   const ranges = (ports ?? []).map(({ from, to }) => (from === to ? `${from}` : `${from}-${to}`));
   return [protocol, destinations.join(','), ...(ports === undefined ? [] : [ranges.join(',')])].join(':');

@@ -12,9 +12,9 @@ export const listedInstanceSchema = z.object({
   index: z.number().int().min(0),
   instanceGuid: z.string(),
   cell: cellIdSchema,
-  /** New connections may go to it. */
+  /** Whether the instance can receive new connections. */
   ready: z.boolean(),
-  /** Its own address, with `nameInstances`. */
+  /** The instance's own address, if `nameInstances` is set. */
   address: z.string().optional(),
   ports: z.array(
     z.object({
@@ -72,7 +72,7 @@ export const changedInstancesSchema = z.object({
 });
 export type ChangedInstances = Readonly<z.infer<typeof changedInstancesSchema>>;
 
-/** Server → cell. */
+/** A service list update that a server sends to a host. */
 export const servicesMessageSchema = z.object({
   type: z.literal('services'),
   /** The store revision that the list reflects after this message. */
@@ -87,13 +87,13 @@ export const servicesMessageSchema = z.object({
   range: z.string(),
   /** New and changed cells. */
   cells: z.array(listedCellSchema).optional(),
-  /** Cells that are no longer there. */
+  /** Hosts that were removed from the list. */
   goneCells: z.array(cellIdSchema).optional(),
   /** New services, and those whose names or published ports changed, with their instances. */
   services: z.array(listedServiceSchema),
   /** Instance changes. Applied after `services`, and may refer to one of them. */
   changes: z.array(changedInstancesSchema).optional(),
-  /** Services that are no longer there. */
+  /** Services that were removed from the list. */
   gone: z.array(processGuidSchema),
 });
 export type ServicesMessage = Readonly<z.infer<typeof servicesMessageSchema>>;

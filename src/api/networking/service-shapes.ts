@@ -31,7 +31,7 @@ export const serviceTraceSchema = z.object({
     z.object({
       ok: z.boolean(),
       text: z.string(),
-      /** What to do about it. */
+      /** A suggested fix. */
       hint: z.string().optional(),
     }),
   ),

@@ -14,7 +14,7 @@ import {
 
 export interface CertificateStep {
   readonly deed: 'obtain' | 'warn' | 'delete';
-  /** Not before this time. */
+  /** The earliest time at which the step may run. */
   readonly at: number;
 }
 
@@ -68,7 +68,7 @@ const minuteMs = 60_000;
 export const afterOrderMs = (orders: number): number =>
   exactBackoffMs({ firstMs: 5 * minuteMs, maxMs: 360 * minuteMs }, orders + 1);
 
-/** Stored before the order, so that leaders that keep dying do not flood the CA. */
+/** Records an order before it is placed, so that repeated leader crashes do not flood the CA. */
 export function ordering(attempt: Attempt, now: number): Attempt {
   const { orders } = attempt;
   return { ...attempt, orders: orders + 1, retryAt: now + (orders === 0 ? minuteMs : afterOrderMs(orders)) };

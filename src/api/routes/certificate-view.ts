@@ -20,7 +20,7 @@ export const routeCertificateViewSchema = z.object({
   notAfter: z.number().optional(),
   /** When Skep will next request a certificate. */
   renewsAt: z.number().optional(),
-  /** What is wrong, and what to do. */
+  /** The problem with the certificate, and a suggested fix. */
   reason: z.string().optional(),
 });
 export type RouteCertificateView = Readonly<z.infer<typeof routeCertificateViewSchema>>;
@@ -64,7 +64,7 @@ function stateOf({ held, attempt, isKeyLost }: RouteCertificate, now: number): R
   return now >= warnsAt(held) ? 'expiring' : 'valid';
 }
 
-/** Follows "the certificate of NAME". */
+/** Describes a certificate's state, to complete the sentence "the certificate of NAME ...". */
 export function certificateText({ state, notAfter = 0, reason }: RouteCertificateView, now: number): string {
   const text = {
     unused: 'is not used by any route',

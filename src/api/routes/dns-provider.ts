@@ -3,7 +3,7 @@ import { z } from 'zod';
 import { refusalText } from './acme-text.ts';
 
 export const dnsProviderSchema = z.strictObject({
-  /** Its code in `lego dnshelp`. */
+  /** The provider code, as listed by `lego dnshelp`. */
   name: z.string().regex(/^[a-z0-9][a-z0-9-]{0,39}$/, "must be a provider code listed by 'lego dnshelp'"),
   /** The variables listed by `lego dnshelp -c NAME`. They are stored encrypted and never returned. */
   variables: z

@@ -107,7 +107,7 @@ type Place = Omit<ListMark, 'digest'>;
 export const isNewerList = (one: Place, other: Place | undefined): boolean =>
   other === undefined || (one.epoch - other.epoch || one.revision - other.revision) > 0;
 
-/** Only cells that have sent `traffic` on this connection get it, because others disconnect. */
+/** Sent only to hosts that have sent `traffic` on this connection, because other hosts would disconnect. */
 export const edgeMessageSchema = z.object({
   type: z.literal('edge'),
   mark: markSchema,

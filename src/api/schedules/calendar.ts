@@ -68,7 +68,9 @@ function patternOf(schedule: string): string {
   return day === 'weekly' || days.includes(day) ? `${time} * * ${Math.max(0, days.indexOf(day))}` : text;
 }
 
-/** Undefined for `never`. Throws `InvalidRequest`. */
+/**
+ * Returns the next run time, or undefined for `never`. Throws `InvalidRequest` for an invalid schedule or time zone.
+ */
 export function nextRun({ schedule, timeZone }: Calendar, after: number): number | undefined {
   resolveZone(timeZone);
   if (schedule === 'never') return undefined;

@@ -13,7 +13,7 @@ const runViewSchema = runSchema.extend({
 export type RunView = z.infer<typeof runViewSchema>;
 
 const scheduleViewSchema = scheduleSchema.omit({ v: true }).extend({
-  /** Newest first. */
+  /** The schedule's runs, newest first. */
   runs: z.array(runViewSchema),
   /** Upcoming run times. The first is in the past if that run is waiting to start. Empty while paused. */
   next: z.array(z.number()),

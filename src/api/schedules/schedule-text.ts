@@ -21,7 +21,7 @@ export function timeIn(timeZone: string, at: number): string {
 export const slotsText = (timeZone: string, { at, until }: Run): string =>
   timeIn(timeZone, at) + (until === undefined ? '' : ` to ${timeIn(timeZone, until)}`);
 
-/** `like shop_web`, `in shop_db`, or the image. */
+/** Describes where a job runs: `like shop_web`, `in shop_db`, or its image. */
 export const placeText = (job: Job): string =>
   job.kind === 'image'
     ? job.task.image
@@ -39,7 +39,7 @@ export const rulesText = ({ startWithinMs, timeLimitMs, overlap }: Omit<Schedule
     overlap === true ? 'runs may overlap' : 'no overlap',
   ].join(', ');
 
-/** For events. It leaves out the command, which may hold a password. */
+/** Describes a schedule for the event log. Omits the command, which may contain a password. */
 export const scheduleText = (spec: ScheduleSpec): string =>
   `${spec.cron} (${spec.timeZone}), ${placeText(spec.job)}`;
 

@@ -6,7 +6,7 @@ const hint = 'for example UTC or Europe/Berlin';
 /** Abbreviations with one common meaning. Others mislead: BST resolves to Bangladesh and AST to Alaska. */
 const clearAbbreviations = /^(UTC|UCT|GMT|[WCME]ET|[EMPHJ]ST|PRC|RO[CK])$/i;
 
-/** The full name of a zone. Throws `InvalidRequest`. */
+/** Returns the canonical name of a time zone. Throws `InvalidRequest` if it is unknown. */
 export function resolveZone(timeZone: string, field = 'timeZone'): string {
   try {
     return new Intl.DateTimeFormat('en', { timeZone }).resolvedOptions().timeZone;

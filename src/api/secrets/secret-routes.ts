@@ -32,7 +32,7 @@ export type SecretUserView = z.infer<typeof userViewSchema>;
 const secretViewSchema = z.object({
   kind: secretKindSchema,
   name: z.string(),
-  /** Newest first. */
+  /** The stored versions, newest first. */
   versions: z.tuple([versionFactsSchema], versionFactsSchema),
   /** The services and tasks that currently use it. */
   users: z.array(userViewSchema),
@@ -80,7 +80,7 @@ export const secretRoutes = {
     ...paths.readFile,
     params: one.params,
     query: z.strictObject({
-      /** Defaults to the latest. */
+      /** The version to read. Defaults to the latest. */
       version: z.coerce.number().int().min(1).optional(),
     }),
     response: z.object({ version: z.number().int(), base64: z.string() }),

@@ -27,16 +27,16 @@ export type StoreMetrics = z.infer<typeof storeMetricsSchema>;
 
 export const backupViewSchema = z.object({
   name: z.string(),
-  /** The file on the disk of that server. */
+  /** The path of the backup file on the server. */
   path: z.string(),
   bytes: z.number(),
-  /** When it was made, by the clock of that server. */
+  /** When the backup was created, by the server's clock. */
   at: z.number().optional(),
   revision: z.number().optional(),
   records: z.number().optional(),
-  /** The release that made it. */
+  /** The Skep version that created the backup. */
   version: z.string().optional(),
-  /** Why it cannot be restored. '' when nothing is wrong. */
+  /** Why the backup cannot be restored. Empty if it is valid. */
   problem: z.string(),
   /** Set only for a newly saved backup. True if it contains secrets that no passphrase can unlock. */
   needsServerKey: z.boolean().optional(),
@@ -50,7 +50,7 @@ const checkSchema = z.object({
   verdict: z.enum(['ok', 'warn', 'bad', 'unknown']),
   /** What was found. */
   value: z.string(),
-  /** What to do. Absent when nothing needs to be done. */
+  /** A suggested fix. Omitted if none is needed. */
   remedy: z.string().optional(),
 });
 export type Check = Readonly<z.infer<typeof checkSchema>>;
@@ -60,7 +60,7 @@ export type CheckLevel = Check['verdict'];
 export const doctorSchema = z.object({
   server: z.string(),
   version: z.string(),
-  /** By the clock of that server. */
+  /** The server's current time. */
   now: z.number(),
   checks: z.array(checkSchema),
 });
@@ -70,7 +70,7 @@ export type Doctor = z.infer<typeof doctorSchema>;
 export const cellDoctorSchema = z.object({ cellId: z.string(), checks: z.array(checkSchema) });
 export type CellDoctor = z.infer<typeof cellDoctorSchema>;
 
-/** A check. The remedy is left out when nothing is wrong. */
+/** Builds a check result, omitting the remedy if the check passed. */
 export function check(id: string, verdict: CheckLevel, value: string, remedy?: string): Check {
   return { id, verdict, value, ...(verdict === 'ok' || remedy === undefined ? {} : { remedy }) };
 }

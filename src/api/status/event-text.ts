@@ -6,7 +6,7 @@ import { crashText } from '../workloads/crash-text.ts';
 
 const lastOutput = /; last output: ([^]*)$/;
 
-/** `exit 3: cannot open /etc/mailer.conf`. */
+/** Formats an event's message. A crash reads like `exit 3: cannot open /etc/mailer.conf`. */
 export function eventText({
   type,
   message,

@@ -16,12 +16,12 @@ const texts = (...found: FoundProblem[]): string[] =>
   firstLine(problemList(found), ['well']).items.map(({ text }) => text);
 const codes = Object.keys(problemKinds) as ProblemCode[];
 
-test('no two problems hide each other, so the line is never green with one', () => {
+test('no two problems suppress each other and leave the headline green', () => {
   for (const a of codes)
     for (const b of codes) expect(firstLine([one(a), one(b)], ['well']).level, `${a}, ${b}`).not.toBe('ok');
 });
 
-test('a kind is covered only by codes that exist', () => {
+test('coveredBy refers only to existing problem codes', () => {
   const covering = Object.values(problemKinds).flatMap(({ coveredBy = [] }) => coveredBy);
   expect(codes).toEqual(expect.arrayContaining(covering));
 });
@@ -66,7 +66,7 @@ test("replaces an older server's healthy headline if it also reports problems", 
   });
 });
 
-test('the problem list has the order of the first line', () => {
+test('orders the problem list like the headline', () => {
   const found = [one('disk.usage', 'a'), one('lrp.unhealthy', 'web')];
   expect(problemGroups(found).map(({ title }) => title)).toEqual(texts(...found));
 });

@@ -16,7 +16,7 @@ const termsSchema = z.object({
 });
 
 export const placementScoresSchema = z.object({
-  /** One sentence. */
+  /** A one-sentence summary of the placement. */
   summary: z.string(),
   /** Descriptions of the service's placement rules. */
   rules: z.array(z.string()),

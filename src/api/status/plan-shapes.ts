@@ -7,7 +7,7 @@ import { cellIdSchema, maxInstances, processGuidSchema } from '../../model/ids.t
 import { failoverVerdictSchema } from '../failover/verdict.ts';
 import { updateShape } from '../updates/update-shapes.ts';
 
-/** Many more than a cluster can have. */
+/** A limit on host lists, well above the size of any cluster. */
 const cellsMax = 10_000;
 
 export const planRequestSchema = z.discriminatedUnion('kind', [
@@ -106,7 +106,7 @@ const updatePlanShape = {
 };
 
 export const planSchema = z.object({
-  /** One sentence. */
+  /** A one-sentence summary of the plan. */
   summary: z.string(),
   /** Only for a simulated failure: whether each affected application would survive it. */
   applications: z.array(failoverVerdictSchema.extend({ name: z.string() })).optional(),

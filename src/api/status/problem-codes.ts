@@ -410,5 +410,8 @@ export const problemKinds: Readonly<Record<ProblemCode, ProblemKind>> = kinds;
 export const kindOfCode = (code: string): ProblemKind | undefined =>
   Object.hasOwn(kinds, code) ? problemKinds[code as ProblemCode] : undefined;
 
-/** It is no problem. Every channel gets it, because each may wait for the end of a forgotten alert. */
+/**
+ * A notice rather than a problem. It goes to every channel, since any of them may be waiting for a forgotten alert to
+ * resolve.
+ */
 export const restoredCode = 'store.restored';

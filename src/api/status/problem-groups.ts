@@ -9,7 +9,7 @@ export interface ProblemGroup {
   readonly cause: Problem;
   /** The cause and its consequences in one line. */
   readonly title: string;
-  /** Errors first. */
+  /** The problems that result from the cause, errors first. */
   readonly effects: readonly Problem[];
   /** The highest severity in the group. */
   readonly severity: Problem['severity'];

@@ -14,7 +14,7 @@ const levelSchema = z.enum(['ok', 'warn', 'bad']);
 const problemSchema = z.object({
   /** A code from problem-codes.ts. Later releases may add more. */
   code: z.string(),
-  /** `web`, `host-b`, `host-b:/var/lib/skep`. '' for the whole cluster. */
+  /** The affected resource, such as `web`, `host-b` or `host-b:/var/lib/skep`. Empty for the whole cluster. */
   subject: z.string(),
   severity: z.enum(['error', 'warning']),
   /** Start time in ms since 1970, if known. */
@@ -80,7 +80,7 @@ export const statusSchema = z.object({
   /** The responding server. */
   server: z.string(),
   version: z.string(),
-  /** By the clock of this server, in ms since 1970. */
+  /** This server's current time, in Unix milliseconds. */
   now: z.number(),
   revision: z.number(),
   /** Why this response may be stale. Empty if it is current. */

@@ -18,7 +18,7 @@ import {
 import type { QuorumView } from '../auth/server-shapes.ts';
 import type { Survives } from './plan-shapes.ts';
 
-/** `h4 replaces h2 in 6 min`. Undefined when nothing changes. */
+/** Describes the current or next change of servers, such as `h4 replaces h2 in 6 min`. Undefined if there is none. */
 export function quorumLine({ change, next }: QuorumView, now: number): string | undefined {
   if (change !== undefined) {
     const { kind, server, by, reason, at } = change;

@@ -76,7 +76,7 @@ export interface WhyGroup {
 /** Timestamps this close are grouped, using the first instance's time. */
 const closeMs = 60_000;
 
-/** In the order of the first instance of each group. */
+/** Groups instances by explanation, ordered by each group's first instance. */
 export function whyGroups(instances: readonly Instance[]): readonly WhyGroup[] {
   const groups: [Instance, ...Instance[]][] = [];
   const known = new Map<string, { readonly moments: readonly number[]; readonly group: Instance[] }[]>();

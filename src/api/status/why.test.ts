@@ -70,7 +70,7 @@ test("during an update, reports each instance's own health checks and the update
   );
 });
 
-describe('an instance', () => {
+describe('explaining an instance', () => {
   test('lists hosts where its LRP keeps crashing as a last resort', () => {
     const crashes = [1, 2, 3, 4, 5].map((seconds) => ({ cellId: 'a' as CellId, at: ago(seconds) }));
     const waiting = buildActual({ since: ago(2), crashes, crashCount: 5, crashReason: 'exited with 1' });
@@ -248,7 +248,7 @@ describe('crash hints', () => {
   });
 });
 
-describe('an LRP', () => {
+describe('explaining an LRP', () => {
   const running = (index: number) =>
     buildActual({ index, state: 'RUNNING', cellId: 'a', routable: true, since: ago(5) });
   const summary = (desired: DesiredLrp | undefined, actuals: ActualLrp[]) =>
@@ -301,7 +301,7 @@ describe('an LRP', () => {
   });
 });
 
-describe('a task', () => {
+describe('explaining a task', () => {
   test.each<[string, Task, string]>([
     ['waits', buildTask({ createdAt: ago(3) }), 'has been waiting to be scheduled for 3 s'],
     [
@@ -340,7 +340,7 @@ describe('a task', () => {
       }),
       'failed on a 9 s ago: exited with status 3',
     ],
-  ])('that %s', (_name, task, summary) => {
+  ])('summarises a task that %s', (_name, task, summary) => {
     expect(explain(stateOf({ task }), { guid: 'job', now })).toMatchObject({ summary, task: { summary } });
   });
 });

@@ -116,7 +116,7 @@ function toldOf({ told }: WhyQuestion, { instanceGuid }: ActualLrp): Pick<Instan
   return { ...(doing === undefined ? {} : { doing }), ...(silence === undefined ? {} : { silence }) };
 }
 
-/** Instances that do not run come first, then by index. */
+/** Explains each instance. Those that are not running come first, then the rest by index. */
 function explainAll(state: WhyState, question: WhyQuestion): Instance[] {
   const { guid, index, now, told } = question;
   const { cells, leader, desired, definitions, roster } = state;

@@ -3,7 +3,7 @@
  */
 import { shellWord } from '../../base/core/text.ts';
 
-/** In the order in which a name is looked up. */
+/** The kinds of subject, in the order in which a name is looked up. */
 export const storyKinds = ['lrp', 'task', 'schedule', 'cell'] as const;
 export type StoryKind = (typeof storyKinds)[number];
 

@@ -6,7 +6,7 @@ import { differenceSchema } from '../status/plan-shapes.ts';
 import { storyKinds } from './story-command.ts';
 
 export const storyQuerySchema = z.object({
-  /** In ms since 1970. */
+  /** The time to explain, in ms since 1970. */
   at: z.coerce.number().int().min(0).max(Date.UTC(9999, 0)),
   /** Selects one instance of a service. */
   index: z.coerce.number().int().min(0).optional(),
@@ -61,7 +61,7 @@ export const storySchema = z.object({
   host: z
     .object({
       cellId: z.string(),
-      /** The period of its metrics and events. */
+      /** The start of the period that the metrics and events cover. */
       since: z.number(),
       until: z.number(),
       usage: seriesSchema.optional(),
@@ -76,7 +76,7 @@ export const storySchema = z.object({
   moreEvents: z.number(),
   /** What is missing from the report, and why. */
   missing: z.array(z.string()),
-  /** Commands that show more. */
+  /** Suggested commands for more detail. */
   next: z.array(z.string()),
 });
 export type Story = Readonly<z.infer<typeof storySchema>>;

@@ -98,7 +98,7 @@ const fieldTexts = new Map([
 /** The display name of a difference's `field`. The API keeps the original names because programs depend on them. */
 export const fieldText = (field: string): string => fieldTexts.get(field) ?? field;
 
-/** `image nginx:1.26 → nginx:1.27`, `env LOG_LEVEL added: debug`, `label team removed`. */
+/** Formats a change, such as `image nginx:1.26 → nginx:1.27`, `env LOG_LEVEL added: debug` or `label team removed`. */
 export function differenceText({ field: key, before, after }: Difference): string {
   const field = fieldText(key);
   if (after === undefined) return `${field} removed`;

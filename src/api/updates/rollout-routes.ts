@@ -54,7 +54,7 @@ export type RolloutView = z.infer<typeof rolloutViewSchema>;
 export const definitionViewSchema = definitionSchema.extend({
   /** True if this is the service's desired version. */
   isWanted: z.boolean(),
-  /** How many instances run it. */
+  /** The number of instances running this definition. */
   instances: z.number().int(),
 });
 export type DefinitionView = z.infer<typeof definitionViewSchema>;

@@ -5,7 +5,7 @@
 import { atText } from '../moments.ts';
 import type { RolloutView } from './rollout-routes.ts';
 
-/** `the update to version 3`, `the restart`. */
+/** Names a rollout, such as `the update to version 3` or `the restart`. */
 export const rolloutName = ({ kind, to }: Pick<RolloutView, 'kind' | 'to'>): string =>
   to === undefined ? `the ${kind}` : `the ${kind} to version ${to}`;
 

@@ -44,7 +44,7 @@ const column = (
 
 /** Current usage as measured by the cell, or null if not reported. Memory excludes the page cache. */
 const used = [
-  /** 100 is one core. */
+  /** CPU usage, where 100 is one core. */
   column('cpu', 'CPU%', 'percent', 9, 4, 5),
   column('memoryUsedMb', 'MEM', 'mb', 9, 5),
   /** Relative to the memory limit. For several instances, the highest value. */
@@ -53,7 +53,7 @@ const used = [
 
 export const usedColumns: ReadonlySet<string> = new Set(used.map(({ id }) => id));
 
-/** These change all the time, even when no record does. */
+/** Columns whose values change constantly, even when no record does. */
 export const metricColumns: ReadonlySet<string> = new Set([
   ...usedColumns,
   'hostCpuPercent',
@@ -137,7 +137,7 @@ export const viewColumns: Readonly<Record<ViewKind, readonly ViewColumn[]>> = {
     column('zone', 'ZONE', 'text', 6, 6, 16),
     column('domain', 'APP', 'text', 8, 6, 20),
     column('instanceGuid', 'GUID', 'text', 9, 12, 40),
-    /** The number of the definition that it runs. */
+    /** The number of the definition that the instance runs. */
     column('definition', 'DEF', 'count', 9, 3, 5),
     column('since', 'AGE', 'age', 2, 4, 5),
     ...used,

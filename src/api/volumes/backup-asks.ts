@@ -142,7 +142,7 @@ export const listingSchema = z.object({
   exists: z.boolean(),
   /** True if the target is on the same host. */
   isLocal: z.boolean(),
-  /** Newest first. */
+  /** The repository's backups, newest first. */
   backups: z.array(backupSchema),
   /** The encrypted settings that were stored with the latest backup. */
   settings: z.string().optional(),

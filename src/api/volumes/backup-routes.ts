@@ -30,7 +30,7 @@ const begun = z.object({ jobId: z.string() });
 const restoreRequestSchema = z.strictObject({
   ...source,
   ...pointChoiceSchema.shape,
-  /** Default: the newest. */
+  /** The backup to restore. Defaults to the latest. */
   backup: backupIdSchema.optional(),
   /** Restores into a new volume with this name, and leaves the original unchanged. */
   as: volumeParams.optional(),
@@ -95,7 +95,7 @@ export const backupRoutes = {
       expired: z.array(z.string()).optional(),
       cell: z.string(),
       rows: z.array(backupSchema),
-      /** The volumes that are mounted together with it. */
+      /** The other volumes that are mounted together with this one. */
       mountedWith: z.array(z.string()).optional(),
       /** The services that currently have write access to the volume. */
       writers: z.array(writerSchema),

@@ -30,7 +30,7 @@ export const keepText = (keep: Retention): string =>
     .flatMap(([unit, count]) => (count ? [`${unit}=${count}`] : []))
     .join(',');
 
-/** Leaves out the command itself, which viewers may not read. */
+/** Summarises the backup settings without the dump command, which viewers may not read. */
 export const settingsSummary = ({ keep, before }: BackupSettings): string =>
   `retention ${keepText(keep)}, ${before ? 'with a' : 'no'} dump command`;
 
@@ -201,7 +201,7 @@ const dumps: readonly [image: RegExp, file: string, command: string][] = [
  */
 export function proposalFor(image: string, path: string): { before: string; after?: string } | undefined {
   const name = (image.split('@')[0]?.split('/').at(-1) ?? '').replace(/:.*/, '');
-  // Their images save into /data.
+  // The Redis and Valkey images save their data in /data.
   if ((name === 'redis' || name === 'valkey') && path === '/data') return { before: `${name}-cli save` };
   const [, ending, command] = dumps.find(([pattern]) => pattern.test(name)) ?? [];
   if (command === undefined || !/^[\w./-]+$/.test(path)) return undefined;

@@ -9,7 +9,7 @@ const idSchema = z.string().regex(/^[0-9a-f]{64}$/, 'must be a full anonymous vo
 export const keptParams = z.object({ cell: cellIdSchema, id: idSchema });
 
 export const keptOnCellSchema = z.object({
-  /** The name of its volume in the container engine. */
+  /** The volume's name in the container engine. */
   id: idSchema,
   /** The previous owner, such as `db/0` or `task import`. */
   of: z.string(),
@@ -53,7 +53,7 @@ const keptText = `The host retains that data for ${keptDays} days. To list it: s
 export const leavesText = (name: string, folders: readonly string[]): string =>
   `${name} will no longer have access to its data in ${folders.join(', ')}. ${keptText}`;
 
-/** For a row of `listDataBeside`. */
+/** Formats a row of `listDataBeside`. */
 export const besideText = ({
   text,
   expires,
@@ -71,6 +71,6 @@ export const unkeptText = (name: string, folders: readonly string[]): string =>
 export const joinedText = (name: string, folders: readonly string[]): string =>
   `${name} has data in the image VOLUME ${folders.join(', ')}. Skep stores it in the volume mounted at the parent path`;
 
-/** For the `startsWithout` of a plan. */
+/** Formats the warning for a plan's `startsWithout` directories. */
 export const startsWithoutText = (name: string, folders: readonly string[]): string =>
   `${name} would start without its data in ${folders.join(', ')}. To keep the data, see the warning in the plan.`;

@@ -11,12 +11,12 @@ import { volumeParams } from './volume-routes.ts';
 export const restorePointSchema = z.object({
   id: z.string(),
   kind: z.enum(['backup', 'standby', 'snapshot', 'aside']),
-  /** It holds every write before this time, in ms since 1970. */
+  /** The restore point contains every write before this time, in ms since 1970. */
   at: z.number(),
-  /** The host that reads it. */
+  /** The host that reads the restore point. */
   cellId: cellIdSchema,
   backup: backupSchema.optional(),
-  /** It belongs to a deleted volume of the same name. */
+  /** True if the restore point belongs to a deleted volume of the same name. */
   isDeleted: z.boolean().optional(),
   /** The name of a copy in commands, such as `shop/data@2`. */
   name: z.string().optional(),
@@ -36,7 +36,7 @@ export type PointChoice = z.infer<typeof pointChoiceSchema>;
 export const filesMax = 10_000;
 
 export const volumeFileSchema = z.object({
-  /** Relative to the listed directory. */
+  /** The file's path, relative to the listed directory. */
   name: z.string(),
   type: z.enum(['file', 'directory', 'symlink', 'other']),
   bytes: z.number(),
@@ -91,7 +91,7 @@ const kindLabels = { backup: 'backup', standby: 'standby copy', snapshot: 'snaps
 export const pointName = ({ kind, id, name = id }: Pick<RestorePoint, 'kind' | 'id' | 'name'>): string =>
   `${kindLabels[kind]} ${name}`;
 
-/** `withTimes` formats the time. */
+/** Describes a restore point. Pass the result to `withTimes` to format its time. */
 export function pointText(volume: string, point: RestorePoint): string {
   const origin = point.name ? '' : ` of ${point.isDeleted ? 'deleted volume ' : ''}${volume}`;
   return `${pointName(point)}${origin}, taken ${atText(point.at)}`;

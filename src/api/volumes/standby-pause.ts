@@ -7,7 +7,7 @@ import { restFactor, secondsText } from './standby.ts';
 
 /** The assumed read rate. Without snapshots, the home cell reads each changed file in full during the pause. */
 export const pauseBytesPerSecond = 300 * 2 ** 20;
-/** The next pause may be slower than the estimate. */
+/** A safety factor, because the next pause may take longer than estimated. */
 const limitMargin = 1.5;
 /** A guess, because the remaining work of a timed-out pause is unknown. */
 const ranOutFactor = 2;

@@ -64,7 +64,7 @@ test('ignores a long pause only after the first sync, and resyncs immediately if
   expect(dueAt(refreshed(first, copy, 3_000), 38 * 2 ** 20)).toBe(at + 50 * minute);
 });
 
-test('a takeover shows both sizes', () => {
+test('the takeover preview shows the sizes of both the copy and the original', () => {
   const copies = [{ volume: 'data', id: 'copy', at, epoch: 1, bytes: 4_096, homeBytes: 38 * 2 ** 20 }];
   expect(takeoverLines({ from: cell('a'), to: cell('b'), copies, warnings: [] }, at, String)).toContain(
     'The standby copy contains 4K; a last reported 38M. WARNING: most of the data may be missing from the standby copy.',

@@ -35,7 +35,7 @@ export function withStandby(volume: Volume, setting: StandbySetting | false, now
 export const standbyCopyOf = ({ sets }: Pick<Volume, 'sets'>): DataSet | undefined =>
   sets.findLast(({ kind }) => kind === 'standby');
 
-/** `0.4 s`, `12 s`. */
+/** Formats a duration in seconds, such as `0.4 s` or `12 s`. */
 export const secondsText = (ms: number): string =>
   `${ms < 9_950 ? (ms / 1_000).toFixed(1) : Math.round(ms / 1_000)} s`;
 

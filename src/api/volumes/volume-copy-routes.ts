@@ -46,7 +46,7 @@ const applicationMoveSchema = z.object({
   to: cellIdSchema,
   /** The job on the volumes, once the move has started. */
   job: z.string().optional(),
-  /** Empty if everything is already on the destination. */
+  /** The volumes to move. Empty if all are already on the destination. */
   volumes: z.array(
     z.object({
       volume: z.string(),

@@ -41,7 +41,7 @@ function addsAside({ sets }: Volume, job: VolumeJob): boolean {
   return job.kind === 'undo' ? job.snapshot !== undefined : job.kind !== 'copy' && job.kind !== 'backup';
 }
 
-/** Throws while the volume is busy. */
+/** Returns the volume with the job attached. Throws if the volume is busy. */
 export function withJob(volume: Volume, job: VolumeJob): Volume {
   if (addsAside(volume, job)) refuseMoreOldCopies(volume);
   return { ...withoutJob(volume), job };

@@ -38,7 +38,7 @@ export const volumeViewSchema = volumeSchema.extend({
   homeState: z.enum(['present', 'draining', 'away']).optional(),
   /** The data directory on the volume's host. */
   folder: z.string().optional(),
-  /** Free space on the disk that holds it. */
+  /** Free space on the volume's disk. */
   freeBytes: z.number().optional(),
   /** The services and tasks that use it, whether running or not. */
   users: z.array(
@@ -53,7 +53,7 @@ export const volumeViewSchema = volumeSchema.extend({
       readOnly: z.boolean(),
     }),
   ),
-  /** The instances and tasks that mount it now, such as `db/0`. */
+  /** The instances and tasks that currently mount the volume, such as `db/0`. */
   mountedBy: z.array(z.string()),
   /** The host that would take over automatically. Present only while the volume is protected. */
   failsOverTo: z.string().optional(),
@@ -116,7 +116,7 @@ export const volumeRoutes = {
       set: drawnIdSchema.optional(),
       /** Allows removing a volume that is in use if its host is down. */
       lost: z.stringbool().default(false),
-      /** Only if the volume has this id. */
+      /** Deletes the volume only if it has this ID. */
       ifId: drawnIdSchema.optional(),
     }),
     response: z.object({ revision: z.number() }),

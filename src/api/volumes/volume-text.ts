@@ -12,9 +12,9 @@ import { copyAge, copyAtLength, jobAtLength, jobText } from './volume-copy-text.
 import type { VolumeView } from './volume-routes.ts';
 
 export interface VolumeFact {
-  /** The title of its column in a list. */
+  /** The column title in the volume list. */
   readonly title: string;
-  /** Its label on the page of one volume. */
+  /** The field label on a volume's details page. */
   readonly label: string;
   readonly align?: 'right';
   /** The table cell text, or '' if there is nothing to show. */
@@ -69,7 +69,7 @@ export function setPlace({ kind, cellId, before, damage }: DataSet): string {
 }
 
 export function setText(set: DataSet, now: Millis): string {
-  // The recorded size of a damaged copy is no longer true.
+  // Omits the size of a damaged copy, because the recorded value is no longer accurate.
   const size = set.bytes === undefined || set.damage ? '' : `, ${sizeText(set.bytes)}`;
   return `${setPlace(set)}${size}, with data as of ${spanOf(now - set.at)} ago`;
 }

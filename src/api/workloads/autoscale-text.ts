@@ -21,7 +21,7 @@ export function waitText(ms: number): string {
   return ms % 60_000 === 0 ? `${ms / 60_000} min` : `${ms / 1_000} s`;
 }
 
-/** `2..10, 50 requests/s each, scales down after 5 min`. */
+/** Describes a policy, such as `2..10, 50 requests/s each, scales down after 5 min`. */
 export function autoscaleText(policy: Autoscale | undefined): string {
   if (policy === undefined) return 'off';
   const { min, max, requests, cpuPercent, downAfterMs, sleepAfterMs } = policy;

@@ -38,7 +38,7 @@ export interface Need {
 /** Lost cells that have all these placement tags. */
 export type LostWith = (tags: readonly string[]) => readonly CellId[];
 
-/** `needs 14G memory; at most 12G free, on host-d`. */
+/** A short reason for a placement failure, such as `needs 14G memory; at most 12G free, on host-d`. */
 export function refusalShort(refusal: Refusal, need: Need | undefined, lostWith: LostWith): string {
   const { code, wanted = [], cellId, count, said: stored } = refusal.cause ?? { code: '' };
   // The scheduler compares this stored value, so it is only reworded for display.

@@ -92,7 +92,7 @@ export function routeWithoutValues<T extends Parts>(route: T): T {
   const login = route['forwardAuth'] as ForwardAuth | undefined;
   return {
     ...route,
-    // An empty value only removes a header.
+    // An empty value only removes a header, so it needs no masking.
     ...(headers && { requestHeaders: headers.map((one) => (one?.value ? { ...one, value: hidden } : one)) }),
     ...(login && { forwardAuth: { ...login, path: shownPath(login.path) } }),
   };
@@ -129,7 +129,7 @@ export function withoutValues(answer: unknown): unknown {
   if (isLeafStep(parts)) return shownSteps(answer as Step);
   const { env } = parts;
   if (Array.isArray(env)) return workWithoutValues(parts, env);
-  // Such as the command that runs before an update.
+  // Masks other commands too, such as the one that runs before an update.
   if (Array.isArray(parts['args'])) return { ...parts, args: shownCommand(parts['args'].map(String)) };
   if ('targets' in parts && 'https' in parts) return routeWithoutValues(parts);
   if (

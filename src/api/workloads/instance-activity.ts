@@ -7,7 +7,7 @@ import { times } from '../../base/core/words.ts';
 import type { Millis } from '../../model/ids.ts';
 import { atText, sinceText } from '../moments.ts';
 
-/** Cells send shorter texts than this. */
+/** The length limit is above anything that hosts send. */
 const textSchema = z.string().max(2_048);
 /** How many checks a cell reports at most. */
 export const activityChecksMax = 8;
@@ -45,14 +45,14 @@ export const instanceActivitySchema = z.object({
   checks: z
     .array(
       z.object({
-        /** As in `skep run --check`. */
+        /** The check, in the syntax of `skep run --check`. */
         check: textSchema,
         purpose: z.enum(['liveness', 'readiness']),
         /** Number of failures, if the check has never passed. */
         failures: z.number().int().optional(),
         /** Whether the check has failed for so long that Docker would mark the container unhealthy. */
         isUnhealthy: z.boolean().optional(),
-        /** Its last output. Absent before its first failure. */
+        /** The check's last output. Absent until it first fails. */
         output: textSchema.optional(),
       }),
     )

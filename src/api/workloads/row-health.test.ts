@@ -70,7 +70,7 @@ function lrp(indexes: readonly Slots[], at = now, memoryPercent: number | null =
   return `${health} ${why}`.trim();
 }
 
-describe('an LRP', () => {
+describe('LRP health', () => {
   test.each<readonly [what: string, row: string, expected: string]>([
     ['runs', lrp([{ ordinary: running }]), 'ok'],
     [
@@ -249,7 +249,7 @@ test.each<readonly [change: Parameters<typeof buildTask>[0], expected: string]>(
   [{ ...ended, failureReason: 'the engine went away' }, 'bad the engine went away'],
   [{ ...ended, cause: { code: 'asked', by: 'maria' } }, 'idle cancelled by maria'],
   [{ ...ended, cause: { code: 'task-lost', cellId: 'host-e' } }, 'bad host-e went down while it was running'],
-])('task %j: %s', (change, expected) => {
+])('reports the health of task %j as %s', (change, expected) => {
   const { health, why } = taskHealth(buildTask(change), facts);
   expect(`${health} ${why}`.trim()).toBe(expected);
 });

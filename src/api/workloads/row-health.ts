@@ -131,7 +131,7 @@ const full = (percent: number | null | undefined, who: string): RowHealth =>
     ? { health: 'warn', why: `${who}at ${Math.round(percent)}% of its memory limit`, retryAt: null }
     : fine;
 
-/** Null unless it waits for its next start. */
+/** Returns when a crashed instance restarts, or null if no restart is pending. */
 function retryOf(lrp: ActualLrp): Millis | null {
   return lrp.state === 'CRASHED' ? (nextStartOf(lrp) ?? null) : null;
 }

@@ -7,15 +7,15 @@ interface Work {
   readonly sidecars?: readonly { readonly name: string; readonly image: string }[] | undefined;
 }
 
-/** `proxy (nginx:1.27), vpn (gluetun:3)`. */
+/** Lists sidecars with their images, such as `proxy (nginx:1.27), vpn (gluetun:3)`. */
 export const sidecarsText = ({ sidecars = [] }: Work): string =>
   sidecars.map(({ name, image }) => `${name} (${image})`).join(', ');
 
-/** `app:7 +proxy +vpn`, for lists. */
+/** Formats the image and sidecar names for lists, such as `app:7 +proxy +vpn`. */
 export const imageWithSidecars = ({ image, sidecars = [] }: Work & { readonly image: string }): string =>
   [image, ...sidecars.map(({ name }) => `+${name}`)].join(' ');
 
-/** Throws `ResourceNotFound`. */
+/** Throws `ResourceNotFound` unless the workload has a sidecar with this name. */
 export function requireSidecar(owner: string, { sidecars = [] }: Work, name: string): void {
   const names = sidecars.map((one) => one.name);
   if (names.includes(name)) return;

@@ -53,7 +53,7 @@ const byLength = (short: LinearExpression, long: LinearExpression): LinearExpres
   ranges: (text) => (text.length <= squareMaxLength ? short : long).ranges(text),
 });
 
-/** Searches only the beginning of the text. */
+/** Wraps an expression so that it searches only the beginning of the text. */
 const beginning = ({ test, ranges }: LinearExpression): LinearExpression => ({
   test: (text) => test(text.slice(0, squareMaxLength)),
   ranges: (text) => ranges(text.slice(0, squareMaxLength)),

@@ -8,7 +8,7 @@ const textOf = async (registry: ReturnType<typeof metricRegistry>): Promise<stri
 const everything = new Set(['agent', 'server', 'cell'] as const);
 const all = Object.entries(metricCatalogue) as [string, MetricDefinition][];
 
-describe('the registry', () => {
+describe('metric registry', () => {
   test('counts by label and prints HELP and TYPE before the series', async () => {
     const metrics = metricRegistry(new Set(['server']));
     metrics.count('skep_brain_placements_total', { kind: 'lrp' }, 3);
@@ -69,7 +69,7 @@ describe('the registry', () => {
   });
 });
 
-describe('the catalogue', () => {
+describe('metric catalogue', () => {
   test.each(all)('%s follows Prometheus naming conventions', (name, { type, labels, buckets, help }) => {
     expect(name).toMatch(/^(skep|process|nodejs)_[a-z0-9_]*[a-z0-9]$/);
     expect(name.endsWith('_total')).toBe(type === 'counter');

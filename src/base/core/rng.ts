@@ -1,7 +1,7 @@
 /** Random numbers from a seed: the same seed gives the same run. Randomness is an argument, never a global. */
 
 export interface Rng {
-  /** In [0, 1). */
+  /** Returns a random number in [0, 1). */
   next(): number;
 }
 
@@ -19,7 +19,7 @@ export function seededRng(seed: number): Rng {
   };
 }
 
-/** A whole number in [low, high]. */
+/** Returns a random integer between `low` and `high`, inclusive. */
 export function intBetween(rng: Rng, low: number, high: number): number {
   return low + Math.floor(rng.next() * (high - low + 1));
 }

@@ -9,7 +9,7 @@ export function allAtOnce<T>(steps: Generator<void, T>): T {
   }
 }
 
-/** Items in one step: a few milliseconds of one core. */
+/** The number of items per step, which takes a few milliseconds of CPU time. */
 const itemsPerStep = 2_000;
 
 /** `map` for long lists, in short steps. */

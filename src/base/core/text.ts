@@ -21,7 +21,7 @@ export function formatMb(mb: number): string {
   return whole < 1 ? `${whole}M` : formatBytes(whole * mebibyte);
 }
 
-/** `1 instance`, `2 instances`. */
+/** Formats a count with its noun, such as `1 instance` or `2 instances`. */
 export const plural = (count: number, word: string): string => `${count} ${word}${count === 1 ? '' : 's'}`;
 
 /** Truncates to `max` characters without splitting a surrogate pair. */

@@ -1,6 +1,9 @@
 /** Overrides some properties of a large object without copying it. */
 
-/** Lets the usual checks see the state as it would be. Nothing is copied, because it may be large. */
+/**
+ * Overlays `parts` on an object, so that checks can run against a hypothetical state. Uses a proxy because the state
+ * may be too large to copy.
+ */
 export function withParts<T extends object>(whole: T, parts: Partial<NoInfer<T>>): T {
   return new Proxy(whole, {
     get(base, key) {

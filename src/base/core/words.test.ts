@@ -59,7 +59,7 @@ test.each([
   [60_000, '1 min'],
   [7_200_000, '2 h'],
   [86_400_000 * 3, '3 d'],
-])('a span of %d ms is %s', (ms, said) => {
+])('formats a duration of %d ms as %s', (ms, said) => {
   expect(spanOf(ms)).toBe(said);
 });
 

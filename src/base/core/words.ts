@@ -6,7 +6,7 @@ const units: readonly (readonly [ms: number, word: string])[] = [
   [1_000, 's'],
 ];
 
-/** Rough: `3 s`, `5 min`, `2 h`, `4 d`, in the largest unit that fits, rounded down, never negative. */
+/** Formats a duration in the largest unit that fits, rounded down and never negative: `3 s`, `5 min`, `2 h`, `4 d`. */
 export function spanOf(ms: number): string {
   const [size, word] = units.find(([unitMs]) => ms >= unitMs) ?? [1_000, 's'];
   return `${Math.max(0, Math.floor(ms / size))} ${word}`;
@@ -18,7 +18,7 @@ export const calmSpan = (ms: number): string => (ms < 60_000 ? '<1 min' : spanOf
 /** `calmSpan` for narrow columns: `<1m`, `9m`, `5h`, `6d`. */
 export const roughSpan = (ms: number): string => calmSpan(ms).replace(' min', 'm').replace(' ', '');
 
-/** Exact, as people type it: `500ms`, `1h30m`, `48h`. */
+/** Formats an exact duration as users type it: `500ms`, `1h30m`, `48h`. */
 export function exactSpan(ms: number): string {
   const parts = [
     [Math.floor(ms / 3_600_000), 'h'],
@@ -42,7 +42,7 @@ export function goDuration(ms: number): string {
   return `${hours > 0 ? `${hours}h` : ''}${ms >= 60_000 ? `${minutes}m` : ''}${seconds}s`;
 }
 
-/** `once`, `3 times`. */
+/** Formats a count as `once` or `3 times`. */
 export function times(count: number): string {
   return count === 1 ? 'once' : `${count} times`;
 }
@@ -105,7 +105,7 @@ export function nearest(word: string, known: Iterable<string>): string | undefin
   return best;
 }
 
-/** `did you mean "web"?`, or undefined. */
+/** Suggests the closest known word, as in `did you mean "web"?`. Returns undefined if none is close. */
 export function didYouMean(word: string, known: Iterable<string>): string | undefined {
   const found = nearest(word, known);
   return found === undefined ? undefined : `did you mean "${found}"?`;
@@ -129,7 +129,7 @@ function editDistance(a: string, b: string): number {
   return last[b.length] ?? 0;
 }
 
-/** '' when nothing is pulled. */
+/** Describes the progress of an image pull, or returns '' if there is none. */
 export const pullingWords = (progress: string | undefined): string =>
   progress === undefined ? '' : `pulling image (${progress})`;
 

@@ -50,7 +50,7 @@ test('sends no request to a peer that presents a certificate instead of the key'
   const server = createServer({ key: pem, cert: pem }).on('upgrade', onRequest).listen(0, address);
   onTestFinished(() => void server.close());
   await once(server, 'listening');
-  // As if a public CA had signed it.
+  // Trusts the certificate as if a public CA had signed it.
   const trusted = getCACertificates();
   setDefaultCACertificates([pem.toString().slice(pem.indexOf('-----BEGIN CERTIFICATE'))]);
   onTestFinished(() => setDefaultCACertificates(trusted));

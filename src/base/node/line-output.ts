@@ -19,7 +19,7 @@ const lastTries = 10;
 export interface LineOutputOptions {
   /** Makes the line that replaces the dropped lines. */
   droppedLine(count: number, reason: string): string;
-  /** As fs.write; for tests. */
+  /** Replaces `fs.write` in tests. */
   readonly write?: Write;
 }
 
@@ -30,7 +30,7 @@ type Write = (
 ) => void;
 
 export interface OutputFailure {
-  /** `ENOSPC` and the like. */
+  /** The error code, such as `ENOSPC`. */
   readonly reason: string;
   readonly since: Millis;
   /** How many lines are lost so far. */

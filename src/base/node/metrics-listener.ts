@@ -8,7 +8,7 @@ import type { Log } from '../log.ts';
 
 export interface MetricsListenerOptions {
   readonly host: string;
-  /** 0 lets the kernel choose. */
+  /** The port to listen on. 0 lets the kernel choose. */
   readonly port: number;
   readonly metrics: Pick<MetricRegistry, 'text'>;
   readonly log: Log;

@@ -11,7 +11,7 @@ import { connectionError } from '../connection-error.ts';
 import { SkepError } from '../core/errors.ts';
 
 const deadlineMs = 5_000;
-/** Our chains have two certificates: the server's and its CA's. */
+/** The limit on chain length. Skep's own chains have two certificates: the server's and its CA's. */
 const chainMax = 4;
 
 /**

@@ -69,7 +69,7 @@ test("the peer's pings keep the socket alive", async () => {
   expect(ended).toBe(false);
 });
 
-test('a message may take half a minute while its parts arrive', async () => {
+test("a connection stays open for 30 s while a message's fragments keep arriving", async () => {
   const { socket, clock } = await connected({ answers: false });
   for (const part of 'slowly') {
     peer.send(part, { fin: false });

@@ -174,9 +174,9 @@ function createInbox(ws: WebSocket): Inbox {
 
 interface Watch {
   readonly ping: Socket['ping'];
-  /** This end has sent a message. */
+  /** Call after sending a message. */
   sent(): void;
-  /** The socket has ended. */
+  /** Call once the socket has closed. */
   stop(): void;
 }
 

@@ -4,7 +4,7 @@ import { type Identity, identityOfNames } from '../../model/identity.ts';
 
 export interface CertificateFacts {
   readonly serial: string;
-  /** CN=… */
+  /** The certificate's subject, as `CN=…`. */
   readonly subject: string;
   readonly notBefore: number;
   readonly notAfter: number;

@@ -28,7 +28,7 @@ export const sendRequest = (url: URL, request: OutgoingRequest, trust: Trust): P
 export class HttpClient {
   readonly #trust: Trust;
   readonly #keepAlive: boolean;
-  /** By origin. */
+  /** The HTTP agents, by origin. */
   readonly #agents = new Map<string, Agent>();
 
   constructor(trust: Trust, keepAlive = true) {

@@ -31,7 +31,7 @@ test.each([
   ['[fd00::1]', 'fd00::/8', true],
   ['[fd00::1]', 'fd00:0::1', true],
   ['[fd00::1]', '[fd00::1]:443', true],
-])('%s with NO_PROXY=%s is direct: %s', (host, NO_PROXY, isDirect) => {
+])('%s with NO_PROXY=%s bypasses the proxy: %s', (host, NO_PROXY, isDirect) => {
   expect(choose(`https://${host}`, { HTTPS_PROXY: 'p:1', NO_PROXY }) === undefined).toBe(isDirect);
 });
 

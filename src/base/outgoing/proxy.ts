@@ -8,7 +8,7 @@ import { ProxyError } from './core/proxy-error.ts';
 
 export type Environment = Readonly<Record<string, string | undefined>>;
 
-/** Without the brackets of an IPv6 address. */
+/** Returns the hostname without the brackets around an IPv6 address. */
 export const bareHost = ({ hostname }: URL): string => hostname.replace(/^\[|\]$/g, '');
 
 /** The environment variables that make git, lego or restic use the same proxy. */

@@ -49,7 +49,7 @@ async function remove(cli: Cli, name: string): Promise<undefined> {
   const { client, signal } = cli;
   const { channels } = await client.call('listAlerts', {}, { signal });
   const channel = channels.find((one) => one.name === name);
-  // The server refuses an unknown name.
+  // Skip the prompt for an unknown name, which the server rejects.
   if (channel !== undefined) await confirm(cli, `Remove channel ${name} (${channel.shown})?`);
   const { revision } = await client.call('removeAlertChannel', { params: { name } }, { signal });
   if (isData(cli)) await printData(cli, { name, revision });

@@ -61,7 +61,7 @@ async function fileHash(path: Buffer, signal: AbortSignal): Promise<Hash> {
   return sum;
 }
 
-/** Docker's patterns have only `*`, `**`, `?` and `[…]`. */
+/** Glob options for Docker's patterns, which support only `*`, `**`, `?` and `[…]`. */
 const globbing = { dot: true, nonegate: true, literalBrackets: false, strictSlashes: true };
 
 /** As in Docker, a rule also matches everything under its path, and the last matching rule wins. */

@@ -84,7 +84,7 @@ async function hintFor(cli: Cli, said: string, release: number, platform = "the 
 const inspectedSchema = z.object({
   Id: z.string(),
   RepoDigests: z.array(z.string()).nullish(),
-  // Since Docker 29.2.
+  // Reported by Docker 29.2 and later.
   Identity: z.object({ Build: z.unknown().optional(), Pull: z.unknown().optional() }).nullish(),
   // Only with the containerd store, which gives local builds a digest too.
   Descriptor: z.object({}).nullish(),

@@ -6,7 +6,7 @@ import { fullImageName, splitImage } from '../../model/image-name.ts';
 import type { Cli } from '../cli.ts';
 import { ask } from './build-docker.ts';
 
-/** The same for each rehearsal, so that old images do not pile up. */
+/** The image tag for rehearsals. It is reused each time, so that old images do not pile up. */
 export const rehearsalTag = ({ image }: Build): string =>
   `${splitImage(image).name}:skep-rehearsal-${hash('sha256', fullImageName(image)).slice(0, 8)}`;
 

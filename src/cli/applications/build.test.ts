@@ -76,7 +76,7 @@ async function nameOfWeb(env = {}, file?: string): Promise<string> {
   return name;
 }
 
-test('another checkout of the same sources gives the same name', async () => {
+test('another checkout of the same sources produces the same image name', async () => {
   const before = await nameOfWeb();
   write({ 'web/.git/HEAD': 'a', 'web/a.log': 'a', 'web/c++': 'a', 'web/docs/a': 'a', other: 'a' });
   fs.utimesSync(at('web/main.js'), 1, 1);

@@ -27,7 +27,7 @@ import { forRehearsal, rehearsalTag, tagIfRehearsed } from './build-rehearsal.ts
 import type { Loaded } from './load.ts';
 
 interface BuildFlags {
-  /** Nothing is built or sent. */
+  /** Previews the build without building or pushing anything. */
   readonly plan?: boolean;
   readonly pull?: boolean;
   /** `false` rebuilds without Docker's cache. */
@@ -47,9 +47,9 @@ interface Site extends BuildEnvironment, BuildFlags {
 }
 
 interface Built {
-  /** Its name in the cluster. */
+  /** The image's name in the cluster. */
   readonly image: string;
-  /** Set when only some cells can run it. */
+  /** The image's CPU architecture, if only some cells can run it. */
   readonly arch: string | undefined;
 }
 

@@ -11,7 +11,7 @@ const askedMax = 8;
 export function failingChecks(cli: Cli): (view: ApplicationView) => Promise<ApplicationView> {
   const { clock } = cli.io;
   let askedAt = clock.monotonic();
-  /** By service. */
+  /** The latest check error, keyed by service. */
   let errors = new Map<string, string | undefined>();
   return async (view) => {
     const { apply, services } = view;

@@ -11,7 +11,7 @@ import { applicationIfAny, findApplication, ifAny, type KindFlags, meantApplicat
 
 type Place = Pick<Host, 'io' | 'project'>;
 
-/** Flags, variables or the directory name an application. Its files may still be unreadable. */
+/** Whether flags, variables or the working directory identify an application. Its files may still be unreadable. */
 export const namesApplication = ({ io, project }: Place): boolean =>
   project !== undefined ||
   Boolean(io.env['COMPOSE_FILE'] || io.env['COMPOSE_PROJECT_NAME']) ||

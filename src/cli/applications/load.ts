@@ -32,7 +32,7 @@ export interface FileOptions {
   readonly projectName?: string | undefined;
   /** Deploy only these services and their dependencies. */
   readonly services?: readonly string[];
-  /** `false` leaves their dependencies unchanged. */
+  /** `false` leaves the dependencies of the selected services unchanged. */
   readonly deps?: boolean | undefined;
   readonly projectDirectory?: string | undefined;
   /** The contents of the file `-`. Defaults to standard input. */
@@ -94,7 +94,7 @@ export async function loadApplication(cli: Surroundings, options: FileOptions): 
       `--project-directory: ${options.projectDirectory} is not a directory`,
     );
 
-  // A pipe can be read only once.
+  // Cache file contents, because a pipe can be read only once.
   const texts = new Map<string, string | undefined>();
   const textOf = (path: string) => (texts.has(path) ? texts : texts.set(path, textAt(path))).get(path);
   const given = { read: textOf, shell: io.env, envFiles: options.envFile };

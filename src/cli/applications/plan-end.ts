@@ -37,7 +37,7 @@ export function defaultLines(project: Project, spec: ApplicationSpec): string[] 
   ].filter((line) => line !== false);
 }
 
-/** Suggests volumes for the host directories that services write to. With failover, the plan's warnings do. */
+/** Suggests volumes in place of writable bind mounts. With failover, the plan's warnings already do so. */
 function bindMountLines({ services, volumes, failover }: ApplicationSpec): string[] {
   const paths = convertibleBinds(services.map(({ lrp }) => lrp));
   if (paths.length === 0 || failover) return [];

@@ -54,7 +54,7 @@ export async function limitScope(
     .filter((one) => !skipped.includes(one) && (verb === 'start') === (one.wanted === 0))
     .map(({ name }) => name);
   const warning = `unlike in Compose, this command also affects services that the Compose files do not enable: ${someOf(extra, 10)}. To skip them, add --only-enabled`;
-  // The other two commands always prompt.
+  // `stop` and `down` always prompt anyway.
   if (extra.length > 0 && (verb === 'start' || verb === 'restart'))
     await confirmSurprise(cli, warning, flags);
   else if (extra.length > 0) cli.warn(`Warning: ${warning}`);

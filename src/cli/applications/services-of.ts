@@ -48,7 +48,7 @@ export async function stoppedNeeds(cli: Cli, { guid, domain }: DesiredLrp): Prom
 
 /** Adds the running services that depend on the named ones with `depends_on.restart`. */
 export async function withRestartingDependants(cli: Cli, names: readonly string[]): Promise<string[]> {
-  // The loop also visits what it adds. A single instance has no dependants.
+  // Iterating a Set also visits entries added along the way. A name that selects a single instance has no dependants.
   const all = new Set(names);
   for (const typed of all) {
     if (/[/:]/.test(typed)) continue;

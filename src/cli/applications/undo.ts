@@ -37,7 +37,7 @@ export async function prepareDataRollback(
   const kept = view.volumes
     .filter(({ name }) => !names.has(name))
     .map(({ name }) => volumeText({ domain: view.name, name }));
-  // Their newer versions must not run on the older data.
+  // The other services that the rollback changes, whose newer versions must not run on the older data.
   const othersOf = ({ services }: ApplicationPlan): ProcessGuid[] =>
     services.flatMap(({ guid, action }) =>
       (action === 'update' || action === 'remove') && !undos.some((undo) => undo.guid === guid) ? [guid] : [],

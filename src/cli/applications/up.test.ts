@@ -190,7 +190,7 @@ services:
       .join(' ')}`;
   }
 
-  test('NAME is a service only without -f, while the application runs and none has that name', async () => {
+  test('treats NAME as a service only without -f, if the application is running and no application has that name', async () => {
     const all = 'db my.worker web';
     expect(await planned('web')).toBe(`web: ${all}`);
     expect((await skep('up --plan web')).err).toContain('only the service: skep up shop web');

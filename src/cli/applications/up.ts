@@ -159,14 +159,14 @@ async function refusePullPolicy(cli: Cli, { pull, check, name = '', projectName 
 async function up(cli: Cli, flags: Flags): Promise<number> {
   refuseMix(flags);
   await refusePullPolicy(cli, flags);
-  // The global flag --no-input has this name too.
+  // Clear `input`, which clashes with the global --no-input flag.
   const loaded = await loadApplication(cli, { ...flags, input: undefined });
   if (flags.check === true) return await printCheck(cli, loaded);
   if (flags.removeOrphans && loaded.only)
     cli.warn(
       "--remove-orphans has no effect when you specify services. Run 'skep up' without service names.",
     );
-  // --check needs none of this, and starts faster without it.
+  // Imported lazily, so that --check starts faster.
   const { bringUp } = await import('./bring-up.ts');
   return await bringUp(cli, loaded, flags.wait ? { ...flags, detach: false } : flags);
 }

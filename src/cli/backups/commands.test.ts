@@ -54,7 +54,7 @@ test.each<[string, Partial<ClusterBackup>, string | undefined, number, string]>(
     'a pack is gone',
   ],
   ['fails', { last }, 'the target is full', 1, 'the backup failed: the target is full'],
-])('`backup now` says that the backup %s', async (_name, facts, failure, code, text) => {
+])('`backup now` reports that the backup %s', async (_name, facts, failure, code, text) => {
   const { api, skep } = await cluster();
   const run = skep('backup now');
   const { id } = await until(() => api.replica.state.clusterBackup?.value.run);

@@ -8,7 +8,7 @@ import { escapeLines } from '../core/escape.ts';
 import type { Paint } from '../core/format.ts';
 import { type Column, renderTable } from '../core/table.ts';
 
-/** How many rows of each table to show without `-o wide`. */
+/** The number of rows to show per table without `-o wide`. */
 const rowsMax = 40;
 
 type Move = Plan['moves'][number];

@@ -193,7 +193,7 @@ describe('skep status', () => {
     expect(survivesText(survives, servers)).toContain(text);
   });
 
-  test('promises nothing when every remaining host is needed for quorum', () => {
+  test('reports no fault tolerance when every remaining host is needed for quorum', () => {
     const servers = ['leader', 'unknown', 'follower'].map((health, at) => ({ server: `s${at}`, health }));
     expect(survivesText({ ...survives, cellCount: 2, zone: true }, servers)).toBe(
       'cannot lose s0 or s2 (needed for quorum)',

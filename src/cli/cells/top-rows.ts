@@ -63,7 +63,7 @@ function weight(row: Rates, memoryBytes: number, order: TopOrder): number {
   }
 }
 
-/** `web/2` before `web/10`. */
+/** Compares names in natural order, so that `web/2` sorts before `web/10`. */
 const compare = (a: string, b: string): number => a.localeCompare(b, 'en', { numeric: true });
 
 const right = 'right' as const;
@@ -97,10 +97,10 @@ export const containerColumns: readonly Column<ContainerRow>[] = [
   { title: 'PIDS', align: right, cell: (row) => String(row.pids) },
 ];
 
-/** '' when there is no limit. */
+/** Formats usage as a percentage of the limit, or '' if there is no limit. */
 const percent = (used: number, of = 0): string => (of <= 0 ? '' : String(Math.round((100 * used) / of)));
 
-/** `512M/2G`. */
+/** Formats usage and its limit, such as `512M/2G`. */
 function share(used: number, of: number | undefined): string {
   const whole = of === undefined ? '' : `/${formatMb(Math.round(of / bytesPerMb))}`;
   return `${formatMb(Math.round(used / bytesPerMb))}${whole}`;

@@ -11,7 +11,7 @@ import type { Cli } from '../cli.ts';
 import { exitCodeOfSignal, exitCodes } from '../core/exit-codes.ts';
 import type { OutStream, SignalName } from '../io.ts';
 
-/** Ctrl-], which no shell uses. */
+/** The detach key is Ctrl-]. */
 const detachByte = 0x1d;
 const interruptByte = 0x03;
 /** After this many Ctrl-C presses, exit even if the remote process does not react. */

@@ -11,7 +11,7 @@ export class Tally {
   files = 0;
   /** Bytes of file content. */
   bytes = 0;
-  /** Known only for a single file. */
+  /** The total size in bytes, known only when copying a single file. */
   total: number | undefined;
   /** Shown instead of the rate while no data is being transferred. */
   doing: string | undefined;

@@ -63,7 +63,7 @@ test('a tree keeps its contents, modes, times and links', async () => {
   expect(listed('to/copy')).toEqual(listed('from'));
   expect(fs.readdirSync(at('to'))).toEqual(['copy']);
   expect(fs.readFileSync(at(`to/copy/sub/${long}`)).equals(Buffer.alloc(700_000, 'ab'))).toBe(true);
-  // Without the setuid bit.
+  // The setuid bit is dropped.
   expect(fs.statSync(at('to/copy/run'))).toMatchObject({ mode: 0o100750, mtimeMs: 1_000_000, nlink: 2 });
   expect(fs.statSync(at('to/copy/sub')).mode).toBe(0o40710);
   expect(fs.readlinkSync(at('to/copy/link'))).toBe('/nowhere');

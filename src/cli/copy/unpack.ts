@@ -31,7 +31,7 @@ import { readTar, skip, type TarHeader, type TarReader } from './read-tar.ts';
 export interface Unpacking extends Placement {
   /** Entries are not prefixed with the source's name, because the source is `/` or ends with `/.`. */
   readonly isNameless: boolean;
-  /** Also keeps the setuid and setgid bits. */
+  /** Preserves file owners, as well as the setuid and setgid bits. */
   readonly keepsOwners: boolean;
   readonly tally: Tally;
 }

@@ -20,7 +20,7 @@ test.each([
   ['db -- df -h', 'db -- df -h', ''],
   ['-- db df -h', '-- db df -h', ''],
   ['--wrong db ls', '--wrong db -- ls', ''],
-])('exec %s', (typed, words, taken) => {
+])('splits the arguments of exec %s', (typed, words, taken) => {
   const sorted = sortExecWords(typed.split(' '), valued);
   expect([sorted.words.join(' '), sorted.taken.join(' ')]).toEqual([words, taken]);
 });

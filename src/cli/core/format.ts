@@ -50,7 +50,7 @@ export function formatDuration(ms: number): string {
   return `${Math.floor(whole / day)}d${whole % day === 0 ? '' : exactSpan(whole % day)}`;
 }
 
-/** How long ago, for columns. */
+/** Formats the time since `at` for a table column. */
 export function formatAge(at: number, now: number): string {
   return formatDuration(now - at);
 }

@@ -3,7 +3,7 @@ import { escapeText } from './escape.ts';
 
 export interface Column<T> {
   readonly title: string;
-  /** For numbers. */
+  /** Right-aligns the column, as for numbers. */
   readonly align?: 'right' | undefined;
   /** Shown with `-o wide` only. */
   readonly wideOnly?: boolean | undefined;

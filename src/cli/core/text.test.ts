@@ -140,9 +140,12 @@ describe('colour', () => {
     ['auto', { FORCE_COLOR: '0' }, true, false],
     ['auto', { NO_COLOR: '1', FORCE_COLOR: '1' }, true, false],
     ['auto', { TERM: 'dumb' }, true, false],
-  ] as const)('%s %j terminal=%s', (mode, env, isTerminal, expected) => {
-    expect(usesColour(mode, env, isTerminal)).toBe(expected);
-  });
+  ] as const)(
+    'decides on colour for mode %s, environment %j and terminal=%s',
+    (mode, env, isTerminal, expected) => {
+      expect(usesColour(mode, env, isTerminal)).toBe(expected);
+    },
+  );
   test('is deterministic per instance and omitted when disabled', () => {
     expect(paintByKey(true, 'web/1', 'x')).toBe(paintByKey(true, 'web/1', 'x'));
     expect(paintByKey(false, 'web/1', 'x')).toBe('x');

@@ -39,7 +39,7 @@ export function longHelp(command: Command, verbs: readonly Verb[], columns = 100
     .trimEnd()}\n`;
 }
 
-/** The prompt needs the 24th line. */
+/** An 80×24 terminal, less one row for the shell prompt. */
 const screen = { columns: 80, rows: 23 };
 const exampleRows = 5;
 

@@ -44,7 +44,7 @@ export async function closeFirewalls(
   printRefusals(cli, failures);
 }
 
-/** A member has the rules for the other members already. */
+/** Returns the firewall arguments to add. An existing member already has rules for the other members. */
 function newWords(host: Peer, { peers, range }: Network): string[] {
   const members = peers.filter(({ isArriving }) => !isArriving);
   const old = host.isArriving ? [] : firewallWords(needsOf(host, members, range));

@@ -12,7 +12,7 @@ import { possibleMoves } from './core/reboot-plan.ts';
 import { serverLacks, untilNothingLeft } from './wait.ts';
 
 const drainLimitMs = 60 * 60_000;
-/** A large server needs minutes before its kernel starts. */
+/** How long to wait for a host to return. A large server can take minutes before its kernel starts. */
 const returnLimitMs = 15 * 60_000;
 const settleLimitMs = 5 * 60_000;
 const undrainDeadlineMs = 10_000;

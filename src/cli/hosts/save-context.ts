@@ -32,7 +32,7 @@ export function contextOf({ io, context }: Cli, clusterId: string): NamedContext
   return undefined;
 }
 
-/** @throws ResourceExists, so call it before anything changes */
+/** Throws `ResourceExists` if the context name is taken. Call it before making any changes. */
 export function refuseTakenName(cli: Cli, name: string | undefined, clusterId: string | undefined): void {
   if (name === undefined || cli.io.contexts.read(name) === undefined) return;
   if (loadContext(cli.io.contexts, name).context.clusterId === clusterId) return;

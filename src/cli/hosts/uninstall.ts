@@ -8,7 +8,7 @@ import { openRemote, type Remote } from './ssh.ts';
 
 const uninstallDeadlineMs = 15 * 60_000;
 
-/** Settings and data outlast an uninstall, so this also works afterwards. */
+/** Identifies the host. It also works after an uninstall, which keeps settings and data. */
 const whoIsThis = `
 root=\${SKEP_INSTALL_ROOT:-}
 setting() { sed -n "s/^$1:[[:space:]]*[\\"']\\{0,1\\}\\([^\\"'#[:space:]]*\\).*/\\1/p" "$root/etc/skep/agent.yaml" 2>/dev/null | head -n 1; }

@@ -147,7 +147,7 @@ interface Pushed {
   readonly cells: readonly Omit<WireMessage<'cell'>, 'kind'>[];
 }
 
-/** Enough for an election, or for the restart of a server. */
+/** Enough retries to outlast a leader election or a server restart. */
 const triesMax = 6;
 const retryMs = 2_000;
 

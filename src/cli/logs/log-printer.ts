@@ -13,7 +13,7 @@ import { formatTime } from '../core/format.ts';
 import { displayWidth } from '../core/table.ts';
 import { formatLogLine, type LogLineOptions } from './log-line.ts';
 
-/** Where a log comes from. */
+/** The instance or task that a log comes from. */
 export interface LogOrigin {
   /** `web/2`, or a task's guid. */
   readonly name: string;

@@ -23,7 +23,7 @@ export interface StoredLogs {
 }
 
 export interface Printed {
-  /** 9 when a cell that may have lines was not searched. */
+  /** The exit status, which is 9 if a cell that may have matching lines was not searched. */
   readonly code: number;
   /** The number of lines per instance or task. */
   readonly counts: ReadonlyMap<string, number>;

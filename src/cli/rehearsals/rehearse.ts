@@ -29,7 +29,7 @@ interface Calls {
   start(limits: CallLimits): Promise<Rehearsal>;
 }
 
-/** Returns the exit status. */
+/** Rehearses a deployment request and returns the exit status. */
 export function rehearseRequest(
   cli: Cli,
   name: string,
@@ -46,7 +46,7 @@ export function rehearseRequest(
   });
 }
 
-/** Returns the exit status. */
+/** Plans and runs a rehearsal. Returns the exit status. */
 export async function rehearse(cli: Cli, flags: RehearseFlags, calls: Calls): Promise<number> {
   const plan = await whileAnswering(cli, 'Calculating volume sizes', ({ signal }) =>
     calls.plan({ signal, deadlineMs }),

@@ -15,7 +15,7 @@ import { type PasswordFlags, usersOf } from './passwords.ts';
 type Login = { guid: string; port?: number; path: string };
 type Headers = { name: string; value: string }[];
 
-/** `false` comes from `--no-…`. */
+/** The parsed route flags. A `--no-…` flag sets its value to `false`. */
 export interface RouteFlags extends PasswordFlags {
   readonly port?: number;
   readonly https?: 'redirect' | 'both' | 'off';
@@ -185,7 +185,7 @@ function collectRewrites(text: string, before?: Rewrite[] | false): Rewrite[] {
 }
 
 function parseLogin(text: string): Login {
-  // No default: `/` is often the login page, whose 200 would let everybody in.
+  // The path has no default, because `/` is often the login page, whose 200 response would let everyone in.
   const [, place = '', path] = /^([^/=]*)(\/.*)?$/.exec(text.replace(/^http:\/\//, '')) ?? [];
   const target = parseRouteTarget(place);
   if (target !== undefined && path !== undefined) return { ...target, path };

@@ -29,7 +29,7 @@ import { toCommand } from './backup-to.ts';
 import { printRestoration } from './print-restoration.ts';
 import { stepCommand } from './restore/step-command.ts';
 
-/** Enough for 250,000 instances on a busy machine. */
+/** Long enough to back up 250,000 instances on a busy machine. */
 const saveDeadlineMs = 10 * 60_000;
 const saving = 'Creating the backup';
 const noPassphrase =

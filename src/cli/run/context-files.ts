@@ -55,7 +55,7 @@ function textOf(file: string): string | undefined {
 }
 
 function replace(file: string, text: string): void {
-  // Two commands may renew the same context at the same moment.
+  // Uses a per-process temporary file, because two commands may renew the same context at once.
   writeDurablySync(file, text, { draft: `${file}.${process.pid}.new` });
 }
 

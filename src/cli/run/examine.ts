@@ -30,7 +30,7 @@ import { type Address, anotherServer, type Cli, defaultSocket } from '../cli.ts'
 import { isMesh, pathChecks } from '../mesh/paths.ts';
 
 export interface CheckGroup {
-  /** `this host`, `server host-b`, `cell host-c`, `cluster`. */
+  /** The group's title, such as `this host`, `server host-b` or `cluster`. */
   readonly name: string;
   readonly checks: readonly Check[];
 }

@@ -11,7 +11,7 @@ import { keepKnownLayers, readKnownLayers } from './known-layers.ts';
 import { userEngine } from './user-engine.ts';
 
 export const openImages: Io['openImages'] = async (from, signal) => {
-  // /tmp is often in memory.
+  // Defaults to /var/tmp, because /tmp is often in memory.
   const folder = process.env['TMPDIR'] || '/var/tmp';
   if ('image' in from) return await fromEngine(from.image, folder, signal);
   const isInput = from.file === '-';

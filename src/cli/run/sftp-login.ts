@@ -37,7 +37,7 @@ async function openSsh({ io, signal }: Cli, program: string, args: readonly stri
   });
 }
 
-/** As `ssh-keygen -l` prints it. */
+/** Formats a key's fingerprint as `ssh-keygen -l` does. */
 function fingerprintOf(line: string): string {
   const [, type = '', key = ''] = line.split(' ');
   return `SHA256:${hash('sha256', Buffer.from(key, 'base64'), 'base64').replace(/=+$/, '')} (${type})`;

@@ -108,7 +108,7 @@ export async function runUi(options: UiOptions): Promise<number> {
     editText: (text, suffix) => editText(editorOf(io.env), text, suffix),
     saveText: (name, text) => files.saveText(name, text),
     remember: (state, onProblem) => {
-      // Never rejects.
+      // Saves in the background. The promise never rejects.
       void files.keep(state.settings, state.commandHistory, onProblem);
     },
   });

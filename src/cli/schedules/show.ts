@@ -26,7 +26,7 @@ import { printStoredTasks, printTaskLog } from '../tasks/logs.ts';
 export const getSchedule = ({ client, signal }: Cli, name: string): Promise<ScheduleView> =>
   client.call('getSchedule', { params: { name } }, { signal });
 
-/** @param done such as `is paused` */
+/** @param done describes the result, such as `is paused` */
 export async function printChanged(cli: Cli, schedule: ScheduleView, done: string): Promise<void> {
   const { name, next, timeZone, obstacle } = schedule;
   if (isData(cli)) await printData(cli, schedule);

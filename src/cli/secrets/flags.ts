@@ -29,7 +29,7 @@ export function withSecretFlags(command: Command): Command {
     );
 }
 
-/** `--secret mode` for the field `secrets.mode`. */
+/** Maps an API field to its flag, such as `secrets.mode` to `--secret mode`. */
 export function secretFlagOf(field: string): string | undefined {
   const [, kind, option = ''] = /^(secret|file)s(?:\.(\w+))?$/.exec(field) ?? [];
   return kind && `--${kind} ${option}`.trim();

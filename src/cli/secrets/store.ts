@@ -14,7 +14,7 @@ export interface StoreFlags {
 }
 
 const pollMs = 250;
-/** The leader begins an update within a second, unless something is broken. */
+/** How long to wait for an update to start. The leader normally starts it within a second. */
 const beginMs = 30_000;
 
 export const requestFor = ({ kind, name }: SecretId) => ({ params: { name }, query: { kind } });

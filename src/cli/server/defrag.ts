@@ -39,7 +39,7 @@ async function defragment(cli: Cli, names: readonly string[]): Promise<undefined
   const { client, signal } = cli;
   const done: Defragmented[] = [];
   for (const server of names.length > 0 ? names : await everyServer(cli)) {
-    // The server has a shorter deadline, and its error gives a reason.
+    // Waits longer than the server's own timeout, whose error explains the cause.
     const limits = { signal, deadlineMs: defaults.defragmentMs + 30_000 };
     const one = await client.call('defragServer', { params: { server } }, limits);
     done.push(one);

@@ -9,7 +9,7 @@ import { follow, whenChanged } from '../follow.ts';
 import { deadAfterMs, dueRestarts, silentBefore } from './restarts.ts';
 
 const lookEveryMs = 500;
-/** Longer than the leader's own deadline. */
+/** How long to wait for the change. Exceeds the leader's own timeout. */
 const patienceMs = defaults.serverChangeDeadlineMs + 60_000;
 
 type Result = QuorumChange & { readonly isDone: boolean; readonly outcome: string };

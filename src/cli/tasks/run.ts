@@ -296,7 +296,7 @@ export async function awaitTask(
 const hasRun = ({ cellId, exitCode, crashCause, failureReason: crashReason }: Task): boolean =>
   cellId !== undefined && (exitCode !== undefined || !neverRan(lastCrash({ crashCause, crashReason })));
 
-/** On a terminal, the next prompt must begin on a new line. */
+/** Prints the task's result, ending it with a newline on a terminal so that the prompt starts on its own line. */
 function printResult({ io: { stdout } }: Cli, result: string): void {
   if (result !== '') passOn(stdout, stdout.isTTY === true ? `${result.trimEnd()}\n` : result);
 }

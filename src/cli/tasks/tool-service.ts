@@ -130,7 +130,7 @@ function copyOf(original: ApplicationService, anonymousPaths: readonly string[])
 
 /** Throws if the files have errors or the deployment fails. */
 async function deployForTask(cli: Cli, loaded: Loaded, name: string, deps = true): Promise<void> {
-  // Standard output belongs to the task.
+  // Prints deployment output as notes, because standard output is reserved for the task.
   const aside: Cli = { ...cli, format: 'table', print: (line) => cli.note(line) };
   if ((await deployInTurn(aside, loaded, { message: `for tasks based on ${name}`, deps })) === exitCodes.done)
     return;

@@ -24,7 +24,7 @@ type Body = RouteInput<'startUpdate'>['body'];
 
 const scaleTimeoutMs = 5 * 60_000;
 
-/** Returns the exit status. */
+/** Plans and starts an update. Returns the exit status. */
 export async function carryOut(cli: Cli, guid: ProcessGuid, body: Body, flags: PolicyFlags): Promise<number> {
   const { client, signal } = cli;
   const plan = await planOf(cli, guid, body);
@@ -67,7 +67,7 @@ async function leaveAsItIs(cli: Cli, guid: ProcessGuid, plan: Plan, flags: Polic
   return exitCodes.done;
 }
 
-/** Nothing had to be replaced, so only the number of instances has changed. */
+/** Waits for scaling to finish, for an update that changes only the instance count. */
 async function untilScaled(cli: Cli, guid: ProcessGuid, { timeout }: PolicyFlags): Promise<number> {
   const { desired } = await findLrp(cli, guid);
   const timeoutMs = timeout ?? scaleTimeoutMs;

@@ -12,7 +12,7 @@ export function noSnapshotOption(): Option {
     '--no-snapshot',
     'skip volume snapshots; you will not be able to roll back the data',
   );
-  // There is no --snapshot that it would negate.
+  // Treats the flag as a plain option, since there is no --snapshot for it to negate.
   option.negate = false;
   return option;
 }

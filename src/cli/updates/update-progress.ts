@@ -6,7 +6,7 @@ import { instanceName } from '../../model/instance-name.ts';
 import { exitCodes } from '../core/exit-codes.ts';
 import { formatDuration } from '../core/format.ts';
 
-/** What is new since `before`. */
+/** Returns progress lines for what has changed since `before`. */
 export function updateNews(
   guid: string,
   before: RolloutView | undefined,
@@ -54,7 +54,7 @@ export interface UpdateOutcome {
   readonly exit: number;
   /** The result in one line. */
   readonly result: string;
-  /** Why it failed. */
+  /** Why the update failed. */
   readonly why?: string;
   /** Suggested next steps. */
   readonly advice: readonly string[];

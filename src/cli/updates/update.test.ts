@@ -34,7 +34,7 @@ const end = (value: Rollout, done = 2, problem?: RolloutChange['back']): Promise
 
 const crash = { at: 1, problem: { code: 'crashed', index: 0, text: 'the new web/0 crashed: exit 3' } };
 
-describe('an update', () => {
+describe('skep update', () => {
   test('shows the plan, then starts and watches the rollout to completion', async () => {
     const run = start([
       'update',

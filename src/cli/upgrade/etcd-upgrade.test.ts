@@ -30,7 +30,7 @@ test.each<[string, Partial<ServerRow>, string]>([
   ['a broken link', { unreachablePeers: ['b'] }, '3.5'],
   ['a learner', { role: 'learner' }, '3.5'],
   ['a server that cannot receive the release', { server: 'b' }, '3.5'],
-])('refuses %s', (_what, change, target) => {
+])('rejects an unsafe etcd upgrade: %s', (_what, change, target) => {
   expect(() => pendingServers([row('a', change)], ['a'], target)).toThrow(
     expect.objectContaining({ code: 'InvalidStateTransition' }),
   );

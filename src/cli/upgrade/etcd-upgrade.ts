@@ -63,7 +63,7 @@ export function pendingServers(
   });
 }
 
-/** A host with `etcdBinary` ignores the etcd in its release. */
+/** Rejects hosts whose `etcdBinary` has another version, since they ignore the etcd in the release. */
 export function refuseOverrides(hosts: readonly Visited[], versions: readonly string[]): void {
   const host = hosts.find(({ facts }) => facts.etcdBinary !== '' && !versions.includes(facts.etcd));
   if (host === undefined) return;

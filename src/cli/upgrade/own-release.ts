@@ -117,7 +117,7 @@ async function dueHosts({ client, signal, io }: Cli, isForAll: boolean): Promise
   );
 }
 
-/** Undefined if all servers already run that minor version, which leaves a patch upgrade. */
+/** Plans a minor etcd upgrade. Returns undefined if all servers already run that minor version. */
 async function planMinorUpgrade({ client, signal, io }: Cli, hosts: readonly CellPresence[], target: string) {
   const { rows } = await client.call('listServers', {}, { signal });
   const pending = pendingServers(

@@ -70,7 +70,7 @@ describe('upgrade order', () => {
   });
 });
 
-describe('upgrade instances', () => {
+describe('the outcome for instances after an upgrade', () => {
   type Change = Parameters<typeof buildActual>[0];
   const running = (change: Change = {}) =>
     buildActual({ state: 'RUNNING', cellId: 'a', instanceGuid: 'first', containerId: 'c1', ...change });

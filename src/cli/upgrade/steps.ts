@@ -22,7 +22,7 @@ export interface UpgradeOptions {
   readonly isForAll?: boolean;
   /** Hosts that are known to be up to date. */
   readonly skipped?: readonly string[] | undefined;
-  /** How many cells at a time. */
+  /** How many cells to upgrade at a time. */
   readonly cellsAtOnce: number;
 }
 

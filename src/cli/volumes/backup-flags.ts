@@ -11,7 +11,7 @@ import { readPassword } from '../prompt.ts';
 /** Slightly longer than the server's one-minute timeout for the target. */
 export const repositoryDeadlineMs = 70_000;
 
-/** Finding a restore point may read every cluster backup. */
+/** The timeout is long because finding a restore point may read every cluster backup. */
 export const searchDeadlineMs = 10 * 60_000;
 
 export const targetHelp = `

@@ -36,7 +36,7 @@ async function expectUnmoved(world: World): Promise<void> {
     expect({ home, epoch, hold, job, spares }).toEqual({ home: 'a', epoch: 1, spares: [] });
 }
 
-describe('a move', () => {
+describe('moving a volume', () => {
   test('waits for a task, then transfers its writes, the co-mounted volume and the image', async () => {
     const world = await copyWorld();
     const key = taskKey('job' as TaskGuid);
@@ -183,7 +183,7 @@ async function withCopy() {
   return world;
 }
 
-describe('a standby copy', () => {
+describe('standby copies', () => {
   test.each([false, true])(
     'is placed in another zone and syncs both volumes in one pause (snapshots: %s)',
     async (canSnapshot) => {
@@ -314,7 +314,7 @@ describe('a standby copy', () => {
   });
 });
 
-describe('a takeover', () => {
+describe('taking over a volume', () => {
   async function lostHome() {
     const world = await withCopy();
     world.write('12');

@@ -126,7 +126,7 @@ function metadataNote({ kind }: RestorePoint, { file }: Download): string {
   return `Extended attributes and ACLs are not copied${links}. To preserve them, use 'skep volume restore --as'.`;
 }
 
-/** Returns where the data went. */
+/** Saves a download and returns its destination. */
 async function save(cli: Cli, download: Download, destination: string): Promise<string> {
   const { path, file } = download;
   const remote = parseRemote(destination);

@@ -145,7 +145,7 @@ test('treats same-named volumes in different applications as unrelated, but dete
   expect(volume('shop_data')?.data).toBe('set-shop-data');
 });
 
-describe('a rename', () => {
+describe('renaming a volume', () => {
   const backup = { ...backupDefaults, target: '/b/pg', since: 1, runIn: 'blog_db' as ProcessGuid };
   const standby = { everyMs: 60_000, pauseLimitMs: 5_000, since: 1 };
   const repository = JSON.stringify({ target: backup.target, keys: { password: 'sesame' } });

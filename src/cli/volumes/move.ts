@@ -74,7 +74,7 @@ export async function confirmLeftData(
   if (mayAsk(cli)) await confirm(cli, `Move ${name} anyway?`);
 }
 
-/** Returns the exit status. */
+/** Starts a volume move and follows it unless detached. Returns the exit status. */
 export async function moveVolume(
   cli: Cli,
   params: VolumeId,

@@ -164,7 +164,7 @@ export async function planStandby(cli: Cli, lrp: { guid: string } & Mounting): P
   await tellPause(cli, volumesOf(lrp, { index: 0 }));
 }
 
-/** For `--standby` of `run` and `update`, after the LRP is stored. */
+/** Enables standby copies for `run --standby` and `update --standby`, once the LRP is stored. */
 export async function keepStandby(cli: Cli, guid: string): Promise<void> {
   const { volumes } = await cli.client.call('setLrpStandby', { params: { guid } }, { signal: cli.signal });
   cli.note(

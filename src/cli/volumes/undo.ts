@@ -19,7 +19,7 @@ import { followJob } from './follow-job.ts';
 /** These flags do not apply, since all instances stop at once. */
 const unfit = ['message', 'maxParallel', 'healthyFor', 'watchFor', 'deleteData'] as const;
 
-/** Returns the exit status. */
+/** Rolls back a service together with its volumes. Returns the exit status. */
 export async function rollBackWithData(
   cli: Cli,
   guid: ProcessGuid,

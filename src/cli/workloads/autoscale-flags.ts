@@ -9,7 +9,7 @@ import { parseDurationMs, parseWhole, wrongValue } from '../core/quantity.ts';
 
 type Range = Pick<Autoscale, 'min' | 'max'>;
 
-/** `false` comes from `--no-…`. */
+/** The parsed autoscaling flags. A `--no-…` flag sets its value to `false`. */
 export interface AutoscaleFlags {
   readonly autoscale?: Range | false;
   readonly requests?: number | false;

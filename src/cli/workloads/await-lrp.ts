@@ -224,7 +224,7 @@ function tellOutcome(
   }
 }
 
-/** An instance that never ran has no log. */
+/** Suggests `skep logs` only if a crashed instance actually ran, since there is no log otherwise. */
 function saidSomething(seen: Seen | undefined, guid: string): string {
   const ran = seen?.instances.some((lrp) => {
     const cause = lastCrash(lrp);

@@ -42,7 +42,7 @@ function problemOf(name: string): string | undefined {
 
 /** Something in a value that other env file parsers would strip. */
 export interface ValueWarning {
-  /** As in `the quotes around the value`. */
+  /** A phrase for the message, such as `the quotes around the value`. */
   readonly what: string;
   /** The affected variables. */
   readonly names: readonly string[];

@@ -4,7 +4,7 @@ import type { Mount } from '../../model/mount.ts';
 
 export type MountFlag = '--volume' | '--volume-each';
 
-/** Docker accepts these, and they change nothing on Linux. */
+/** Mount options that Docker accepts but that have no effect on Linux. */
 const idle = ['rw', 'cached', 'delegated', 'consistent', 'rprivate'];
 
 const tidy = (path: string): string => path.replace(/\/+/g, '/').replace(/(.)\/$/, '$1');

@@ -128,7 +128,7 @@ function failing(lrp: ActualLrp): string {
   return lrp.routable || lrp.checkOutput === undefined ? '' : `: ${lrp.checkOutput}`;
 }
 
-/** `web: 2 of 3 ready, 1 starting`. */
+/** Summarises progress, such as `web: 2 of 3 ready, 1 starting`. */
 export function summarize(name: string, seen: Seen): string {
   const instances = [...byIndex(seen).values()];
   const inside = instances.filter((lrp) => lrp.index < seen.wanted);

@@ -5,7 +5,7 @@ import { parseWhole, wrongValue } from '../core/quantity.ts';
 
 const port = (flag: string, text: string): number => parseWhole(flag, text, 1, 65_535);
 
-/** `8080:80`, `8080:80/udp` or `127.0.0.1:8080:80`. */
+/** Parses `8080:80`, `8080:80/udp` or `127.0.0.1:8080:80`. */
 export function parsePublished(text: string): PublishedPort {
   const [, address, host = '', container = '', protocol = 'tcp'] =
     /^(?:([^/]*):)?(\d+):(\d+)(?:\/(tcp|udp))?$/.exec(text) ?? [];
@@ -36,7 +36,7 @@ export function parsePort(text: string): number {
   return port('-p', text);
 }
 
-/** `80`, `53/udp`. */
+/** Parses a port such as `80` or `53/udp`. */
 export function parseExposed(text: string): ExposedPort {
   const [, number = '', protocol = 'tcp'] = /^(\d+)(?:\/(tcp|udp))?$/.exec(text) ?? [];
   if (number === '') throw wrongValue('--expose', text, 'a port such as 5432 or 53/udp');
@@ -45,7 +45,7 @@ export function parseExposed(text: string): ExposedPort {
 
 const egressForm = 'none, or PROTOCOL:RANGE[:PORTS] such as tcp:10.0.0.0/8:443 or all:192.168.0.0/16';
 
-/** `none` alone, or rules such as `tcp:10.0.0.0/8:443,8000-8100`. */
+/** Parses `none` on its own, or rules such as `tcp:10.0.0.0/8:443,8000-8100`. */
 export function parseEgress(texts: readonly string[]): EgressRule[] {
   if (texts.includes('none')) {
     if (texts.length === 1) return [];
@@ -66,7 +66,7 @@ export function parseEgress(texts: readonly string[]): EgressRule[] {
   });
 }
 
-/** `443` or `8000-8100`. */
+/** Parses a port or range, such as `443` or `8000-8100`. */
 function parsePorts(text: string): { from: number; to: number } {
   const [from = '', to = from] = text.split('-');
   return { from: port('--egress', from), to: port('--egress', to) };

@@ -5,7 +5,7 @@ import type { WatchImage } from '../../model/image-watch.ts';
 import { type Command, Option } from '../command.ts';
 import { parseDurationMs } from '../core/quantity.ts';
 
-/** `false` comes from `--no-…`. */
+/** The parsed image watch flags. A `--no-…` flag sets its value to `false`. */
 export interface WatchFlags {
   readonly watchImage?: boolean;
   readonly watchImageEvery?: number;

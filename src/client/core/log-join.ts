@@ -20,7 +20,7 @@ export class LogJoin {
     this.#left = last.count;
   }
 
-  /** What to ask the engine for. */
+  /** The range of log lines to request from the engine. */
   get range(): { readonly tail?: number; readonly since?: number } {
     return this.#isByTime ? { since: this.#last.at } : { tail: overlapLines + this.#last.count };
   }

@@ -2,14 +2,14 @@
 import type { ActualLrp } from '../../model/actual-lrp.ts';
 
 export interface PortPair {
-  /** 0: any free port. */
+  /** The local port, or 0 for any free port. */
   readonly local: number;
   readonly remote: number;
 }
 
 export const portPairForms = 'PORT, LOCAL:PORT or :PORT, such as 5432 or 15432:5432';
 
-/** Undefined when the text has none of `portPairForms`. */
+/** Parses a port pair. Returns undefined unless the text matches one of `portPairForms`. */
 export function parsePortPair(text: string): PortPair | undefined {
   const match = /^(?:(\d{0,5}):)?(\d{1,5})$/.exec(text);
   const remote = Number(match?.[2]);

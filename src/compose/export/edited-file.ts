@@ -17,7 +17,7 @@ const head = `# Save and exit the editor to see the plan. To cancel, exit withou
 # Variables under x-skep.stored keep their values from the cluster.
 `;
 
-/** Throws when the application cannot be written as a file. */
+/** Renders the application as a Compose file for editing. Throws if it cannot be exported. */
 export const fileOf = (spec: ApplicationSpec): string => head + exportApplication(spec);
 
 const file = 'compose.yaml';

@@ -28,7 +28,7 @@ import { composeSidecar, sidecarServices } from './sidecars.ts';
 
 type Data = Record<string, unknown>;
 
-/** The file holds the names of secrets and files, and never their content. */
+/** Exports an application as a Compose file, with the names of secrets and files but never their content. */
 export function exportApplication(running: ApplicationSpec): string {
   const spec = { ...running, services: running.services.map(withoutPins).map(withoutLargeCanary) };
   let problem = '';
@@ -287,7 +287,7 @@ function extraOf(
 const keptIfAny = (fields: Data): Kept | undefined =>
   Object.keys(fields).length > 0 ? new Kept(fields) : undefined;
 
-/** Null removes a field. */
+/** Returns the fields that differ, using null for those to remove. */
 function differences(wanted: Data, got: Data = {}): Data {
   const names = distinct([...Object.keys(wanted), ...Object.keys(got)]);
   return Object.fromEntries(

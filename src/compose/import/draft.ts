@@ -179,7 +179,7 @@ export const cpus = (nano: number | undefined): string | undefined => (nano ? `$
 export const environmentOf = (lines: readonly string[]): Data =>
   Object.fromEntries(lines.filter((line) => line.includes('=')).map((line) => cut(line, '=')));
 
-/** Without the labels that Docker's own tools add. */
+/** Filters out the labels that Docker's own tools add. */
 export const ownLabels = (labels: Labels | null | undefined, ofImage?: Labels | null): Data =>
   Object.fromEntries(
     Object.entries(labels ?? {}).filter(

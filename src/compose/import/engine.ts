@@ -194,7 +194,7 @@ export interface Container {
   readonly Id: string;
   /** Has a leading slash. */
   readonly Name: string;
-  /** The id of its image. */
+  /** The ID of the container's image. */
   readonly Image: string;
   readonly State: { readonly Running: boolean; readonly FinishedAt?: string };
   readonly Config: ContainerConfig;

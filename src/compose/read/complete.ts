@@ -32,7 +32,7 @@ export function selectedServices(root: Mapping, named: readonly string[], withDe
   const mainOf = (name: string) =>
     /^service:(.+)/.exec(textAt(services.get(name), 'network_mode') ?? '')?.[1];
 
-  // The loop also visits what it adds.
+  // Iterating a Set also visits entries added along the way, which covers transitive dependencies.
   const selected = new Set(named);
   for (const name of selected) {
     for (const other of services.keys())

@@ -1,7 +1,7 @@
 /** Errors, warnings and notes about lines in a file. */
 
 export interface Place {
-  /** As the user would type it: as given with `-f`, or joined to the directory of the file that names it. */
+  /** The path as the user would type it: as given with `-f`, or joined to the directory of the referring file. */
   readonly file: string;
   /** 1-based. 0 refers to the whole file. */
   readonly line: number;
@@ -10,7 +10,7 @@ export interface Place {
 export interface Finding extends Place {
   /** `refused` stops the plan. */
   readonly severity: 'refused' | 'warning' | 'note';
-  /** Such as `services.web.ports[0]`. Empty where no key is concerned. */
+  /** The key path, such as `services.web.ports[0]`. Empty if the finding is not about a key. */
   readonly key: string;
   /** What is wrong, and what happens instead. It never holds a secret value. */
   readonly text: string;

@@ -23,7 +23,7 @@ function mergeValue(base: Node, over: Node, key: string): Node {
   return key === 'logging' && before && after && before !== after ? over : merge(base, over);
 }
 
-/** Removes what `!reset` marks, and the tags. */
+/** Removes values marked `!reset`, and strips the remaining tags. */
 export const settled = (node: Mapping): Mapping =>
   mapEntries({ ...node, tag: undefined }, (value) =>
     value.tag === 'reset' ? undefined : settledValue(value),

@@ -15,7 +15,7 @@ export const joinPath = (folder: string, path: string): string =>
 
 export const directoryOf = (path: string): string => cleanPath(`${path}/..`);
 
-/** Addresses of Git repositories and registries. */
+/** Whether the path is the URL of a Git repository or registry. */
 export const isRemote = (path: string): boolean => /^([a-z][a-z\d+.-]*:\/\/|git@|github\.com\/)/.test(path);
 
 /** Whether a volume's `o` option makes it a bind mount. */

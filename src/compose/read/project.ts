@@ -14,7 +14,7 @@ type Extensible<T> = Readonly<T> & { readonly [key: `x-${string}`]: unknown };
 export type Project = Extensible<{
   name: string;
   services: Named<Service>;
-  /** Has `default` if a service uses it. */
+  /** Includes the `default` network if any service uses it. */
   networks?: Named<Network>;
   volumes?: Named<Volume>;
   secrets?: Named<Secret>;
@@ -62,7 +62,7 @@ export type Service = Extensible<{
   /** `80`, `80/udp` or `8000-8010`. */
   expose?: Strings;
   external_links?: Strings;
-  /** `host=address`. */
+  /** Entries in `host=address` form. */
   extra_hosts?: Strings;
   gpus?: readonly DeviceRequest[];
   group_add?: Strings;
@@ -269,7 +269,7 @@ export type UpdateConfig = Extensible<{
 
 export type DeviceRequest = Extensible<{
   capabilities?: Strings;
-  /** -1 means all. */
+  /** The number of devices, or -1 for all. */
   count?: number;
   device_ids?: Strings;
   driver?: string;

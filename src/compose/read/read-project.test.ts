@@ -264,7 +264,7 @@ describe('several files', () => {
   });
 });
 
-test('profiles choose the services', () => {
+test('selects services by profile', () => {
   const text = `${file('depends_on: {debug: {required: false}}')}  debug: {image: a, profiles: [dev]}`;
   const names = (more: Partial<ReadRequest>) =>
     Object.keys(readingOf(readTexts(text, more)).project.services).join();
@@ -283,7 +283,7 @@ test('takes the project name from the flag, variable, name key or directory, in 
   expect(name('', { folderName: '_My Shop.2' })).toBe('myshop2');
 });
 
-test('JSON with tabs is read', () => {
+test('parses tab-indented JSON', () => {
   const json = JSON.stringify({ services: { web: { image: 'a/b', tty: true, ports: [80] } } }, null, '\t');
   expect(web(json.replace('/', '\\/'))).toMatchObject({ image: 'a/b', tty: true, ports: [{ target: 80 }] });
 });

@@ -1,7 +1,7 @@
 /** Collects a project's findings, and aborts reading if the project grows too large. */
 import { type Finding, keyOf, type Path, type Place } from './finding.ts';
 
-/** In the unit of `weightOf`. A file of 1,000 ordinary services takes about a third of it. */
+/** The project size limit, as measured by `weightOf`. A file with 1,000 typical services uses about a third of it. */
 const maxWeight = 300_000;
 const maxFindings = 200;
 
@@ -22,7 +22,7 @@ export class Report {
     return this.giveUp(place, 'Too many errors to list. Fix these first.');
   }
 
-  /** A line that aliases repeat is reported once. */
+  /** Records a finding, only once even if YAML aliases repeat its line. */
   say(
     severity: Finding['severity'],
     { file, line }: Place,

@@ -37,7 +37,7 @@ import {
 } from './values.ts';
 import { command, healthTest } from './words.ts';
 
-/** A short form that is one key of the long form. */
+/** Accepts a plain string as shorthand for `{key: string}`. */
 export const shortFor =
   (key: string, long: Shape): Shape =>
   (node, context) =>

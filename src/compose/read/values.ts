@@ -100,7 +100,7 @@ const octal = parsed('a file mode such as 0440', (text, isBare) => {
 });
 
 export const fileMode = single('a file mode such as 0440', (node, context) => {
-  // JSON has only decimal numbers, so 288 is a fair way to write 0440.
+  // JSON has no octal numbers, so 288 is a legitimate way to write 0440.
   if (node.isBare && /^1?[4-7][0-7]{2}$/.test(node.value)) {
     const meaning = `0${Number(node.value).toString(8)}`;
     warn(

@@ -15,7 +15,7 @@ interface Walk {
   readonly report: Report;
   readonly source: string;
   readonly placeOf: (offset: number) => Place;
-  /** Undefined while the anchor's own value is read. */
+  /** An anchor maps to undefined while its own value is being parsed. */
   readonly anchors: Map<string, Node | undefined>;
 }
 

@@ -30,7 +30,7 @@ export interface OldMount {
 }
 
 export interface Old {
-  /** Its key in the file. */
+  /** The service's key in the Compose file. */
   readonly key: string;
   /** The Docker name of the service, or of its containers. */
   readonly names: readonly string[];
@@ -40,7 +40,7 @@ export interface Old {
   readonly places: readonly string[];
   /** Whether all desired containers are running. */
   readonly isSteady: boolean;
-  /** Such as `8080/tcp`. */
+  /** Ports with their protocol, such as `8080/tcp`. */
   readonly ports: readonly string[];
   readonly mounts: readonly OldMount[];
   readonly networks: readonly string[];
@@ -52,7 +52,7 @@ export interface Old {
 
 /** Label that stores a stopped service's replicas and ports, so they can be restored later. */
 const stoppedLabel = 'skep.stopped';
-/** No node has this label. A global service cannot be scaled, so this stops it. */
+/** A constraint that no node matches. It stops a global service, which cannot be scaled to zero. */
 const nowhere = 'node.labels.skep.stopped==true';
 
 const constraintsOf = ({ TaskTemplate }: ServiceSpec): readonly string[] =>

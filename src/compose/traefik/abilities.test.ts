@@ -8,7 +8,7 @@ test.each([
   ['s.a.loadbalancer.server.scheme=h2c', rule, true],
   ['protocol=h2c', 'frontend.rule=Host:a.test', true],
   ['protocol=ws', 'frontend.rule=Host:a.test', undefined],
-])('%s makes a route', (scheme, router, http2) => {
+])('%s creates a route', (scheme, router, http2) => {
   const { routes, said } = web(router, scheme);
   expect([routes.map((route) => route.http2), said]).toEqual([[http2], '']);
 });
@@ -217,7 +217,7 @@ describe("Traefik's static configuration", () => {
     [limit('idleTimeout=0'), 'does not support entrypoints.tls.transport.respondingTimeouts.idleTimeout'],
     ['accesslog', 'does not write access logs'],
     ['something.new=0123456789', 'does not support something'],
-  ])('--%s is a warning', (flag, words) => {
+  ])('warns about --%s', (flag, words) => {
     const { said } = flagged([flag]);
     expect(said).toMatch(/^8 warning [^\n]*$/);
     expect(said).toContain(words);
@@ -241,9 +241,9 @@ describe('input that would be slow to process', () => {
     [`r.a.rule=${'('.repeat(4_000)}Host(\`a.test\`)${')'.repeat(4_000)}`, /too many parentheses/],
     [`r.a.rule=${'('.repeat(200_000)}`, /longer than 8192/],
     [`frontend.rule=Host:${'a.test,'.repeat(30_000)}`, /longer than 8192/],
-  ])('a rule is refused: %#', (label, why) => expect(web(label).said).toMatch(why));
+  ])('rejects an invalid rule: %#', (label, why) => expect(web(label).said).toMatch(why));
 
-  test('an expression is refused, or left out', () => {
+  test('rejects or ignores an oversized regular expression', () => {
     const deep = '('.repeat(100_000);
     expect(through(`replacepathregex.regex=${deep}`).said).toMatch(/refused .*at most 256/);
     expect(through(`stripprefixregex.regex=${deep}`).said).toMatch(/warning .*longer than 256/);
@@ -265,7 +265,7 @@ test.each([
 test.each([
   ['address=http://bob:pw@auth:9091/v', /^8 refused Skep routes do not send credentials[^\n]*$/],
   ['adress=http://auth:9091/v', /^8 refused .*did you mean.*address[^\n]*$/i],
-])('forwardauth.%s says what is wrong', (setting, said) =>
+])('explains the problem with forwardauth.%s', (setting, said) =>
   expect(through(`forwardauth.${setting}`).said).toMatch(said),
 );
 

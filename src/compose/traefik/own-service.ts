@@ -43,7 +43,7 @@ export function staticSettingsOf(
   return [...variables, ...flags];
 }
 
-/** Version 1: `Name:https Address::443 TLS`. */
+/** Parses a Traefik v1 entry point, such as `Name:https Address::443 TLS`. */
 function oldEntryPoint(text: string, location: Location): Setting[] {
   const pairs = text
     .replace(/^['"]|['"]$/g, '')

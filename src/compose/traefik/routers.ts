@@ -185,7 +185,7 @@ const honoured = /^(server\.(port|scheme)|sticky(\.cookie)?|proxyprotocol(\.vers
 /** How a route reaches a backend, or why it cannot. */
 export function reach({ owner, settings }: Backend): Reached | string {
   const scheme = valueOf(settings, 'server.scheme')?.toLowerCase() ?? 'http';
-  // A WebSocket begins as HTTP.
+  // `ws` is allowed because a WebSocket starts as an HTTP request.
   if (!['http', 'ws', 'h2c'].includes(scheme) || find(settings, 'server.url'))
     return `routes connect to a service's port using http or h2c, without TLS. Check loadbalancer.server.${find(settings, 'server.url') ? 'url' : 'scheme'}`;
   for (const { key, value, location } of settings) {

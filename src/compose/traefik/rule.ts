@@ -26,7 +26,7 @@ const maxLength = 8_192;
 // `URL` is pure, but core modules are compiled without Node's global types.
 declare const URL: { parse(text: string): { readonly hostname: string } | null };
 
-/** As browsers send it: `büro.test` is `xn--bro-hoa.test`. */
+/** Converts a hostname to the Punycode that browsers send: `büro.test` becomes `xn--bro-hoa.test`. */
 export function asciiHost(text: string): string {
   const isForeign = text.length <= 253 && /[^\0-~]/.test(text) && !/[/\\:@?#%\s]/.test(text);
   return ((isForeign && URL.parse(`http://${text}`)?.hostname) || text).toLowerCase().replace(/\.$/, '');
@@ -115,7 +115,7 @@ function refuseLong(rule: string): void {
   if (rule.length > maxLength) throw new RuleProblem(`it is longer than ${maxLength} characters`, true);
 }
 
-/** Version 1: `Host:a,b;PathPrefix:/x`. */
+/** Parses a Traefik v1 rule, such as `Host:a,b;PathPrefix:/x`. */
 export function parseOldRule(rule: string): Match[] {
   refuseLong(rule);
   let matches: Match[] = [{}];
@@ -134,7 +134,7 @@ export function parseOldRule(rule: string): Match[] {
   return matches;
 }
 
-/** Versions 2 and 3. */
+/** Parses a Traefik v2 or v3 rule. */
 export function parseRule(rule: string): Match[] {
   refuseLong(rule);
   const tokens: string[] = rule.match(/`[^`]*`|"(?:[^"\\]|\\.)*"|\w+|&&|\|\||\S/g) ?? [];

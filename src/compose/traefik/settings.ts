@@ -49,7 +49,7 @@ export const isOn = (settings: Settings, key: string): boolean =>
 export const besides = (settings: Settings, known: RegExp): Setting[] =>
   settings.filter(({ key, value }) => !known.test(key) && !isFalse(value));
 
-/** `a, b`, or `key[0]` and `key[1]`. */
+/** Reads a list, written either as `a, b` or as `key[0]` and `key[1]`. */
 export const listOf = (settings: Settings, key: string): string[] =>
   settings
     .filter((one) => one.key.replace(/\[\d+\]$/, '') === key)

@@ -32,11 +32,11 @@ describe('rules', () => {
     ['Host(`a.test`) && ClientIP(`10.0.0.0/8`)', /warning Cannot convert.*ClientIP/],
     ['Host(`a.test`) && !Path(`/admin`)', /warning Cannot convert.*negation/],
     ['Path(`/{id:[0-9]+}`)', /warning .*not patterns/],
-  ])('%s makes no route', (text, said) => {
+  ])('%s creates no route', (text, said) => {
     expect(web(`r.a.rule=${text}`)).toMatchObject({ names: [], said: expect.stringMatching(said) });
   });
 
-  test('any text makes routes or a finding', () => {
+  test('any rule text produces routes or a finding', () => {
     const pieces = fc.constantFrom(
       'Host(',
       'Path(',
@@ -159,7 +159,7 @@ describe('definitions from other files', () => {
     );
   });
 
-  test('a broken file is refused with its line', () => {
+  test('rejects a malformed file and reports the line', () => {
     expect(routing(named, { 'a.toml': `\n${toml.replace('"]', ']')}` }).said).toMatch(
       /^3 refused Invalid TOML/,
     );
@@ -168,7 +168,7 @@ describe('definitions from other files', () => {
     );
   });
 
-  test('entry points give ports, TLS and middlewares', () => {
+  test('takes ports, TLS and middlewares from entry points', () => {
     const statics =
       'entryPoints:\n  ssh: {address: ":2222"}\n  public:\n    address: ":443"\n    http: {tls: {}, middlewares: [safe@file]}\n  vpn: {address: "10.0.0.1:443"}';
     const files = { 'traefik.yml': statics, 'dynamic.toml': toml };
@@ -207,13 +207,13 @@ describe('definitions from other files', () => {
 describe('routers for the same requests', () => {
   const two = (first: string[], second: string[]) => routing(service('web', first) + service('api', second));
 
-  test('are refused, with both lines', () => {
+  test('are rejected with both line numbers', () => {
     expect(two([rule], ['r.b.rule=Host(`a.test`)']).said).toMatch(
       /^11 refused .*compose.yml:6 both match a.test/,
     );
   });
 
-  test('are told apart by their priority', () => {
+  test('are resolved by priority', () => {
     const { routes, said } = two([rule], ['r.b.rule=Host(`a.test`)', 'r.b.priority=99']);
     expect([routes, said]).toMatchObject([
       [{ targets: [{ guid: 'shop_api' }] }],
@@ -247,7 +247,7 @@ describe('routers for the same requests', () => {
     [['r.a.entrypoints=web,websecure'], 'both'],
     [['r.a.tls=true', 'r.b.rule=Host(`a.test`)'], 'both'],
     [['r.a.tls=true', 'r.b.rule=Host(`a.test`)', 'r.b.middlewares=https-redirect@file'], 'redirect'],
-  ])('%j make one route', (labels, https) =>
+  ])('%j produce a single route', (labels, https) =>
     expect(web(rule, ...labels)).toMatchObject({ routes: [{ https }], said: '' }),
   );
 });

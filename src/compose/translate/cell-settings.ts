@@ -52,7 +52,7 @@ export function cellSettingLines(
   const offers = cells.length === 0 ? [usualCell] : cells;
   const open = needsOf(project, spec).flatMap((needs) => {
     const lacks = offers.map((cell) => lackedOn(cell, needs));
-    // The lines must be enough for whichever cell the operator chooses.
+    // The suggested settings must be sufficient on whichever cell the operator chooses.
     return lacks.some(({ rights, folders, devices }) => rights.length + folders.length + devices.length === 0)
       ? []
       : lacks;

@@ -77,7 +77,7 @@ function notePassword(location: Location, text: string): void {
     );
 }
 
-/** 0 means Docker's default. */
+/** Rounds up to whole milliseconds. 0 becomes undefined, which selects Docker's default. */
 const wholeMs = (ms = 0): number | undefined => Math.ceil(ms) || undefined;
 const mebibytes = (bytes = 0): number => Math.max(0, Math.ceil(bytes / 2 ** 20));
 

@@ -105,7 +105,7 @@ const architectures = new Map([
 
 function platformOf({ service: { platform, runtime } }: Member) {
   const [os, arch] = platform?.split('/') ?? [];
-  // An engine that runs WebAssembly does so on every CPU.
+  // WebAssembly runs on any CPU, so `wasi` needs no platform constraint.
   const where = os === 'wasi' ? {} : { os: os || undefined, arch: arch && (architectures.get(arch) ?? arch) };
   return { ...where, runtime: runtime || undefined };
 }

@@ -27,7 +27,7 @@ const stemOf = (root: string): string => slugOf(root).replace(/^folder(?=\.|$)/,
 export const usualName = (root: string): string => `${stemOf(root)}.folder`;
 
 export function markedName(root: string): string {
-  // FNV-1a.
+  // Hash the path with FNV-1a.
   let hash = 0x811c9dc5;
   for (const char of root) hash = Math.imul(hash ^ (char.codePointAt(0) ?? 0), 0x01000193);
   return `${stemOf(root).slice(0, 47)}-${(hash >>> 0).toString(16).padStart(8, '0')}.folder`;

@@ -43,7 +43,7 @@ test.skipIf(because(noSharedCompose))(
     const rows = [...keyTable.keys()];
     expect(leaves.length).toBeGreaterThan(250);
     expect(leaves.filter((key) => !rows.some((row) => isBelow(key, row)))).toEqual([]);
-    // These are newer than this copy of the specification.
+    // These keys are newer than the local copy of the Compose specification.
     const newer = ['services.*.pre_start', 'services.*.build.no_cache_filter'];
     expect(rows.filter((row) => ![...keys, ...newer].includes(row))).toEqual([]);
   },

@@ -8,7 +8,7 @@ import { type Earlier } from './directory-names.ts';
 import type { Job } from './job.ts';
 import { isObject, type Location, walk } from './location.ts';
 
-/** `a.{b,c} d` gives `a.b`, `a.c` and `d`. */
+/** Expands braces: `a.{b,c} d` becomes `a.b`, `a.c` and `d`. */
 const spelled = (text: string): string[] =>
   text
     .trim()

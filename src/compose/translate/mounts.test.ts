@@ -23,7 +23,7 @@ test.each<[string, object]>([
   ['secrets: [{source: s, uid: "5", mode: 0440}]', { uid: 5, gid: 70, mode: '0440' }],
   ['secrets: [s], deploy: {replicas: 1}', {}],
   ['secrets: [{source: s, uid: "5"}], deploy: {replicas: 1}', { uid: 5, mode: '0444' }],
-])('mode and owner of a file with %s', (keys, access) => {
+])('sets the mode and owner of a file with %s', (keys, access) => {
   const [use] = lrpOf(keys, 'secrets: {s: {file: key}}\nconfigs: {s: {file: key}}', { disk })?.secrets ?? [];
   expect(use).toEqual({ name: expect.any(String), path: expect.any(String), ...access });
 });

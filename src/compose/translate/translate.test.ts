@@ -202,7 +202,7 @@ test.each([
     '',
     '2 refused services.a.x-skep.routes[0]: :99 is a TCP route',
   ],
-])('%s %s', (keys, rest, expected) => expect(said(keys, rest)).toContain(expected));
+])('reports a finding for %s %s', (keys, rest, expected) => expect(said(keys, rest)).toContain(expected));
 
 test("a route to a service without ports uses the image's port", () => {
   const { routes, services } = specOf(translated(fileWith('x-skep: {routes: [a.example.com]}', '')));
@@ -345,7 +345,7 @@ describe('data and files', () => {
       'driver_opts: {type: nfs}',
       { driver: { name: 'local', options: { type: 'nfs' } } },
     ],
-  ])('a volume%s with {%s}', (keys, settings, expected, each) => {
+  ])('translates a volume%s with {%s}', (keys, settings, expected, each) => {
     const { volumes, services } = spec(`volumes: [v:/v]${keys}`, `volumes: {v: {${settings}}}`);
     expect(volumes).toMatchObject([expected]);
     expect(services[0]?.lrp.mounts).toEqual([{ kind: 'volume', volume: volumes[0]?.name, path: '/v', each }]);
@@ -375,7 +375,9 @@ describe('data and files', () => {
       '3 refused volumes.w: This entry and volumes.v both map to volume v',
     ],
     ['secrets: [s]', 'secrets: {s: {file: gone}}', '3 refused secrets.s.file: gone does not exist'],
-  ])('%s %s', (keys, rest, expected) => expect(said(keys, rest, { disk })).toContain(expected));
+  ])('reports a finding for %s %s', (keys, rest, expected) =>
+    expect(said(keys, rest, { disk })).toContain(expected),
+  );
 });
 
 test.each([

@@ -5,7 +5,7 @@ import type { AgentConfig } from './agent-config.ts';
 export type CertificateSource =
   /** This cluster works without TLS. */
   | 'none'
-  /** The host has them already. */
+  /** The certificates are already on disk. */
   | 'disk'
   /** The host signs its own with the CAs in an external etcd. */
   | 'store'

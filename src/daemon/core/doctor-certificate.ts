@@ -12,10 +12,10 @@ const dayMs = 24 * 60 * 60 * 1_000;
 const rotationLateMs = 7 * dayMs;
 
 export interface CertificateFact {
-  /** `api`, `etcd`, `authority`, `etcd-authority`, `shown`. */
+  /** Which certificate this is: `api`, `etcd`, `authority`, `etcd-authority` or `shown`. */
   readonly what: string;
   readonly isAuthority: boolean;
-  /** In ms since 1970. */
+  /** The start of the validity period, in Unix milliseconds. */
   readonly notBefore: number;
   readonly notAfter: number;
 }

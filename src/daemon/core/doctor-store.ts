@@ -90,7 +90,7 @@ function fsyncCheck(p99Ms: number | undefined): Check {
 
 export interface BackupFacts {
   readonly folder: string;
-  /** 0: no automatic backups. */
+  /** The backup interval, or 0 if automatic backups are disabled. */
   readonly everyMs: number;
   readonly newestAt: number | undefined;
   readonly count: number;
@@ -125,7 +125,7 @@ export interface Reach {
   /** The host and its port, such as `host-b api`. */
   readonly what: string;
   readonly address: string;
-  /** Why it cannot be reached. '' when it can. */
+  /** Why the address is unreachable. Empty if it is reachable. */
   readonly problem: string;
 }
 

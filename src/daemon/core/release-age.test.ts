@@ -6,6 +6,6 @@ test.each([
   [0, 'ok'],
   [183, 'ok'],
   [184, 'warn'],
-])('%i days after the release, the doctor says %s', (days, verdict) => {
+])('%i days after the release, the verdict is %s', (days, verdict) => {
   expect(releaseAgeCheck(Date.parse(releaseDate) + days * 86_400_000).verdict).toBe(verdict);
 });

@@ -26,7 +26,7 @@ export const reloadableOf = ({ cell }: AgentConfig): Reloadable =>
 export interface Reload {
   /** The settings in effect after the reload. */
   readonly config: AgentConfig;
-  /** Names such as `cell.allowFolders`. */
+  /** The names of the changed settings, such as `cell.allowFolders`. */
   readonly changed: string[];
   readonly needRestart: string[];
 }

@@ -51,7 +51,7 @@ export function checkBackup(
   );
 }
 
-/** The record by which cells know that the store was restored. */
+/** Builds the record that tells cells that the store was restored. */
 export function restoredRecord(
   from: Restored['from'],
   { asOf, revision }: Pick<Restored, 'asOf' | 'revision'>,

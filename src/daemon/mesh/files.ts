@@ -17,7 +17,7 @@ const placeSchema = z.object({ address: z.ipv4(), range: meshRangeSchema });
 
 const memorySchema = z.object({
   list: meshListSchema,
-  /** By the name of the peer. */
+  /** The saved path to each peer, by peer name. */
   paths: z.record(
     z.string(),
     z.object({ via: cellIdSchema.optional(), endpoint: meshEndpointSchema.optional() }),

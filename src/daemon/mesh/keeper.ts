@@ -100,7 +100,7 @@ export class MeshKeeper {
   #heard(given: MeshList): void {
     const list = meshListSchema.parse(given);
     if (!isOlderList(list, this.#list)) {
-      // A restored store names no server at first.
+      // Keeps the known servers if the list has none, as happens right after a restore.
       this.#list = list.servers.length === 0 ? { ...list, servers: this.#list.servers } : list;
       this.#isListed = true;
       this.#servers.follow();

@@ -21,7 +21,7 @@ interface Peer {
   readonly way: string;
   bytes: number | undefined;
   dueAt: number;
-  /** The sizes that have come back in this measurement. */
+  /** The packet sizes that were echoed back during this measurement. */
   echoes: number[];
 }
 

@@ -11,7 +11,7 @@ import { MeshKeeper } from './keeper.ts';
 
 interface RunningMesh {
   readonly context: AgentContext;
-  /** Resolves when the signal has aborted. The interface stays. */
+  /** Resolves once the signal aborts. The interface is left up. */
   readonly done: Promise<void>;
 }
 

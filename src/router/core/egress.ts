@@ -17,7 +17,7 @@ export function egressChain(rules: readonly EgressRule[]): string[] {
   ];
 }
 
-/** Undefined when the rule allows nothing. */
+/** Converts an egress rule to an nftables rule. Undefined if it allows nothing. */
 function chainRule({ protocol, destinations, ports }: EgressRule): string | undefined {
   const ranges = mergeRanges(destinations.flatMap((one) => addressRange(one) ?? []));
   const allowed = protocolMatch(protocol, ports);

@@ -4,7 +4,7 @@ import { ipv4Overlaps, ipv4Range } from '../../model/ipv4-range.ts';
 
 /** A route as reported by `ip -json route`. */
 export interface Route {
-  /** `default`, a range or an address. */
+  /** The route's destination: `default`, a range or an address. */
   readonly dst: string;
   readonly dev?: string | undefined;
   readonly gateway?: string | undefined;

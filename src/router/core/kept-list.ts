@@ -22,7 +22,7 @@ const servicesPerStep = 200;
 export function* keptListSteps(known: KnownServices): Generator<void, string> {
   const { epoch, revision, range } = known;
   const cells = [...known.cells.values()].map(({ silent: _now, ...cell }) => cell);
-  // The map may change between two steps.
+  // Copy the services, because the map may change while this generator yields.
   const services = [...known.services.values()];
   const texts: string[] = [];
   for (const [place, service] of services.entries()) {

@@ -43,7 +43,7 @@ interface View extends KnownServices {
 
 /** The state received from one server. */
 interface Told {
-  /** Undefined until its list is complete. */
+  /** Undefined until the full list has been received. */
   view: View | undefined;
   /** A full list that is still being received. */
   draft: View | undefined;
@@ -231,7 +231,7 @@ function withInstances(service: ListedService, { instances, gone }: ChangedInsta
   return { ...service, instances: all };
 }
 
-/** Some indexes have an old and a new instance. */
+/** Sorts by index, then by guid, since an index can have both an old and a new instance. */
 const byIndex = (a: ListedService['instances'][number], b: ListedService['instances'][number]): number =>
   a.index - b.index || (a.instanceGuid < b.instanceGuid ? -1 : 1);
 

@@ -18,7 +18,7 @@ import {
 } from './names.ts';
 
 export interface View {
-  /** The same for all containers that can share a server. */
+  /** Containers with the same key can share a DNS server. */
   readonly key: string;
   /** In priority order: the first zone with a name wins. */
   readonly zones: readonly string[];

@@ -107,7 +107,7 @@ function namesKey(service: ListedService): string {
   return JSON.stringify([application, address, names, named, [...own], ready, dnsrr, networks, since]);
 }
 
-/** musl ignores a longer line, and old versions of glibc read no more domains than that. */
+/** Limits for the `search` line: musl ignores a longer line, and old glibc versions read only six domains. */
 const searchChars = 255;
 const searchDomains = 6;
 

@@ -109,7 +109,7 @@ const namesCheck = ({ silentNames }: NetworkProbe): Check =>
     return check('network.resolvers', silent.length === 1 ? 'warn' : 'bad', which, remedy);
   });
 
-/** No other table can overrule a chain that drops. */
+/** Checks for chains that drop service traffic, since rules in another table cannot override a drop. */
 const firewallCheck = ({ dropping, range }: NetworkProbe): Check =>
   asked('network.firewall', dropping, (chains) => {
     const closed = chains.find(({ rules }) => !letsServicesPass(rules, range));

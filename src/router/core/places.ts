@@ -17,7 +17,7 @@ export interface AppNetwork {
   readonly name: string;
   /** The application, or one of its compartments, such as `shop/backend+frontend/`. */
   readonly application: string;
-  /** Such as 198.19.128.0/24. The gateway has its first address. */
+  /** The subnet, such as 198.19.128.0/24. Its first address is the gateway. */
   readonly subnet: string;
   /** The interface on the host: `skep-1`. */
   readonly bridge: string;
@@ -42,7 +42,7 @@ interface Guest {
 /** A network and its address allocations. */
 export interface Room {
   readonly network: AppNetwork;
-  /** By instance guid. */
+  /** The containers on this network, keyed by instance guid. */
   readonly guests: ReadonlyMap<string, Guest>;
   /** Free addresses. The one that has been free for the longest time is first. */
   readonly free: readonly string[];
@@ -61,7 +61,7 @@ export interface Resident {
 /** The network, gateway and broadcast addresses. */
 const reserved = 3;
 const smallestBits = 29;
-/** A host may run thousands of containers, and must still have subnets for many applications. */
+/** Caps subnets at /24, so that a host with thousands of containers still has subnets for many applications. */
 const largestBits = 24;
 /** The cell reports containers promptly, so one still unreported after this time was never created. */
 const unheardMs = 180_000;

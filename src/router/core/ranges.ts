@@ -8,14 +8,14 @@ export interface NumberRange {
   readonly to: number;
 }
 
-/** `10.0.0.0/8`, or one address. Undefined when it is neither. */
+/** Parses a CIDR range such as `10.0.0.0/8`, or a single address. Undefined if it is neither. */
 export function addressRange(text: string): NumberRange | undefined {
   if (networkRange(text) === undefined) return undefined;
   const range = ipv4Range(text);
   return { from: range.first, to: range.first + ipv4Size(range) - 1 };
 }
 
-/** As nft reads it: `10.0.0.1`, `10.0.0.0-10.0.0.5`. */
+/** Formats a range for nft: `10.0.0.1` or `10.0.0.0-10.0.0.5`. */
 export const addressText = ({ from, to }: NumberRange): string =>
   from === to ? ipv4Text(from) : `${ipv4Text(from)}-${ipv4Text(to)}`;
 

@@ -20,11 +20,11 @@ export interface HostContainer {
   readonly instanceGuid: string;
   /** The network's interface. Undefined if Skep does not manage the network, in which case the engine's rules apply. */
   readonly bridge: string | undefined;
-  /** Empty when it uses the network of the host. */
+  /** Empty if the container uses host networking. */
   readonly address: string;
   /** Undefined if the container is not bound to its addresses. */
   readonly mac?: string | undefined;
-  /** It may not answer ARP yet. */
+  /** The container is starting, and may not respond to ARP yet. */
   readonly isStarting?: boolean | undefined;
   readonly exposed: readonly {
     readonly containerPort: number;
@@ -32,7 +32,7 @@ export interface HostContainer {
     readonly protocol: Protocol;
   }[];
   readonly egress?: readonly EgressRule[] | undefined;
-  /** It reaches only its own application. */
+  /** The container can reach only its own application. */
   readonly isSealed?: boolean | undefined;
   /** Other applications, shared networks and inner networks whose services it may reach. */
   readonly mayReach?: readonly string[] | undefined;

@@ -6,7 +6,7 @@
 export interface TcpFlow {
   readonly client: string;
   readonly clientPort: number;
-  /** As the client sees it, before NAT. */
+  /** The server address as the client sees it, before NAT. */
   readonly server: string;
   readonly serverPort: number;
 }

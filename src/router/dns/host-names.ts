@@ -34,7 +34,7 @@ import { ViewServers, type ViewServersOptions } from './view-servers.ts';
 export interface HostNamesOptions {
   /** The `network` directory in the agent's data directory. */
   readonly folder: string;
-  /** dns-steer.sh of this release. */
+  /** The path of this release's dns-steer.sh. */
   readonly steer: string;
   /** The host's own resolv.conf, if not /etc/resolv.conf. */
   readonly hostConf?: string | undefined;
@@ -61,7 +61,7 @@ interface Watched {
   readonly updates: UpdateWatcher;
   /** Consecutive passes without a response. */
   misses: number;
-  /** Not tried again before this time. */
+  /** The earliest time for the next retry. */
   waitUntil: number;
   failure: string | undefined;
 }

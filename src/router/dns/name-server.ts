@@ -141,7 +141,7 @@ export function detachedNameServer(options: NameServerOptions): NameServer {
 
 interface Silent extends Pick<NameServerOptions, 'conf' | 'clock' | 'signal'> {
   readonly server: NameServer;
-  /** Its settings have changed. */
+  /** Whether the server's configuration has changed. */
   readonly isNew: boolean;
   answers(): Promise<boolean>;
 }

@@ -99,7 +99,7 @@ export class ViewServers {
     return [...this.#served.values()].find(({ failure }) => failure !== undefined)?.failure;
   }
 
-  /** Does not wait: a server that cannot start must not hold up the names of others. */
+  /** Updates the views' DNS servers without waiting, so that one that cannot start does not delay the others. */
   serve(range: string, views: readonly View[], names: PlainNames): void {
     const before = names === this.#names ? this.#wanted : undefined;
     this.#range = range;

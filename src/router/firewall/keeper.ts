@@ -31,7 +31,7 @@ export class FirewallKeeper implements RouteGate {
   #saved: string;
   #openPorts: readonly number[] = [];
   #failure: string | undefined;
-  /** Resolves when the signal has aborted. The rules stay. */
+  /** Resolves once the signal aborts. The firewall rules are left in place. */
   readonly done: Promise<unknown>;
 
   constructor(options: FirewallOptions) {
@@ -81,7 +81,7 @@ export class FirewallKeeper implements RouteGate {
     const { peers, routePorts } = memory;
     const words = firewallWords({ ports, mesh, routePorts, peers: peers?.map((one) => one.address) ?? [] });
     try {
-      // A host that does not know the others yet removes nothing.
+      // Until the other hosts are known, rules are only added, never removed.
       await this.#options.change([peers === undefined ? 'admit' : 'keep', ...words]);
     } catch (error) {
       this.#failure = messageOf(error).slice(0, 256);

@@ -30,7 +30,7 @@ import { StrandedClients } from './stranded-clients.ts';
 export interface KernelOptions {
   /** Stores the rules for the next boot. */
   readonly folder: string;
-  /** packaging/network.sh */
+  /** The path to packaging/network.sh. */
   readonly script: string;
   /**
    * The systemd unit file that runs the script at boot, since the agent's own unit cannot change kernel settings. If

@@ -134,7 +134,7 @@ async function readSourceCheck(): Promise<{ isOn: boolean; minds: boolean }> {
   return { isOn: filters.some((value) => value !== '0'), minds: (await read('all/src_valid_mark')) === '1' };
 }
 
-/** Docker 29 may have a table of its own instead. */
+/** Whether Docker's rules exist. Docker 29 may use its own nftables table instead of iptables chains. */
 export async function hasDockerChains(run: RunOptions): Promise<boolean> {
   const none = /No chain|incompatible|does not exist/;
   if (await isThere('iptables', ['-w', '5', '-t', 'nat', '-S', 'DOCKER'], none, run)) return true;

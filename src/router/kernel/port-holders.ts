@@ -84,7 +84,7 @@ export function ownListeners(signal: AbortSignal): PortHolder {
     held: async () => [],
     async hold(wanted) {
       const first = await listen(wanted, '127.0.0.1');
-      // A host may have no IPv6.
+      // Listening on ::1 is optional, since the host may not have IPv6.
       const second = await listen(wanted, '::1').catch(() => undefined);
       open.set(portKey(wanted), second === undefined ? [first] : [first, second]);
     },

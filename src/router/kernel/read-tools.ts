@@ -11,7 +11,7 @@ const routesSchema = z.array(
   z.object({ dst: z.string(), dev: z.string().optional(), gateway: z.string().optional() }),
 );
 
-/** `ip -json route show table all` */
+/** Parses the output of `ip -json route show table all`. */
 export const readRoutes = (text: string): readonly Route[] => routesSchema.parse(JSON.parse(text || '[]'));
 
 const chainsSchema = z.object({
@@ -59,11 +59,11 @@ export function readDestinations(text: string): { readonly address: string; read
   return [...new Map(places).values()];
 }
 
-/** `nft list set bridge skep claims` */
+/** Parses the output of `nft list set bridge skep claims`. */
 export const readClaims = (text: string): Claim[] =>
   [...text.matchAll(/"([^"]+)" \. ([\da-f:]{17})/g)].map(([, port = '', mac = '']) => ({ port, mac }));
 
-/** `nft --numeric-protocol list set ip skep tries` */
+/** Parses the output of `nft --numeric-protocol list set ip skep tries`. */
 export function readTries(text: string): ArrivedTry[] {
   const elements = text.matchAll(/([\d.]+) \. (6|17) \. (\d+) .*?expires (?:(\d+)s)?(?:(\d+)ms)?/g);
   return [...elements].map(([, address = '', protocol, port, seconds = 0, ms = 0]) => ({
@@ -76,7 +76,7 @@ export function readTries(text: string): ArrivedTry[] {
 
 const line = /^(tcp|udp)\s+\S+\s+\d+\s+\d+\s+(\S+):(\d+)\s+\S+(?:\s+users:\(\("([^"]*)")?/;
 
-/** `ss -Hltunp` */
+/** Parses the output of `ss -Hltunp`. */
 export const readListeners = (text: string): readonly Listener[] =>
   text.split('\n').flatMap((one) => {
     const [, protocol, address, port, program = ''] = line.exec(one) ?? [];

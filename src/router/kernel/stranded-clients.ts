@@ -6,9 +6,9 @@ import type { Log } from '../../base/log.ts';
 import { establishedFlows, nudgeText, type TcpFlow } from '../core/stranded.ts';
 import { runTool } from './program.ts';
 
-/** Idle connections survive a shorter partition. */
+/** Idle connections survive a network partition that is shorter than this interval. */
 const nudgeEveryMs = 20_000;
-/** Lasts beyond an automatic failover. */
+/** Enough rounds to outlast an automatic failover. */
 const rounds = 6;
 const flowsMax = 20_000;
 const batchSize = 500;

@@ -80,7 +80,7 @@ describe('an LRP has an address', () => {
   });
 });
 
-describe('an address', () => {
+describe('a service address', () => {
   test('is retained while the LRP or an instance exists, even without ports', () => {
     const state = buildState({ desired: [buildDesired({ ports: [80] })], actual: [buildActual()] });
     const first = settle(state);
@@ -170,7 +170,7 @@ describe('addresses of instances', () => {
 test('reports the LRPs that are left short when addresses run out', () => {
   const full = Array.from({ length: 32 }, (_, i) => ({ ...named(1_000), guid: `lrp-${i}` as ProcessGuid }));
   const state = buildState({ desired: full });
-  // 32 LRPs have 1,001 each, and 480 are left.
+  // 32 LRPs use 1,001 addresses each, which leaves 480.
   settle(state);
   change(state, desiredKey(web), encode('desired', named(1_000)));
   const { changes, short } = decide(state);

@@ -322,7 +322,7 @@ function spreadText(cells: ReadonlyMap<string, number>): string {
   return clipped(all);
 }
 
-/** `0-5, 9`. */
+/** Formats indexes as ranges, such as `0-5, 9`. */
 function rangesText(indexes: readonly number[]): string {
   const sorted = [...indexes].sort((a, b) => a - b);
   const ranges: string[] = [];

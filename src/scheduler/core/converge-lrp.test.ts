@@ -191,7 +191,7 @@ describe('a lost cell', () => {
   });
 });
 
-describe('a suspect', () => {
+describe('a suspect instance', () => {
   const one = [web(1)];
   test('[diego 260] is deleted once its replacement is running', () => {
     const actual = [suspect(0, 'lost'), running(0, 'a')];
@@ -248,7 +248,7 @@ describe('crashes', () => {
     expect(words(run(records, builtAt - 30_000))).toEqual([]);
     expect(words(run(records, builtAt - 7_200_000))).toEqual(['restart 0']);
   });
-  test('[diego 272] after crash 200 it is never restarted', () => {
+  test('[diego 272] an instance is not restarted after its 200th crash', () => {
     const result = run({ desired: [web(1)], actual: [crashed(200)] }, builtAt + minutes(100_000));
     expect([words(result), result.due]).toEqual([[], []]);
   });

@@ -80,7 +80,7 @@ export function convergeIndex(
   }
 
   const old = leaving(context, slots, desired);
-  // These change the records that all other decisions would read.
+  // Apply these decisions alone, because they change the records that all other decisions would read.
   const isAway = slots.evacuating !== undefined && isLost(state, slots.evacuating.value.cellId);
   if (old.decision !== undefined && (isAway || old.decision.kind === 'recover')) return decided(old.decision);
 
@@ -163,7 +163,7 @@ function stopping(
   return decided({ kind: 'remind', record, because });
 }
 
-/** An index that needs an instance, but has no ordinary record. */
+/** Converges an index that needs an instance but has no ordinary record. */
 function missing(
   context: ConvergeContext,
   slots: ActualSlots,
@@ -183,7 +183,7 @@ function missing(
   return decided({ kind: 'create', guid, index, domain, definition, because, former: suspect?.value });
 }
 
-/** An index that needs an instance and has a record. */
+/** Converges an index that needs an instance and already has a record. */
 function wanted(context: ConvergeContext, slots: ActualSlots, desired: DesiredLrp): IndexConvergence {
   const { state } = context;
   const { suspect } = slots;
@@ -316,7 +316,7 @@ function claimed({ state, now }: ConvergeContext, record: Actual, desired: Desir
     return nothing;
   if (waitsForImage(state, record.value)) return nothing;
 
-  // Only the cell knows the start period of the image. An hour covers it.
+  // Only the cell knows the image's health check start period, so assume an hour.
   const patienceMs = checksPatienceMs(desired, { startPeriodMs: 3_600_000 });
   const startTimeoutMs = containers.reduce((sum, container) => sum + container.startTimeoutMs, 0);
   const allowedMs =

@@ -27,7 +27,7 @@ export interface TaskConvergence {
 
 export function convergeTask(context: ConvergeContext, task: Versioned<Task>): TaskConvergence {
   const { now } = context;
-  // The loop that sends callbacks deletes it.
+  // The callback loop deletes this task.
   if (awaitsCallback(task.value)) return { pending: false };
   switch (task.value.state) {
     case 'PENDING':
@@ -151,7 +151,7 @@ function running({ state, now, paused }: ConvergeContext, task: Versioned<Task>)
   return { decision: fail(task, 'task-drained'), pending: false };
 }
 
-/** Long enough for a restart of an agent on a busy host. */
+/** How long a run waits for its lost cell: enough for an agent to restart on a busy host. */
 const runPatienceMs = 60_000;
 
 /**

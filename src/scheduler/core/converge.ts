@@ -130,7 +130,7 @@ function convergeCell(state: ClusterState, cellId: CellId, into: Collected): voi
   into.decisions.push({ kind: 'finishDrain', spec, because: { code: 'empty' } });
 }
 
-// Most LRPs have one instance.
+// A shared index set for the common case of a single instance.
 const onlyFirst: ReadonlySet<number> = new Set([0]);
 
 /** Indexes that have a record or should have one. */

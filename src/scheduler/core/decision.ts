@@ -53,7 +53,7 @@ export type LrpDecision = Because &
      * suspect already has a replacement, so only its slot changes.
      */
     | { readonly kind: 'evacuate'; readonly record: Actual }
-    /** It must stop before its replacement starts, so the leader lets the next cell prepare. */
+    /** The instance must stop before its replacement starts, so the target cell prepares first. */
     | { readonly kind: 'prepare'; readonly record: Actual; readonly preparation: Preparation }
     /** The replacement is ready, so the old instance is taken out of rotation before it stops. */
     | { readonly kind: 'turnAway'; readonly record: Actual }
@@ -103,7 +103,7 @@ export type CellDecision = Because & { readonly spec: Versioned<CellSpec> } & (
     | { readonly kind: 'undrain' }
   );
 
-/** Some moves of the rebalance have ended. `moves` are left. */
+/** Records the progress of a rebalance. `moves` lists the remaining moves. */
 export type RebalanceDecision = Because & {
   readonly kind: 'progressRebalance';
   readonly rebalance: Versioned<Rebalance>;

@@ -25,7 +25,7 @@ type Cells = readonly (CellId | null)[];
 interface Judge {
   /** Whether the instance with this index stays on its cell. */
   keeps(cellId: CellId, index: number): boolean;
-  /** Cells that may get an instance. */
+  /** Cells that are eligible for a new instance. */
   readonly takers: readonly CellId[];
   /** Whether nothing is left of the last instance with this index. */
   isFree(index: number): boolean;

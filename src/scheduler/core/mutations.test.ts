@@ -95,7 +95,7 @@ describe('a lost instance', () => {
     });
     expect(ordinary?.cellId).toBeUndefined();
   });
-  test('hands its crash count and last reason to its replacement', () => {
+  test('passes its crash count and last crash reason to its replacement', () => {
     const crashing = { ...lost, crashCount: 2, crashReason: 'Exited with status 1' };
     const { ordinary } = slots(step(storeOf(records(crashing))));
     expect(ordinary).toMatchObject({ crashCount: 2, crashReason: 'Exited with status 1' });

@@ -256,7 +256,9 @@ function remove(record: Versioned<unknown>): Mutation {
   return { compare: [asRead(record)], puts: [], deletes: [record.key] };
 }
 
-/** The brain only decides legal moves, so an illegal one is a bug. */
+/**
+ * Returns the record after a state transition. The scheduler makes only valid transitions, so an invalid one is a bug.
+ */
 function next(move: ActualMove): ActualLrp;
 function next(move: TaskMove): Task;
 function next(move: ActualMove | TaskMove): ActualLrp | Task {

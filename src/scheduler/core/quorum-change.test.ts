@@ -43,7 +43,7 @@ describe('adding', () => {
     expect(move(two, [buildHost('h3', { canServe: false })])).toMatchObject({ do: 'end', isDone: false });
   });
 
-  it('leaves a host alone for a while after it failed', () => {
+  it('skips a host for a while after its promotion fails', () => {
     const ended = endedChange(emptyQuorum, change('add'), { isDone: false, outcome: 'no disk' }, now);
     expect(ended.passedOver['h3']).toEqual({
       until: now + defaults.serverRetryAfterMs,

@@ -110,7 +110,7 @@ describe('growth', () => {
     expect(plan({ hosts }).change?.server).toBe('h4');
   });
 
-  it('does nothing when it is switched off', () => {
+  it('does nothing when autoServers is disabled', () => {
     const off = plan({
       hosts: [buildHost('h2'), buildHost('h3')],
       settings: { ...settings, autoServers: false },
@@ -125,7 +125,7 @@ describe('growth', () => {
     expect(planned.next).toEqual({ text: 'h2 is joining' });
   });
 
-  it('begins nothing while a change is under way', () => {
+  it('starts no change while another is in progress', () => {
     const change = { kind: 'add', server: 'h2', at: now, by: 'alice', reason: '' } as const;
     const planned = plan({ hosts: [buildHost('h3'), buildHost('h4')], record: { ...emptyQuorum, change } });
     expect(planned).toEqual({ ...emptyQuorum, change });
@@ -176,7 +176,7 @@ describe('replacement', () => {
     expect(plan({ members: four, record }).change).toMatchObject({ kind: 'remove', server: 'h4' });
   });
 
-  it('does not call a learner lost while its etcd may still be starting', () => {
+  it('does not treat a learner as lost while its etcd may still be starting', () => {
     const members = [buildMember('h1'), buildMember('h4', { isLearner: true, isReachable: false })];
     const after = (ms: number) =>
       plan({ members, record: { ...emptyQuorum, silentSince: { h4: now - ms } } });

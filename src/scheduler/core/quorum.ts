@@ -32,7 +32,7 @@ export interface MemberView {
 export interface HostView {
   readonly name: string;
   readonly zone: string;
-  /** It has all that a server needs, and its settings allow it. */
+  /** The host meets the requirements for a server, and its settings allow it. */
   readonly canServe: boolean;
   /** It already runs as a server. */
   readonly serves: boolean;
@@ -96,7 +96,7 @@ function stillPassedOver({ passedOver }: Quorum, now: Millis): Quorum['passedOve
   return Object.fromEntries(Object.entries(passedOver).filter(([, { until = Infinity }]) => until > now));
 }
 
-/** Servers that joined again, or are too late, are no longer waited for. */
+/** Stops waiting for servers that have rejoined or missed the deadline. */
 function stillAwaited({ record, members, now }: QuorumInput): Pick<Quorum, 'awaited'> {
   const { servers = [], until = 0 } = record.awaited ?? {};
   const left = servers.filter((server) => !members.some((member) => member.server === server));
@@ -219,7 +219,7 @@ function heirs(
   return former.length < missing ? { found: best(all), awaited } : { found: former, awaited: undefined };
 }
 
-/** Round trips that differ by less count as the same, so that jitter does not change the choice. */
+/** Round-trip times closer than this are treated as equal, so that jitter does not affect the choice. */
 const nearMs = 20;
 
 /**

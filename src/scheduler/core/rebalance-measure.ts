@@ -31,7 +31,7 @@ interface Load {
   usedMb: number;
 }
 
-/** Instances of one LRP. */
+/** The instance counts of one LRP, per cell and per zone. */
 interface Layers {
   readonly onCell: Map<CellId, number>;
   readonly inZone: Map<string, number>;
@@ -59,7 +59,7 @@ class Measure implements Balance {
   /** Sums over the used fractions of all cells. */
   #sum = 0;
   #squares = 0;
-  /** Pairs beyond those of an even spread. */
+  /** The number of co-located instance pairs beyond what an even spread would have. */
   #excess = 0;
 
   constructor(cells: readonly AuctionCell[]) {

@@ -35,7 +35,7 @@ export interface RebalanceMove {
 
 export interface Rebalance {
   readonly moves: readonly RebalanceMove[];
-  /** The unevenness before and after all moves. */
+  /** The imbalance score before and after all moves. */
   readonly before: number;
   readonly after: number;
 }

@@ -83,7 +83,7 @@ describe('the roster', () => {
     expect(next({ roster: roster({ a: there }) })).toEqual({ a: { zone: 'z', lostAt: now } });
     expect(next({ roster: roster({ a: 1 }), cells: [cell('a')] })).toEqual({ a: { zone: 'z' } });
   });
-  test('follows a cell to another zone', () => {
+  test("updates a cell's zone when it changes", () => {
     expect(next({ cells: [buildCell('a', { zone: 'y' })], roster: roster({ a: there }) })).toEqual({
       a: { zone: 'y' },
     });

@@ -69,7 +69,7 @@ test('a replaced channel keeps its signing key and gets no duplicate alerts', as
   expect(world.sender.delivered.at(-1)?.target.signingKey).toBe(signingKey);
 });
 
-test('a failed test is a problem until a test passes', async () => {
+test('reports a failed channel test as a problem until a test passes', async () => {
   const world = await AlertWorld.start();
   await world.add('ops');
   world.sender.behave(urlOf('ops'), { does: 'hang' });

@@ -266,7 +266,7 @@ test('limits a stream of problems to ten messages, then one a minute, without om
   expect(counts.reduce((sum, count) => sum + count)).toBe(96);
 });
 
-test('a mute holds an alert back until it ends', async () => {
+test('suppresses an alert until its mute expires', async () => {
   const world = await withChannel();
   await world.done(
     operations.muteAlerts(world.context, { body: { target: 'a', forMs: 600_000 } }, world.call),

@@ -20,7 +20,7 @@ import { decide, type Situation } from './core/decide.ts';
 import { type History, observe } from './core/history.ts';
 import { Outbox, withResults } from './outbox.ts';
 
-/** Longer than an election, or than the restart of a server. */
+/** How long to wait before reporting lost quorum: longer than an election or a server restart. */
 export const lostAfterMs = 30_000;
 /** The leader's loop refreshes member statuses within this time, so the cached result is reused. */
 const statusAgeMs = 10_000;

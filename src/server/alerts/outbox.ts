@@ -142,7 +142,7 @@ export class Outbox {
   /** Schedules a retry and returns the failure reason. */
   #failed({ name, kind }: AlertChannel, lane: Lane, id: string, error: unknown): string {
     const { clock, log, rng } = this.#options;
-    // The text of any other error could hold the URL.
+    // Hide the message of any other error, since it could contain the URL.
     const isSafe = error instanceof SendError || error instanceof SkepError;
     const reason = isSafe ? error.message : 'internal error';
     const askedMs = error instanceof SendError ? (error.retryAfterMs ?? 0) : 0;

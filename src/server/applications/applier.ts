@@ -29,7 +29,7 @@ import { hasReturned } from './watched.ts';
 const tickMs = 500;
 /** How often to ask hosts about health checks that have not passed yet. */
 const healthPollMs = 2_000;
-/** Keeps the application record small: it stores a message for each step. */
+/** Limits the message stored for each step, which keeps the application record small. */
 const textMax = 400;
 
 /** A cache, keyed by deployment ID. */
@@ -234,7 +234,7 @@ async function finishDeployment(context: ApiContext, application: Application, c
   const message = failure === undefined ? success : `${what} failed: ${failure}`;
 
   const key = applicationKey(name);
-  // Older releases can read the record again without the waiver.
+  // Drop the used waiver, so that older releases can read the record again.
   const { noSnapshot: _used, completed: _restored, ...ended } = apply;
   await write(context, call, [], () => ({
     puts: [

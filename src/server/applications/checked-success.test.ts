@@ -252,7 +252,7 @@ test('an application is shown as stopped once all its services are', async () =>
   expect([await stop('shop_web'), await stop('shop_db')]).toEqual([undefined, true]);
 });
 
-test('the deployment and the status say what an instance is waiting for', async () => {
+test('the deployment and the status report what an instance is waiting for', async () => {
   const world = await ApplicationWorld.begin();
   await world.apply(buildShop([buildService('web', { run: 'hang', startTimeoutMs: 0 })]));
   await world.until(() => world.instance('web')?.state === 'CLAIMED');

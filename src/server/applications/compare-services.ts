@@ -33,7 +33,7 @@ export interface ServiceChange
   readonly before?: DesiredLrp | undefined;
   /** Absent if the service is being removed. */
   readonly next?: DesiredLrp;
-  /** Present when its instances are replaced. */
+  /** Set if the service's instances will be replaced. */
   readonly update?: Replacing;
 }
 

@@ -27,7 +27,7 @@ import { recordsOf, type VolumeChange } from './volumes.ts';
 /** Can be short, because the deployment that converts a bind mount queries again and waits for every host. */
 const askDeadlineMs = 3_000;
 
-/** By volume name. */
+/** Database plans, keyed by volume name. */
 type Databases = ReadonlyMap<string, DatabasePlan & { readonly setting: FailoverSetting }>;
 
 /** The databases whose protection the deployment sets or changes. Throws if one needs a mirror but cannot have it. */

@@ -95,7 +95,7 @@ test.each([
   await expect((await cluster()).plan(spec(parts))).rejects.toThrow(reason);
 });
 
-test('the plan rejects two servers, and older ones', async () => {
+test('the plan rejects failover with only two servers or with outdated servers', async () => {
   await expect((await cluster(2)).plan(spec())).rejects.toThrow('at least three servers');
 
   const older = wordsOf('servers').filter((word) => word !== 'failover');
@@ -140,7 +140,7 @@ test('an application user can enable failover, which does not widen their grants
   expect(volumes[0]?.differences).toMatchObject([{ field: 'failover' }]);
 });
 
-test('the plan offers a choice between every commit and one instant', async () => {
+test('the plan explains the choice between keeping every commit and recovering all volumes to the same point in time', async () => {
   const world = await cluster();
   const notesWith = async (failover: string) => {
     const text = `

@@ -12,7 +12,7 @@ import type { ClusterState } from '../../store/core/state.ts';
 export interface Handover {
   readonly from: string;
   readonly to: string;
-  /** Such as `volume data`. */
+  /** Describes the data, such as `volume data`. */
   readonly data: string;
 }
 

@@ -52,6 +52,6 @@ test.each([
   ['nobody writes', ['a', 'b'], db.replace('/data', '/data:ro')],
   ['the path is of the system', ['a', 'b'], db.replace('/srv/db', '/tmp/x')],
   ['it runs on every cell', ['a', 'b'], db.replace('scale: 2', 'deploy: {mode: global}')],
-])('no warning: %s', async (_why, cells, services) => {
+])('does not warn about host paths: %s', async (_why, cells, services) => {
   expect(await warningsOf(await worldWhere(...cells), services)).toEqual([]);
 });

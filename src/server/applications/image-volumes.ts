@@ -45,7 +45,7 @@ interface Compared {
 interface ServiceImage {
   readonly service: ApplicationService;
   readonly declared: Declared;
-  /** The mounts that Skep adds for them. */
+  /** The mounts that Skep adds for the image's `VOLUME`s. */
   readonly mounts: readonly VolumeMount[];
 }
 
@@ -195,7 +195,7 @@ async function askImage(
   { lrp }: ApplicationService,
   signal: AbortSignal,
 ): Promise<Declared> {
-  // Nothing reads what a job leaves there, and a volume would tie it to one cell.
+  // Skips jobs, because nothing reads their leftover data and a volume would tie them to one cell.
   if (lrp.completes === 'must' || originalOf(lrp) !== undefined) return [];
   const { state } = context.replica;
   const image = imageToRun({ image: lrp.image, imageDigest: digests[lrp.guid] });

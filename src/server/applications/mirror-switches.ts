@@ -21,7 +21,7 @@ import type { Kept } from './kept.ts';
 import { recordsOf, type VolumeChange } from './volumes.ts';
 
 type Switch = DatabasePlan & { readonly setting: FailoverSetting };
-/** By volume name. */
+/** The mirror switches, by volume name. */
 export type MirrorSwitches = ReadonlyMap<string, Switch>;
 
 /** A host that does not respond changes nothing, and does not block the deployment. */

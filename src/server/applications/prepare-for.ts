@@ -50,7 +50,7 @@ export async function prepareFor(
     return prepared;
   }
   if (caller.application !== name || (request.spec?.name ?? name) !== name) throw closedTo(caller);
-  // The snapshot is how an operator undoes what this user deploys.
+  // Application users cannot skip the snapshot, because an operator needs it to undo their deployment.
   if (request.noSnapshot === true)
     throw new SkepError(
       'Unauthorized',

@@ -31,7 +31,7 @@ import type { Kept } from './kept.ts';
 
 export interface ScheduleChange {
   readonly name: string;
-  /** The LRP of its service. */
+  /** The name of the LRP for the schedule's service. */
   readonly guid: string | undefined;
   readonly before?: Schedule | undefined;
   /** Absent if the schedule is being removed. */

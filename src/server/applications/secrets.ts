@@ -19,13 +19,13 @@ import { readValue } from '../secrets/values.ts';
 
 export interface ComparedSecret extends SecretId {
   readonly external: boolean;
-  /** The client sent its value, so the application owns it. */
+  /** True if the client sent the secret's value, in which case the application owns it. */
   readonly isGiven: boolean;
   /** The version that has the desired value after the deployment. */
   readonly version: number;
   /** The versions in use that already have the desired value. */
   readonly equal: ReadonlySet<number>;
-  /** Present when it gets a new version. */
+  /** Set if the secret gets a new version. */
   readonly change?: { readonly isFirst: boolean; readonly value: Buffer; readonly from?: number | undefined };
 }
 

@@ -110,7 +110,7 @@ export function personal(
   };
 }
 
-/** Throws on a server without TLS. */
+/** Returns the certificate maker. Throws if TLS is disabled. */
 export function makerOf({ certificates }: ApiContext): CertificateMaker {
   if (certificates !== undefined) return certificates;
   throw new SkepError('InvalidRequest', 'this server cannot issue certificates because TLS is disabled', {

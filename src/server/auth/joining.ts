@@ -39,7 +39,7 @@ const join: Handler<'join'> = async (context, { body }, call) => {
   failedJoins.set(context.bbs, failed);
   const from = call.caller?.address ?? 'unix socket';
   failed.check(from, context.clock.monotonic());
-  // The token is all that is known about the caller.
+  // Logs the token as the actor, since nothing else is known about the caller.
   const byToken: Call = { ...call, actor: `token ${body.tokenId.slice(0, 16)} from ${from}` };
   try {
     return await letIn(context, body, byToken);

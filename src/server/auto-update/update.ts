@@ -26,7 +26,7 @@ import { changeWatch, type Watched, watchedIn } from './records.ts';
 /** How many digests and names a record keeps. */
 const keptMax = 64;
 
-/** One update at a time: a failure then has one cause. */
+/** Starts only one update at a time, so that a failure has a single cause. */
 export async function beginDueUpdate(context: ApiContext, call: Call): Promise<void> {
   const { state } = context.replica;
   const isBusy = [...state.watchedLrps].some((guid) => {

@@ -1,4 +1,4 @@
-/** Watched images with the real handlers, brain and loop on a virtual clock. */
+/** Tests image watching with the real handlers, scheduler and loop on a virtual clock. */
 import { expect, test } from 'vitest';
 import { lookAt } from '../../../test/kit/alerts/unhealthy-cluster.ts';
 import {

@@ -9,7 +9,7 @@ import type { ApiContext } from '../context.ts';
 import { instancesFor, loadText, type Situation, whyAwake, whyNotFewer } from './core/autoscale-step.ts';
 import { situationOf, trafficOf } from './situation.ts';
 
-/** For `skep why`. */
+/** Describes a service's autoscaling state for `skep why`. */
 export function explainAutoscale(context: ApiContext, guid: ProcessGuid): string | undefined {
   const lrp = context.replica.state.desired.get(guid)?.value;
   if (lrp?.autoscale === undefined || lrp.removedAt !== undefined) return undefined;

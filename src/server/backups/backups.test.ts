@@ -40,7 +40,7 @@ import { restoredValue } from '../../store/core/restored-orders.ts';
 import { scheduleKey } from '../schedules/records.ts';
 import { lossChecks } from './core/problems.ts';
 
-describe('a backup', () => {
+describe('a cluster backup', () => {
   test('includes every volume with its own password, and pauses once for volumes that are mounted together', async () => {
     const world = await backedUp();
     const [manifest] = await world.manifests();
@@ -255,7 +255,7 @@ describe('old backups', () => {
   });
 });
 
-describe('a problem', () => {
+describe('backup problems', () => {
   test('reports a failed volume, which keeps its last good backup and is retried alone', async () => {
     const world = await backedUp();
     const good = world.volume('queue')?.backup?.last?.id;

@@ -100,7 +100,7 @@ export async function recordMissing(
 
 /** Volumes are skipped here, because each volume's job reads part of its data every week. */
 const readPercent = { store: 100, images: 10, volume: 0 };
-/** The record must stay small. */
+/** Limits the recorded faults to keep the record small. */
 const faultsMax = 20;
 
 /** Returns why a restore of the latest backup would fail. */

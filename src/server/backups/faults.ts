@@ -22,7 +22,7 @@ import {
   withRepository,
 } from './target.ts';
 
-/** Replacing a note locks the repository. */
+/** Serialises note changes, because replacing a note locks the repository. */
 const turns = new WeakMap<ApiContext['replica'], Promise<unknown>>();
 
 /** Opens the store for a change of notes, one change at a time. */
@@ -45,7 +45,10 @@ export function withNotes(
   return turn;
 }
 
-/** Either side may be behind: the record after a restore, and the target if it was not writable. */
+/**
+ * Merges the faults in the record and the target. The record may be stale after a restore, and the target if it was not
+ * writable.
+ */
 export function knownFaults({ replica }: ApiContext, snapshots: readonly Tagged[]): BackupFault[] {
   const all = [
     ...(replica.state.clusterBackup?.value.faults ?? []),

@@ -71,7 +71,7 @@ export interface OwnImage {
   /** Undefined if the image was not pushed and no responding cell has it. */
   readonly id: string | undefined;
   readonly holders: readonly CellId[];
-  /** Hosts that did not respond, and may have it. */
+  /** Hosts that did not respond and may have the image. */
   readonly silent: readonly CellId[];
 }
 
@@ -174,6 +174,6 @@ const factsOf = (snapshot: Tagged) => ({
   snapshot: snapshot.id,
 });
 
-/** `shop/app:2@4f2a91c0b3d1` */
+/** Shortens an image's digest, as in `shop/app:2@4f2a91c0b3d1`. */
 export const shortName = (name: string): string =>
   isExact(name) ? name.replace(/sha256:([a-f0-9]{12})[a-f0-9]+$/, '$1') : name;

@@ -68,7 +68,7 @@ function ownerLook(context: ApiContext, call: Call): (backup: ClusterBackup) => 
   };
 }
 
-/** Returns when the next run is due. */
+/** Starts a backup if one is due. Returns the time at which the next run is due. */
 async function beginIfDue(
   context: ApiContext,
   call: Call,

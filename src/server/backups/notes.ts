@@ -14,7 +14,7 @@ export interface NoteKind<T> {
 
 const generationOf = (note: Tagged | undefined): number => Number(note && tagValue(note, 'generation')) || 0;
 
-/** The newest first. An interrupted write leaves more than one. */
+/** Returns a note's versions, newest first. An interrupted write can leave more than one. */
 const versionsOf = (tag: string, snapshots: readonly Tagged[]): Tagged[] =>
   snapshots.filter(({ tags }) => tags.includes(tag)).sort((a, b) => generationOf(b) - generationOf(a));
 

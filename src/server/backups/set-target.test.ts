@@ -69,7 +69,7 @@ describe('a takeover by another cluster', () => {
   });
 });
 
-describe('the target', () => {
+describe('setting the backup target', () => {
   test.each<[string, object, string]>([
     ['a wrong passphrase', { passphrase: 'some other five words' }, 'incorrect passphrase for the backups'],
     ['no passphrase', { passphrase: undefined }, 'requires the passphrase'],

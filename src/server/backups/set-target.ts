@@ -50,7 +50,7 @@ import {
 import { proposalOf } from './volumes/handlers.ts';
 import { listing, refuseWrongKeys } from './volumes/repository.ts';
 
-/** 165 bits. */
+/** The length of a generated password, which gives 165 bits of entropy. */
 const passwordChars = 32;
 /** OpenSSH drops connections when more than ten log in at once. */
 const cellsAtOnce = 8;
@@ -72,7 +72,7 @@ async function tryTarget(
   given: HandlerInput<'planClusterBackup'>['body'],
 ): Promise<Found> {
   const { signal } = call;
-  // Whoever chooses the target can read every volume.
+  // Requires the console role, because whoever chooses the target can read every volume.
   if (call.caller) authorize(call.caller, 'console');
   const state = await latestState(context, signal);
   refuseOlderHosts(state, capabilities.clusterBackups);

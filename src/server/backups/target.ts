@@ -134,7 +134,7 @@ export async function checkOwner(context: ApiContext, call: Call, target: Target
 
 export type NamedManifest = Manifest & { readonly id: string };
 
-/** By backup ID. A manifest never changes, and reading one takes a second. */
+/** Caches manifests by backup ID. They never change, and reading one takes a second. */
 const manifestCaches = new WeakMap<ApiContext['replica'], Map<string, Manifest>>();
 
 /** The manifests of the backups among these snapshots, newest first. */

@@ -47,7 +47,7 @@ interface Slots {
 const nothing: Decision = { kind: 'nothing' };
 const refuse = (error: SkepError): Decision => ({ kind: 'refuse', error });
 
-/** Throws `ActualLRPCannotBeStarted` when another instance should run instead. */
+/** Records that an instance has started. Throws `ActualLRPCannotBeStarted` if another instance should run instead. */
 export function reportStarted(context: CellContext, params: CellRequestParams<'started'>): Promise<void> {
   const name = instanceName(params.guid, params.index);
   return settle(context, params, (slots) => {

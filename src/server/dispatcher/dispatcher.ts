@@ -157,7 +157,7 @@ class CellDispatcher implements Dispatcher, CellContacts {
     }
   }
 
-  /** Aborts when the connection or the dispatcher ends. */
+  /** Returns a signal that aborts when the connection or the dispatcher closes. */
   #untilEnd(cellId: CellId, socket: Socket): AbortSignal {
     const ended = new AbortController();
     const error = new SkepError('Unavailable', `host ${cellId} disconnected`);

@@ -41,7 +41,7 @@ export class GroupMonitor {
   readonly #probes: HomeProbes;
   /** Only an earlier leader's attempt is resumed, never one that this leader has tried to cancel or replace. */
   #mayResume = true;
-  /** Kept in memory, so a new leader waits the full time again. */
+  /** How long the home host has been unresponsive. Kept in memory, so a new leader waits the full time again. */
   #silence: { readonly attempt: string; ms: number; probedAt: number } | undefined;
   #pairing: { readonly key: string; readonly startedAt: number } | undefined;
 
@@ -88,7 +88,7 @@ export class GroupMonitor {
     return status.isReady === true ? checkEveryMs.ready : checkEveryMs.unready;
   }
 
-  /** Applies to manual standby copies too. */
+  /** Checks whether the standby host could take over, including for manual standby copies. */
   async #checkStandbyHost(group: Group): Promise<FailoverObstacle | undefined> {
     const { replica, explainer } = this.#context;
     const { state } = replica;
@@ -197,7 +197,7 @@ export class GroupMonitor {
     if (answer !== 'ready' || failure) await this.#saveObstacle(group, failure);
   }
 
-  /** The clock starts only once the store refuses permits. */
+  /** Starts a failover attempt. Its timer runs only once the store refuses permits. */
   async #startAttempt(group: Group): Promise<void> {
     const { clock, rng } = this.#context;
     const earlier = this.#mayResume ? group[0].failover?.attempt : undefined;

@@ -19,7 +19,7 @@ const retryMs = 2_000;
 interface Entry {
   readonly monitor: GroupMonitor;
   readonly stop: AbortController;
-  /** A change in these brings the next check forward. */
+  /** The state that the check depends on. A change triggers the next check early. */
   facts: string;
   dueAt: number;
 }

@@ -63,7 +63,7 @@ function changed(before: BrainSettings, change: SettingsChange, now: Millis): Br
 
 // A rebalance is planned and stored here. The brain then carries out a few moves at a time.
 
-/** Writes nothing when no move would help. Throws `ResourceConflict` while another rebalance is in progress. */
+/** Starts a rebalance, unless no move would help. Throws `ResourceConflict` while another is in progress. */
 const rebalance: Handler<'rebalance'> = async (context, { body }, call) => {
   const state = await currentState(context, call.signal);
   const plan = await planOf(context, state, { kind: 'rebalance', maxMoves: body.maxMoves }, call);

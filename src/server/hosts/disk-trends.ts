@@ -19,7 +19,7 @@ const disks = ['fullest', 'volumes'] as const;
 export class DiskTrends {
   readonly #hosts = new Map<CellId, Record<(typeof disks)[number], Trend>>();
 
-  /** Call it every `diskSampleMs`. */
+  /** Samples each host's disk usage. Call it every `diskSampleMs`. */
   sample({ cells }: ClusterState, metrics: Pick<LiveMetrics, 'ofHost'>, now: Millis): void {
     for (const cellId of cells.keys())
       if (!this.#hosts.has(cellId))

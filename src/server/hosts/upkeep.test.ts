@@ -186,7 +186,7 @@ test('the command exits when it reboots the host it runs on', async () => {
 test.each([
   ['a: task', [buildTask({ state: 'RUNNING', cellId: 'a' })], 'To continue: skep host reboot a b --anyway'],
   ['a: rebooting', [], 'Once a is healthy, continue with: skep host reboot b --anyway'],
-])('Ctrl-C at "%s" names the hosts that are left', async (words, tasks, advice) => {
+])('Ctrl-C at "%s" lists the remaining hosts', async (words, tasks, advice) => {
   await seed({ tasks });
   const { code, err, signal } = await startSkep('host reboot --all --yes --anyway');
   await eventually(words, async () => expect(err.text).toContain(words));

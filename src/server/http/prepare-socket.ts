@@ -53,11 +53,11 @@ export interface Prepared {
   readonly maxMessageBytes: number;
 }
 
-/** For queries, and for clients that only listen. */
+/** The message size limit for queries and listen-only clients. */
 const questionMaxBytes = 64 * 1024;
 /** For cell reports. The largest lists 2,000 containers. */
 const reportMaxBytes = 1024 * 1024;
-/** For data that goes to a container or a host, such as typed input or a release. */
+/** The message size limit for data sent to a container or host, such as terminal input or a release. */
 const inputMaxBytes = 16 * 1024 * 1024;
 
 type Query = Readonly<Record<string, string | string[]>>;

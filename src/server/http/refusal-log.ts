@@ -12,7 +12,7 @@ export interface Refusal {
   readonly from: string | undefined;
   /** The caller, in event log format: `alice (viewer, certificate) from 10.0.0.5`. Absent if unidentified. */
   readonly actor?: string | undefined;
-  /** `GET /v1/lrps`, or `a connection`. */
+  /** What was rejected, such as `GET /v1/lrps` or `a connection`. */
   readonly what: string;
   readonly reason: string;
   readonly requestId?: string | undefined;
@@ -27,7 +27,7 @@ const quietMs = 10_000;
 const sourcesMax = 256;
 const textMaxChars = 200;
 
-/** These may be attacks. */
+/** Error codes that may indicate an attack. */
 const grave: ReadonlySet<ErrorCode> = new Set(['Unauthenticated', 'Unauthorized', 'TooLarge', 'Busy']);
 /** Client bugs. Other errors, such as an unknown name, are normal responses and are not logged. */
 const mistakes: ReadonlySet<ErrorCode> = new Set(['InvalidRequest']);

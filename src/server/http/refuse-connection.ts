@@ -63,7 +63,7 @@ interface Strangers {
 
 /** @param ended called for each evicted connection */
 export function strangers(ended: (from: string) => void, max: number = strangersMax): Strangers {
-  /** By address, then by port, the oldest first. */
+  /** Connections keyed by address and then by port, oldest first. */
   const byAddress = new Map<string, Map<number, Socket>>();
   let count = 0;
 

@@ -32,7 +32,7 @@ export const requestIdOf = (request: IncomingMessage): string | undefined => ids
 
 /** Statuses already covered by the rate-limited refusal log. */
 const refusals = [400, 401, 403, 413, 429];
-/** Clients repeat these every few seconds. */
+/** Routine requests that clients repeat every few seconds. */
 const routine = /^\/v1\/(domains|auth\/challenge|mesh\/sync)/;
 
 /** Logs changes at `info`, and the far more frequent reads at `debug`. */

@@ -28,7 +28,7 @@ const answerDeadlineMs = 8_000;
 
 interface Need {
   readonly image: string;
-  /** Such as `schedule night`. */
+  /** What uses the image, such as `schedule night`. */
   readonly by: string;
   readonly isEarlier?: boolean;
 }

@@ -73,7 +73,7 @@ function desk(cells: Record<string, FakeCell>, { isOld = false } = {}) {
     bbs: { read: async () => ({ records: [] }) },
     images: new CellImageLookup({ clock, dispatcher, bbs: memoryBbs({ clock }) } as never),
   };
-  /** The digest, and how long the user waited. */
+  /** Pins an image, and returns its digest and how long that took. */
   async function pin(before?: Partial<Defined>, name = image) {
     const since = clock.monotonic();
     let end: { readonly pinned: string | undefined; readonly ms: number } | undefined;
@@ -221,13 +221,16 @@ test.each([
 test.each([
   [found('a'), []],
   ['manifest unknown', ['a']],
-])('a cell that always pulls lacks an image only if the registry does', async (registry, lacking) => {
-  const { clock, context, state } = desk({ a: { registry } });
-  const before = buildDesired({ pull: 'always' });
-  const answer = cellsWithout(context, state(), before, { change: { image } } as never, undefined, never);
-  await clock.advance(5_000);
-  expect(await answer).toEqual(lacking);
-});
+])(
+  'with pull policy always, an image is missing only if the registry lacks it',
+  async (registry, lacking) => {
+    const { clock, context, state } = desk({ a: { registry } });
+    const before = buildDesired({ pull: 'always' });
+    const answer = cellsWithout(context, state(), before, { change: { image } } as never, undefined, never);
+    await clock.advance(5_000);
+    expect(await answer).toEqual(lacking);
+  },
+);
 
 test('a plan does not report an unpinned image as missing while a host is not responding', async () => {
   const { state, context, clock, pin } = desk({ a: {}, b: { held: 'silence' } });

@@ -13,7 +13,7 @@ import { type ApiContext, type Call, currentState, type Handler } from '../conte
 import { type Decision, putEvent, readBeforeWrite, write } from '../write.ts';
 import { askable } from './images.ts';
 
-/** One cell may be cut off from the registry. */
+/** Test from more than one cell, since one may be unable to reach the registry. */
 const testCells = 2;
 /** Longer than the cell's own timeout, so the cell can report the reason. */
 const testDeadlineMs = 12_000;
@@ -113,7 +113,7 @@ async function test(context: ApiContext, source: Source, signal: AbortSignal): P
       return cellId;
     } catch (error) {
       signal.throwIfAborted();
-      // A second try with a wrong password could lock the account.
+      // Do not retry a wrong password, which could lock the account.
       if (error instanceof SkepError && error.code === 'InvalidRequest')
         throw new SkepError('InvalidRequest', `nothing was saved: ${error.message}`);
       reason = `host ${cellId}: ${messageOf(error)}`;

@@ -10,9 +10,9 @@ export interface Incident {
   readonly severity: Severity;
   /** Empty for a cluster-wide incident. */
   readonly applications: string[];
-  /** One line. */
+  /** A one-line summary. */
   readonly title: string;
-  /** The reason. */
+  /** The reason for the incident. */
   readonly text: string;
   /** The suggested next command. */
   readonly hint?: string;
@@ -23,7 +23,7 @@ export interface Incident {
   /** The covered keys that represent a service outage or a pending decision. */
   readonly outages?: string[];
   readonly since?: Millis;
-  /** How long it must last before it is sent. */
+  /** How long the incident must last before an alert is sent. */
   readonly afterMs: number;
   /** True for a one-off event, such as a rollback, which gets no resolution message. */
   readonly isEvent: boolean;

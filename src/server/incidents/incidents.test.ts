@@ -66,7 +66,7 @@ function firstUp(state: string, endedAt?: number): ClusterRecords {
   });
 }
 
-describe('one cause is one incident', () => {
+describe('problems with one cause form one incident', () => {
   test("a lost host's incident lists its services, volumes, server and routes", () => {
     const standby = { id: 'copy', kind: 'standby', cellId: a, epoch: 1, at: builtAt } as const;
     const waits = refused({ code: 'volume-home', cellId: b });

@@ -47,7 +47,7 @@ export function incidentsOf(state: ClusterState, found: readonly FoundProblem[],
   return [...effects].map(([root, ofRoot]) => incidentOf(context, root, ofRoot));
 }
 
-/** The time tells two events of one name apart, such as two runs of a task. */
+/** Event keys include the time, to distinguish events with the same name, such as two runs of a task. */
 function keyOf({ code, subject, severity, since }: FoundProblem): string {
   const key = incidentKey(code, subject);
   return policyOf(code, severity).isEvent && since !== undefined ? `${key} ${since}` : key;

@@ -49,7 +49,7 @@ test.each<[string, ClusterRecords[]]>([
     [night(like, failed), task({ ...ended, cellId: 'b', cause: { code: 'task-limit' } })],
   ],
   ['was missed for another reason', [night(inside, missed())]],
-])('a job that %s is an incident of its own', (_name, parts) => {
+])('a job that %s gets its own incident', (_name, parts) => {
   expect(incidents(parts).map(({ key }) => key)).toContain('schedule.failed night');
 });
 

@@ -63,7 +63,7 @@ export async function* searchLogs(
 export interface StoredLines {
   /** In time order, including markers for gaps and dropped lines. See `isMark` and `markText`. */
   readonly lines: readonly (Omit<FoundLine, 'log'> & { readonly log: FoundLog })[];
-  /** For `missingText`. */
+  /** The logs that are missing from the result, as formatted by `missingText`. */
   readonly missing: readonly MissingLogs[];
 }
 

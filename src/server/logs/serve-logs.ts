@@ -4,7 +4,7 @@ import { validate } from '../../api/validation.ts';
 import type { Socket } from '../../base/socket.ts';
 import { type SearchContext, searchLogs } from './search-logs.ts';
 
-/** Throws `InvalidRequest`. */
+/** Validates a log query and returns the function that serves it. Throws `InvalidRequest`. */
 export function prepareLogs(
   context: SearchContext,
   given: Readonly<Record<string, string | string[]>>,

@@ -34,7 +34,7 @@ export function meshSteps(
   return pathSteps(mapOf(state, mesh).all(), new Set([...from].filter((host) => present.has(host))), to);
 }
 
-/** Undefined without a mesh. */
+/** Describes the links between mesh hosts. Undefined if there is no mesh. */
 export function meshLinks(state: ClusterState, mesh: Mesh): MeshLinks | undefined {
   if (state.meshHosts.size === 0) return undefined;
   const map = mapOf(state, mesh);

@@ -63,7 +63,7 @@ test('merges a moved instance into one series, weighted by its minutes on each c
   expect(series).toMatchObject([{ name: 'web/0', cells: ['a', 'b'], total: point, points: [point] }]);
 });
 
-test('the requests of all edge hosts add up', async () => {
+test('sums the requests of all edge hosts', async () => {
   const at = minute(3);
   const { series } = await ask(
     {

@@ -108,7 +108,7 @@ function periodOf({ since, until, minutes = 60, points = 60, stepMinutes }: Quer
   return { since: start, until: end, stepMs: stepOf(end - start) };
 }
 
-/** A month of all instances of a cell is hundreds of megabytes. */
+/** Long queries for all instances get more time, since a month of one cell's data is hundreds of megabytes. */
 const deadlineOf = ({ since, until, name }: HistoryAsk): number =>
   name === undefined && until - since > 1_440 * minuteMs ? 25_000 : 4_000;
 

@@ -49,7 +49,7 @@ export function newVolumesOf(state: ClusterState, domain: string, all: readonly 
 
   return ids.filter((id) => {
     const volume = volumeOf(state, id);
-    // A restore or an import is about to fill it.
+    // A pending restore or import is about to populate the volume.
     const isFilled = volume?.job !== undefined;
     return volume === undefined || (volume.isNew === true && volume.startsEmpty !== true && !isFilled);
   });

@@ -20,7 +20,7 @@ import {
 
 /** A probe takes up to 2 s, and the host may be busy. */
 const deadlineMs = 6_000;
-/** The kernel counts ages in ticks. */
+/** The resolution of the ages that the kernel reports. */
 export const tickMs = 20;
 
 /**

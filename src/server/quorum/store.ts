@@ -84,7 +84,7 @@ async function ownMetrics(
   }
 }
 
-/** Empty when no member answers. `skep status` reports that already. */
+/** Returns each etcd member's database size, or nothing if none responds, which `skep status` already reports. */
 async function sizes(context: ApiContext, signal: AbortSignal): Promise<StoreMetrics['members']> {
   const ask = context.memberStatuses;
   if (ask === undefined) return [];

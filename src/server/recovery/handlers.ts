@@ -80,7 +80,7 @@ const showRecovery: Handler<'showRecovery'> = async (context, _input, call) => {
   };
 };
 
-/** The skipped backups hold writes that no later backup will have. */
+/** Protects the skipped backups, which contain writes that no later backup will have. */
 async function protectSkipped(context: ApiContext, order: VolumeOrder, call: Call): Promise<void> {
   const { skipped = [] } = order;
   if (skipped.length === 0) return;

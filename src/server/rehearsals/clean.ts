@@ -19,7 +19,7 @@ import { ownCopy } from './run.ts';
 /** After this timeout the data is discarded anyway. The cell deletes it once the containers have exited. */
 const stopDeadlineMs = 10 * 60_000;
 export const reportMs = 30 * 86_400_000;
-/** The user chose the name of a restored copy, and may want it for an application. */
+/** A restored copy's report expires quickly, because the user may want to reuse its name for an application. */
 const restoredReportMs = 60_000;
 
 /** Runs the next cleanup step. The last step ends the rehearsal. */

@@ -63,7 +63,7 @@ const endRehearsal: Handler<'endRehearsal'> = async (context, { params }, call) 
   // Retry if the leader advances the phase. This terminates because the phases are finite.
   for (;;) {
     const rehearsal = existing(await latestState(context, call.signal), params);
-    // A drill that is cancelled would hide a damaged backup or standby copy.
+    // Application users cannot cancel drills, since that could hide a damaged backup or standby copy.
     const isDrill = rehearsal.purpose === 'drill' || rehearsal.purpose === 'failover';
     if (isDrill && call.caller?.application !== undefined) throw closedTo(call.caller);
     if (rehearsal.phase === 'removing' || rehearsal.phase === 'over') return rehearsal;

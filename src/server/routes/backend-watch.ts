@@ -27,7 +27,7 @@ const startingCheckMs = 2_000;
 const startingMs = 10 * 60_000;
 /** An instance rarely stops listening, and each check costs a connection. */
 const recheckMs = 10 * 60_000;
-/** Instances of a service nearly always listen on the same ports. */
+/** Only a few instances are checked, since those of one service nearly always listen on the same ports. */
 const askedInstancesMax = 3;
 
 export class BackendWatch {
@@ -132,7 +132,10 @@ export class BackendWatch {
     return `${target.guid} is starting on ${cell}`;
   }
 
-  /** A service without ready instances is either stopped on purpose or has a problem of its own. */
+  /**
+   * Explains why a route is unreachable. Services without ready instances are ignored: they are stopped or reported
+   * separately.
+   */
   whyUnreachable(state: ClusterState, name: string): string | undefined {
     const route = state.edge.routes.get(name)?.value;
     if (route === undefined || route.redirect !== undefined) return undefined;

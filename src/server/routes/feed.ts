@@ -21,7 +21,7 @@ import type { Replica } from '../../store/replica.ts';
 import { edgeListOf } from './list.ts';
 
 const gatherMs = 20;
-/** Hosts report every 2 s. */
+/** How long a report stays valid. Hosts report every 2 s. */
 const reportLifeMs = 7_000;
 
 export interface EdgeReport {

@@ -22,7 +22,7 @@ export function parseVisit(text: string): RoutePlace {
   if (typed === undefined) throw wrong(text, 'is not a valid route name');
   const host = domainToASCII(typed).replace(/\.$/, '');
   const isTcp = port !== undefined && scheme === undefined && path === '';
-  // A bare number would become an IP address.
+  // Rejects a bare number, which would be parsed as an IP address.
   if (/^\d+$/.test(typed) || (!routeHostSchema.safeParse(host).success && typed !== (isTcp ? '' : anyHost)))
     throw wrong(text, 'does not start with a valid hostname');
   if (isTcp) {

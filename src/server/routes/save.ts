@@ -15,7 +15,7 @@ import { refuseRemoved } from '../lookup.ts';
 import { decodeRecord, put, putEvent, type Written, write } from '../write.ts';
 import { containerPortsOf, newPorts, refuseLrpPorts, routedPorts } from './ports.ts';
 
-/** An edge host gets all routes in one message. */
+/** Limits the total size of the routes, because an edge host receives them all in one message. */
 export const routesMaxChars = 2_000_000;
 
 export interface RouteRequest {

@@ -23,7 +23,7 @@ async function atNight(time: string, memoryMb = 64) {
 
 const failed = { key: 'schedule.failed night', severity: 'error', applications: ['shop'] };
 
-test('a failed run is one alert with its log', async () => {
+test('a failed run raises a single alert that includes its log', async () => {
   const { world, clock, incidents } = await atNight('03:00');
   for (const { value: task } of world.state.tasks.values()) {
     const end = { state: 'COMPLETED', attempt: 'a', failed: true, firstCompletedAt: clock.now() } as const;
@@ -33,7 +33,7 @@ test('a failed run is one alert with its log', async () => {
   expect(incidents()).toMatchObject([{ ...failed, logOf: { task: 'night-20270110-030000' } }]);
 });
 
-test('a mute may name a schedule', async () => {
+test('alerts can be muted by schedule name', async () => {
   const { world } = await atNight('01:00');
   expect((await world.call('muteAlerts', { body: { target: 'night', forMs: minute } })).notes).toEqual([]);
 });

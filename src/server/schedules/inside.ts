@@ -13,7 +13,7 @@ export function jobInside(
   return open.find((task) => task?.inside?.instanceGuid === instanceGuid);
 }
 
-/** For a plan that replaces the instances of this LRP. */
+/** Warns about the running jobs that replacing this LRP's instances would terminate. */
 export const endedJobWarnings = ({ tasks }: ClusterState, guid: ProcessGuid): string[] =>
   [...tasks.values()].flatMap(({ value }) =>
     value.inside?.instance.startsWith(`${guid}/`) ? (endedJobText(value) ?? []) : [],

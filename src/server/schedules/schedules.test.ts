@@ -205,7 +205,7 @@ describe('results', () => {
     expect(problems()).toEqual([]);
   });
 
-  test('results and logs are bounded, and a failure outlives many good runs', async () => {
+  test('results and logs are limited, and a failure is retained through many successful runs', async () => {
     const { add, at, end, tasks, runs } = await begin();
     await add('* * * * *');
     for (let minute = 1; minute <= 30; minute++) {
@@ -239,7 +239,7 @@ describe('results', () => {
     expect(runs()).toMatchObject([{ result: 'failed', reason: 'its service shop_web does not exist' }]);
   });
 
-  test('a removal deletes the logs, and leaves an open run as an ordinary task', async () => {
+  test('removing a schedule deletes its logs and leaves an active run as an ordinary task', async () => {
     const { world, add, at, end, tasks } = await begin();
     await add('0 3 * * *', { timeLimitMs: 60_000 });
     await at('2027-01-10T03:00');
@@ -337,7 +337,7 @@ test('a job does not begin inside an instance that an update is about to replace
   expect((await world.call('runSchedule', { params })).task).toMatch(/^night-/);
 });
 
-test('a list says that a failure is from an earlier run', async () => {
+test('the problem text notes when a failure is from an earlier run', async () => {
   const { world, add, at, end } = await begin();
   const problem = async () => scheduleProblemText(await world.call('getSchedule', { params }));
   await add('0 3 * * *');

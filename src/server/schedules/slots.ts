@@ -25,7 +25,7 @@ export function nextSlots(schedule: Schedule): readonly Millis[] {
 }
 
 export interface Due {
-  /** Oldest first. */
+  /** The missed runs, oldest first. */
   readonly missed: readonly Run[];
   /** The slot to run now. */
   readonly slot?: Millis;

@@ -40,7 +40,7 @@ const passwordOf = (lrp: Defined, variable: string): string =>
     ...usesFor(lrp, variable).map((use) => `${secretText(use)} ${use.version}`),
   ].join('');
 
-/** Clients have these variables too, but no data in the directory of the database. */
+/** Whether the service has data in the database's directory. Clients use the same variables but have none. */
 function hasData(state: ClusterState, lrp: DesiredLrp, directory: string): boolean {
   const data = (directory === '/var/lib/postgresql' && valueOf(lrp, 'PGDATA')) || directory;
   const mounts = (lrp.mounts ?? []).filter(({ path }) => isWithin(path, data) || isWithin(data, path));
@@ -65,7 +65,7 @@ function warningsOf(
   });
 }
 
-/** For the plan of an update. */
+/** Returns the database password warnings for an update's plan. */
 export function passwordWarnings(state: ClusterState, before: Defined, next: DesiredLrp): string[] {
   return warningsOf(state, next, (variable) => {
     const [old, fresh] = [passwordOf(before, variable), passwordOf(next, variable)];

@@ -30,7 +30,7 @@ const starting = (index: number, cellId: string, secondsAgo = 50): ActualLrp =>
 
 const pulling: InstanceActivity = {
   cellId: 'a',
-  // Its clock is an hour ahead.
+  // The cell's clock is an hour ahead.
   at: now + 3_600_000,
   phase: 'pulling',
   since: now + 3_600_000 - 40_000,

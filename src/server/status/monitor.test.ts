@@ -29,7 +29,7 @@ import { RouteErrors } from './route-errors.ts';
 
 const [minute, hour, day] = [60_000, 3_600_000, 86_400_000];
 
-describe('a disk', () => {
+describe('disk problems', () => {
   /** Returns the problem text at each sample. `percentAt` takes the time in hours. */
   function watch(hours: number, percentAt: (at: number) => number, disk = 'containers') {
     const trends = new DiskTrends();
@@ -78,7 +78,7 @@ describe('a disk', () => {
   });
 });
 
-describe('a route', () => {
+describe('route problems', () => {
   type Traffic = (second: number) => readonly [rate: number, errorRate: number];
 
   /** Returns the seconds at which the route is reported as failing. An edge host reports every 2 s. */

@@ -29,7 +29,7 @@ export function statusNotes(
       drained === undefined ? [] : [{ cellId, ...drained }],
     ),
     restoredAt: state.restored?.value.at,
-    // Nobody knows whether those on absent cells run.
+    // Skips containers on disconnected cells, since it is unknown whether they are still running.
     strays: strays
       .filter(({ cellId }) => state.cells.has(cellId))
       .map(({ guid, index }) => ({ guid, index, isWanted: state.desired.has(guid as ProcessGuid) })),

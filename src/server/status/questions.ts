@@ -108,7 +108,7 @@ const plan: Handler<'plan'> = async (context, { body }, call) => {
   return { ...planned, differences: planned.differences?.map(hiddenDifference) };
 };
 
-/** Refuses what the update itself would refuse. */
+/** Plans an update, with the same validation as the update itself. */
 async function planUpdate(
   context: ApiContext,
   state: ClusterState,

@@ -44,7 +44,7 @@ test('only those who may change an LRP see the values in its diff, and no event 
   expect(JSON.stringify([seen, await operator.call('listEvents', {}, limits)])).not.toContain('hunter');
 });
 
-test('the diff outlasts the LRP and its definitions', async () => {
+test('the diff is still available after the LRP and its definitions are deleted', async () => {
   const guid = 'gone' as ProcessGuid;
   const deletes = [desiredKey(guid), definitionKey(guid, 1), definitionKey(guid, 2)];
   await server.bbs.commit([{ compare: [], puts: [], deletes }], limits);

@@ -18,7 +18,7 @@ import { kindOf, minutesOf, type StoryContext, storyContextOf } from './core/con
 
 /** Allowed client clock skew. */
 const aheadMaxMs = 5 * minuteMs;
-/** A silent cell must not use up the time of the whole request. */
+/** The timeout for log lines, so that an unresponsive cell cannot use up the whole request's time. */
 const linesDeadlineMs = 6_000;
 /** Allows for a cell's clock being slightly ahead, which would cut off the last lines before a crash. */
 const skewMs = 2_000;

@@ -20,7 +20,7 @@ import { goesOn } from './update-request.ts';
 
 type RestartRequest = HandlerInput<'restart'>['body']['lrps'][number];
 
-/** Either all restarts begin, or none. */
+/** Starts all of the requested restarts, or none. */
 const restart: Handler<'restart'> = async (context, { body }, call) => {
   const state = await currentState(context, call.signal);
   refuseOldServers(state);

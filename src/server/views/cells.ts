@@ -25,7 +25,7 @@ interface Known {
   readonly lostAt: number | undefined;
 }
 
-/** Undefined for a cell that does not belong to the cluster any more. */
+/** Returns what is known about a cell, or undefined if it has left the cluster. */
 function known(state: ClusterState, cellId: CellId): Known | undefined {
   const presence = state.cells.get(cellId)?.value;
   const spec = state.cellSpecs.get(cellId)?.value;
@@ -37,7 +37,7 @@ function known(state: ClusterState, cellId: CellId): Known | undefined {
   return { presence, spec, claims, tasks, lostAt: member?.lostAt };
 }
 
-/** One of the states in view-columns.ts. */
+/** Returns the cell's display state, one of those in view-columns.ts. */
 function cellState({ presence, spec, claims, tasks }: Known): string {
   const isDrained = spec?.drain?.doneAt !== undefined && claims + tasks === 0;
   if (presence === undefined) return isDrained ? 'drained' : 'lost';

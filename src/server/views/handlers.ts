@@ -7,7 +7,7 @@ import { messageOf, SkepError } from '../../base/core/errors.ts';
 import { type ApiContext, type Call, currentState, type Handler } from '../context.ts';
 import { Bell, type CheckedQuery, type RowsMessage, windowOf } from './window.ts';
 
-/** A list of 250,000 rows is sorted within seconds. */
+/** Ample time to sort even 250,000 rows, which takes seconds. */
 const deadlineMs = 30_000;
 const lookEveryMs = 1_000;
 

@@ -149,7 +149,7 @@ export class ViewHub {
     this.#log = log;
   }
 
-  /** For metrics and tests. */
+  /** The number of sorted lists in memory, for metrics and tests. */
   get openOrders(): number {
     return this.#held.size;
   }
@@ -254,7 +254,7 @@ export class ViewHub {
   }
 
   #idle(held: Held): void {
-    // An unfinished list is of no use later.
+    // Drops a partly built list immediately, since it is not worth keeping.
     if (held.population.progress(held.order) !== undefined) return this.#drop(held);
     held.linger = this.#clock.after(lingerMs, () => this.#drop(held));
   }
@@ -356,7 +356,7 @@ export class ViewHub {
     const now = this.#clock.now();
     const until = this.#clock.monotonic() + sliceMs;
     let left = populations.filter(({ hasWork }) => hasWork);
-    // A very slow filter can take milliseconds for one row.
+    // Checks the time after every step, because a very slow filter can take milliseconds per row.
     while (left.length > 0 && this.#clock.monotonic() < until) {
       for (const population of left) population.step(now);
       if (left.some(({ hasWork }) => !hasWork)) left = left.filter(({ hasWork }) => hasWork);

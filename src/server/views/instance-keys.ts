@@ -8,7 +8,7 @@ import { type Labels, labelText, noLabels, RosterChanges, type Scope } from './s
 
 const slots: readonly ActualSlot[] = ['ordinary', 'suspect', 'evacuating'];
 
-/** `web/2`, `web/2/suspect` or `web/2/evacuating`. */
+/** Builds a row key: `web/2`, `web/2/suspect` or `web/2/evacuating`. */
 export function keyOf(guid: string, index: number, slot: ActualSlot): string {
   return slot === 'ordinary' ? `${guid}/${index}` : `${guid}/${index}/${slot}`;
 }
@@ -45,7 +45,7 @@ export class InstanceKeys {
       if (indexes.has(-1)) yield* this.#changedLabels(state, guid);
       for (const index of indexes) if (index >= 0) yield* this.#records(state, guid, index);
     }
-    // A row shows the zone of the cell.
+    // A cell change affects its instances' rows, which show its zone.
     for (const cellId of touched.cells) yield* claimsOn(state, cellId);
     for (const cellId of this.#roster.after(state)) yield* claimsOn(state, cellId);
   }

@@ -18,7 +18,7 @@ import type { ClusterState, Touched } from '../../store/core/state.ts';
 import type { ActualSlots } from '../../store/core/versioned.ts';
 import { valuesOf } from './source.ts';
 
-/** One of the states in view-columns.ts. */
+/** Returns the instance's display state, one of those in view-columns.ts. */
 export function instanceState(actual: ActualLrp): string {
   if (actual.presence === 'SUSPECT') return 'SUSPECT';
   if (actual.presence === 'EVACUATING') return 'EVACUATING';
@@ -31,7 +31,7 @@ export function instanceState(actual: ActualLrp): string {
 /** Counts are cached for LRPs with more instances than this. */
 const keptAbove = 100;
 
-/** By state, as in view-columns.ts. */
+/** Instance counts by the states in view-columns.ts. */
 export interface LrpCounts {
   ready: number;
   notReady: number;

@@ -17,7 +17,7 @@ import { clipText, labelText, noLabels, type Scope, usedValues, type ViewSource 
 export const desiredOf = (state: ClusterState, guid: string): DesiredLrp | undefined =>
   state.desired.get(guid as ProcessGuid)?.value;
 
-/** One of the states in view-columns.ts. */
+/** Returns the LRP's display state, one of those in view-columns.ts. */
 function lrpState(desired: DesiredLrp, { counts, records }: LrpTally): string {
   const wanted = wantedInstances(desired);
   if (isAsleep(desired)) return 'asleep';

@@ -1,6 +1,6 @@
 /** A sorted list stored in bounded chunks, so that adding, removing and finding stay fast with 250,000 entries. */
 
-/** A longer piece is split into two. */
+/** The maximum length of a piece before it is split in two. */
 const pieceMax = 512;
 
 export type Compare<T> = (a: T, b: T) => number;
@@ -24,7 +24,7 @@ export class OrderList<T> {
     this.#size = 0;
   }
 
-  /** False when the entry is in the list already. */
+  /** Adds an entry. Returns false if it is already in the list. */
   add(entry: T): boolean {
     const at = Math.min(this.#pieceOf(entry), Math.max(0, this.#pieces.length - 1));
     const piece = this.#pieces[at];
@@ -43,7 +43,7 @@ export class OrderList<T> {
     return true;
   }
 
-  /** False when the entry is not in the list. */
+  /** Removes an entry. Returns false if it is not in the list. */
   remove(entry: T): boolean {
     const at = this.#pieceOf(entry);
     const piece = this.#pieces[at];
@@ -57,7 +57,7 @@ export class OrderList<T> {
     return true;
   }
 
-  /** -1 when the entry is not in the list. */
+  /** Returns the entry's position, or -1 if it is not in the list. */
   placeOf(entry: T): number {
     const at = this.#pieceOf(entry);
     const piece = this.#pieces[at];

@@ -112,7 +112,7 @@ export class Order {
     return this.#list.slice(start, count).map(({ key }) => key);
   }
 
-  /** Undefined when the row does not pass the filter. */
+  /** Returns the row's entry, or undefined if the filter excludes it. */
   #entryOf(ref: Ref, state: ClusterState, now: number): Entry | undefined {
     const { kind, filter, faults, column } = this.spec;
     if (faults && !isFault(kind, ref.state)) return undefined;

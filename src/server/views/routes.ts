@@ -48,7 +48,7 @@ function portIn(value: unknown): number | null {
   return typeof first.port === 'number' ? first.port : null;
 }
 
-/** `web#0`. The name of an LRP cannot contain `#`. */
+/** Splits a row key such as `web#0`. LRP names cannot contain `#`. */
 function split(key: string): { readonly guid: string; readonly place: number } {
   const at = key.indexOf('#');
   return { guid: key.slice(0, at), place: Number(key.slice(at + 1)) };
@@ -57,7 +57,7 @@ function split(key: string): { readonly guid: string; readonly place: number } {
 /** Records are immutable, so their parsed routes can be cached. */
 const looked = new WeakMap<DesiredLrp, readonly Route[]>();
 
-/** Empty when there is no such LRP, or it was removed. */
+/** Returns an LRP's routes, or none if it is missing or removed. */
 function routesOfLrp(state: ClusterState, guid: string): readonly Route[] {
   const desired = desiredOf(state, guid);
   if (desired === undefined || desired.removedAt !== undefined) return [];

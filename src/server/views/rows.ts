@@ -88,7 +88,7 @@ function countInstance(counts: LrpView['counts'], actual: ActualLrp): void {
   }
 }
 
-/** Undefined when the cell is not present. */
+/** Builds a cell's row. Returns undefined if the cell is not present. */
 export function cellView(state: ClusterState, cellId: CellId): CellView | undefined {
   const presence = state.cells.get(cellId)?.value;
   if (presence === undefined) return undefined;

@@ -12,7 +12,7 @@ import type { ViewHub } from './hub.ts';
 import type { CheckedQuery, Lease } from './window.ts';
 import { Bell, type RowsMessage, staleOf, windowOf } from './window.ts';
 
-/** Time between two messages without a new query. */
+/** The minimum interval between updates while the query is unchanged. */
 const tellGapMs = 100;
 /** Time between two queries, so that a client cannot flood the server. */
 const queryGapMs = 15;
@@ -21,7 +21,7 @@ const staleCheckMs = 250;
 const lookCloserMs = 5_000;
 /** Shorter delay after a query, which still avoids one request per query. */
 const lookAfterQueryMs = 500;
-/** A normal query has a few hundred characters. */
+/** The request size limit. A typical query has a few hundred characters. */
 const requestMaxChars = 16_384;
 
 interface Current {
@@ -34,7 +34,7 @@ interface Current {
 interface Told {
   readonly seq: number;
   readonly stale: string;
-  /** Everything but the rows. */
+  /** The last message without its rows. */
   readonly head: string;
   /** The keys in order, each with its row as it was sent. */
   readonly rows: ReadonlyMap<string, string>;
@@ -171,7 +171,7 @@ class ServedView {
     this.#told = { seq: message.seq, stale: message.stale, head, rows: made };
     const isKnown =
       known?.head === head && known.rows.size === made.size && sent.every((row) => typeof row === 'string');
-    // The same rows in another order must be sent.
+    // Skips the message only if the rows are also in the same order.
     if (isKnown && sameKeys(known.rows, made)) return undefined;
     return JSON.stringify({ ...message, rows: sent } satisfies ViewMessage);
   }

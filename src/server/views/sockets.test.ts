@@ -385,7 +385,7 @@ describe('hostile clients', () => {
 describe('GET /v1/view', () => {
   const get = (q: string) => server.client.call('view', { query: { q } }, limits);
 
-  test('answers once, with whole rows', async () => {
+  test('returns a single response with complete rows', async () => {
     await seed(running(0), running(1));
     const answer = await get(JSON.stringify(query('instances', { filter: 'web/1' })));
     expect(answer).toMatchObject({ type: 'rows', total: 2, matched: 1, rows: [{ key: 'web/1' }] });

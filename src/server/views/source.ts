@@ -68,7 +68,7 @@ export function clipText(text: string): string {
   return text.length <= textMaxChars ? text : `${text.slice(0, textMaxChars - 1)}…`;
 }
 
-/** `app=web,tier=front`, sorted by name. */
+/** Formats labels sorted by name, such as `app=web,tier=front`. */
 export function labelText(labels: Labels): string {
   const pairs = Object.entries(labels).sort(([a], [b]) => (a < b ? -1 : 1));
   return pairs.map(([name, value]) => (value === '' ? name : `${name}=${value}`)).join(',');

@@ -13,7 +13,7 @@ import { clipText, noLabels, type Scope, usedValues, type ViewSource } from './s
 const taskOf = (state: ClusterState, guid: string): Task | undefined =>
   state.tasks.get(guid as TaskGuid)?.value;
 
-/** One of the states in view-columns.ts. */
+/** Returns the task's display state, one of those in view-columns.ts. */
 function taskState({ state, failed }: Task): string {
   if (state !== 'COMPLETED') return state;
   return failed ? 'FAILED' : 'SUCCEEDED';

@@ -46,7 +46,7 @@ function checkScope(kind: ViewKind, scope: Scope, { scopes }: ViewSource): void 
   }
 }
 
-/** The first column is the default. */
+/** Finds a column by ID, defaulting to the first. */
 function columnOf(kind: ViewKind, id: string | undefined): ViewColumn {
   const columns = viewColumns[kind];
   const found = id === undefined ? columns[0] : columns.find((column) => column.id === id);
@@ -62,7 +62,7 @@ export type RowsMessage = Omit<Extract<ViewMessage, { type: 'rows' }>, 'rows'> &
   readonly rows: readonly ViewRow[];
 };
 
-/** The cost depends only on the size of the window. */
+/** Builds the message for a window of rows. Its cost depends only on the window's size. */
 export function windowOf(lease: Lease, query: CheckedQuery, seq: number, replica: Replica): RowsMessage {
   const { order, population } = lease;
   const { anchor, window } = query;
@@ -104,7 +104,7 @@ export class Bell {
     this.#answer?.();
   }
 
-  /** Resolves at the signal, or after `ms`. Only one may wait at a time. */
+  /** Resolves when `ring` is called, or after `ms`. Only one caller may wait at a time. */
   async wait(clock: Clock, ms: number): Promise<void> {
     if (!this.#hasRung) {
       const { promise, resolve } = Promise.withResolvers<void>();

@@ -83,7 +83,7 @@ const moveVolume: Handler<'moveVolume'> = async (context, { params, body: { cell
   return { job: await startMove(context, call, all, () => ({ to })), from, volumes };
 };
 
-/** Returns the ID of the job. */
+/** Starts a move job and returns its ID. */
 export async function startMove(
   context: ApiContext,
   call: Call,

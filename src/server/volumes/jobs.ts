@@ -161,7 +161,7 @@ class Driver {
     });
   }
 
-  /** Never throws. */
+  /** Runs one job. Never throws. */
   async #run(kind: JobKind<Kind>, running: RunningJob): Promise<void> {
     const { clock, log } = this.#context;
     const { signal } = this.#term.call;

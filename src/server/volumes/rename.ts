@@ -39,7 +39,7 @@ export function refuseSource(state: ClusterState, volume: Volume): void {
       },
     );
 
-  // Whatever mounts the old name would start on a new and empty volume.
+  // Rejects the rename while anything mounts the old name, which would start on a new, empty volume.
   const users = usersOf(state, volume);
   const names = new Set([...users, ...mountersOf(state, volume)].map(({ guid }) => guid));
   if (names.size > 0) {

@@ -23,9 +23,9 @@ export class RunningJob<K extends VolumeJob['kind'] = VolumeJob['kind']> {
   readonly call: Call;
   /** Aborts when the job is cancelled or replaced, or when this server loses leadership. */
   readonly signal: AbortSignal;
-  /** As of the last write. */
+  /** The job's volumes, as of the last write. */
   volumes: readonly [Volume, ...Volume[]];
-  /** As of the last write. */
+  /** The job record, as of the last write. */
   job: JobOf<K>;
   readonly #stop = new AbortController();
   #writing: Promise<unknown> = Promise.resolve();

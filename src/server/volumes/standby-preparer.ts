@@ -6,7 +6,7 @@ import type { CellId } from '../../model/ids.ts';
 import type { ApiContext } from '../context.ts';
 import { prepareCell } from '../updates/prepare-cell.ts';
 
-/** Someone may prune an image or fix a missing directory at any time. */
+/** Recheck periodically, since an image may be pruned or a missing directory fixed at any time. */
 const recheckMs = { prepared: 300_000, failed: 60_000 };
 const candidateWaitMs = 5_000;
 
@@ -41,7 +41,7 @@ export class StandbyPreparer {
       this.#current = { key, stop: new AbortController(), dueAt: -Infinity, result: undefined };
     }
 
-    // It rejects only when it is aborted.
+    // `#run` rejects only when aborted, so the error can be ignored.
     if (this.#context.clock.monotonic() >= this.#current.dueAt)
       this.#running = this.#run(this.#current, cellId, lrps).catch(() => undefined);
     return this.#current.result;

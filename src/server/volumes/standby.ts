@@ -1,4 +1,4 @@
-/** Keeps the standby copies fresh, and offers the takeover when a home is lost. */
+/** Keeps standby copies up to date, and offers a takeover when a volume's host is lost. */
 
 import { withFailover } from '../../api/failover/setting.ts';
 import { atText } from '../../api/moments.ts';

@@ -27,7 +27,7 @@ export function volumeView(state: ClusterState, volume: Volume, now: Millis): Vo
 
   return {
     ...volume,
-    // The superuser's name may come from a secret.
+    // Omit the database details, since the superuser's name may come from a secret.
     ...(volume.mirror && { mirror: { ...volume.mirror, database: undefined, retired } }),
     ...(volume.fallback && { fallback: { ...volume.fallback, retired } }),
     // A fingerprint would let viewers guess file names.

@@ -5,7 +5,7 @@ import { domainKey } from '../../store/core/keys.ts';
 import { type ApiContext, currentState, type Handler } from '../context.ts';
 import { decodeRecord, put, putEvent, readBeforeWrite, write } from '../write.ts';
 
-/** Oldest first. If there are more than `limit`, only the newest. `web` also covers `web/2`. */
+/** Lists the most recent `limit` events, oldest first. The subject `web` also matches `web/2`. */
 const listEvents: Handler<'listEvents'> = async (context, { query }, call) => {
   const state = await currentState(context, call.signal);
   const { since = -Infinity, until = Infinity } = query;

@@ -140,7 +140,7 @@ async function allowEveryCell(
     capabilities.definitions,
     'services with one instance per host',
   );
-  // The default is 1.
+  // Accept 1, because it is the default instance count.
   if (instances === 1) return;
   throw new SkepError(
     'InvalidRequest',

@@ -21,7 +21,7 @@ export const backupHeaderSchema = z.object({
   server: z.string(),
   /** Version of the program that wrote it. */
   version: z.string(),
-  /** When it was made, in Unix milliseconds, by that server's clock. */
+  /** When the backup was created, in Unix milliseconds by the server's clock. */
   at: z.number(),
   /** The revision of the store at which all records were read. */
   revision: count,

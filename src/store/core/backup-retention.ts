@@ -15,7 +15,7 @@ export interface BackupPolicy {
 
 export interface KeptBackup {
   readonly name: string;
-  /** When it was made. */
+  /** When the backup was created. */
   readonly at: number;
 }
 
@@ -61,7 +61,7 @@ export function nextBackupAt(
 
 const nameShape = /^(\d{4})-(\d\d)-(\d\d)T(\d\d)(\d\d)(\d\d)Z-r(\d+)\.skep-backup$/;
 
-/** `2026-11-21T224000Z-r1234.skep-backup`. */
+/** Builds a file name such as `2026-11-21T224000Z-r1234.skep-backup`. */
 export function backupName(at: number, revision: number): string {
   const text = new Date(at).toISOString().slice(0, 19).replaceAll(':', '');
   return `${text}Z-r${revision}.skep-backup`;

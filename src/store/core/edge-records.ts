@@ -18,7 +18,7 @@ export const isEdgeKey = (key: Key): key is EdgeKey => (kinds as readonly string
 
 export interface EdgeState {
   readonly addresses: Stored<PublicAddresses> | undefined;
-  /** By `routeName`. */
+  /** Routes, keyed by `routeName`. */
   readonly routes: ReadonlyMap<string, Stored<Route>>;
   /** Route names by target LRP. Routes outlive the LRP's removal. */
   readonly routesTo: ReadonlyMap<ProcessGuid, ReadonlySet<string>>;

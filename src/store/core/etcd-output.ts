@@ -11,9 +11,9 @@ export function hasNoVoters(log: string): boolean {
 }
 
 export interface EtcdExit {
-  /** Undefined when it was killed, or when the agent did not start the process. */
+  /** The exit code. Undefined if etcd was killed, or was not started by this agent. */
   readonly code: number | undefined;
-  /** `SIGKILL` and the like. */
+  /** The signal that killed the process, such as `SIGKILL`. */
   readonly killedBy: string | undefined;
 }
 

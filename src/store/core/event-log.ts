@@ -7,7 +7,7 @@ import { LastRequests } from './requests.ts';
 
 export class EventLog {
   readonly #events = new Map<string, ClusterEvent>();
-  /** Always sorted. */
+  /** The event IDs, kept sorted. */
   readonly #ids: string[] = [];
   readonly #max: number;
   /** Whether the map is sorted like the ids. */

@@ -6,7 +6,7 @@ import type { RosterMember } from '../../model/roster.ts';
 import type { ClusterState } from './state.ts';
 import type { ActualSlots } from './versioned.ts';
 
-/** The records of an index. The one that counts comes first. */
+/** The records of one index, in order of precedence. */
 export function recordsOf(slots: ActualSlots | undefined): ActualLrp[] {
   const records: ActualLrp[] = [];
   if (slots?.ordinary) records.push(slots.ordinary.value);
@@ -15,13 +15,13 @@ export function recordsOf(slots: ActualSlots | undefined): ActualLrp[] {
   return records;
 }
 
-/** What the brain remembers about a cell. A cell may have the name of something that every object has. */
+/** Returns the host's roster entry. Uses `hasOwn` because a host could be named `constructor`. */
 export function memberOf(state: ClusterState, cellId: CellId): RosterMember | undefined {
   const cells = state.roster?.value.cells ?? {};
   return Object.hasOwn(cells, cellId) ? cells[cellId] : undefined;
 }
 
-/** The zone of a cell, even if the cell is away. */
+/** The zone of a cell, even if it is disconnected. */
 export function zoneOf(state: ClusterState, cellId: CellId | undefined): string {
   if (cellId === undefined) return '';
   return state.cells.get(cellId)?.value.zone ?? memberOf(state, cellId)?.zone ?? '';

@@ -73,7 +73,7 @@ function movedEdge({ hosts = [], ...rest }: EdgeSettings, { heirs }: Moving): Ed
   return next.length === 0 ? rest : { ...rest, hosts: next };
 }
 
-/** Whether a host held its data, or was about to get it. */
+/** Whether a host held the volume's data, or was about to receive it. */
 export const hadData = ({ driver, isNew, hold }: Volume): boolean =>
   driver === undefined && (isNew !== true || hold !== undefined);
 

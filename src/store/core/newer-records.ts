@@ -45,7 +45,7 @@ function recordsOf(state: ClusterState, kind: Kind): NewerRecord[] {
   });
 }
 
-/** @param format the newest one that the older release reads: 2 or later */
+/** @param format the newest format that the older release can read, 2 or later */
 export function findNewerRecords(state: ClusterState, format: number): NewerRecord[] {
   return (Object.keys(kindRows) as Kind[]).flatMap((kind) => {
     const { since = 1, olderMayIgnore } = kindRows[kind];

@@ -35,7 +35,7 @@ function homeAfterJob({ job, home }: Volume): CellId | undefined {
 }
 
 interface StartAfterDrain extends NextStart {
-  /** The instance that waits for it. */
+  /** The old instance that is waiting to be replaced. */
   readonly old: Versioned<ActualLrp>;
 }
 

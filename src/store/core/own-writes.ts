@@ -9,7 +9,9 @@ interface Own {
   readonly decoded: unknown;
 }
 
-/** Twice what a leader writes at once in a mass start. Beyond it the oldest are dropped and parsed as usual. */
+/**
+ * The cache size: twice a leader's largest batch in a mass start. Older entries are evicted, and later parsed as usual.
+ */
 const ownMax = 40_000;
 
 export class OwnWrites {

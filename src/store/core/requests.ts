@@ -10,7 +10,7 @@ type Kind = 'lrp' | 'task' | 'application' | 'cell';
 type About = Pick<ClusterEvent, 'type' | 'subject' | 'cause'>;
 
 export interface Requests {
-  /** Undefined when no request has changed it lately. */
+  /** The ID of the request that last changed this resource. Undefined if none did recently. */
   of(kind: Kind, name: string, now: Millis): string | undefined;
   /** The request that has led to an event of the brain or of a cell. */
   behind(event: About, now: Millis): string | undefined;

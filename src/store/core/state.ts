@@ -32,7 +32,7 @@ export interface ActualRef extends ActualPlace {
   readonly record: Versioned<ActualLrp>;
 }
 
-/** It also has a property for each `state` in kinds.ts. */
+/** The cached cluster state. It also has a property for each `state` in kinds.ts. */
 export interface ClusterState extends SimpleState {
   /** The store revision that this state reflects. */
   readonly revision: number;

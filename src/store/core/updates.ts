@@ -24,7 +24,7 @@ interface Back {
   readonly by?: string;
 }
 
-/** Nothing more is replaced until an operator decides. */
+/** Pauses an update, so that no more instances are replaced until an operator decides. */
 export function pauseUpdate(rollout: Rollout, change: RolloutChange, pause: RolloutChange['pause']): Rollout {
   return { ...rollout, turns: [], change: { ...change, pause } };
 }

@@ -12,7 +12,7 @@ interface Stored<T = Volume> {
 }
 
 export interface VolumeState {
-  /** By `volumeKey`. */
+  /** All volumes, keyed by `volumeKey`. */
   readonly all: ReadonlyMap<string, Stored>;
   /** Keys of the volumes that each cell stores any copy of. */
   readonly byCell: ReadonlyMap<CellId, ReadonlySet<string>>;

@@ -63,7 +63,7 @@ export async function renameToOld(dataDir: string, now: number): Promise<string>
   return aside;
 }
 
-/** Only the first member of a new cluster. No other server can have data that this cluster acknowledged. */
+/** Whether this is the first member of a new cluster, in which case no other server can hold acknowledged data. */
 function isFounder({ initialCluster, initialClusterState }: EtcdMemberConfig): boolean {
   return initialClusterState === 'new' && !initialCluster.includes(',');
 }
@@ -78,7 +78,7 @@ async function isMarked(dataDir: string): Promise<boolean> {
   }
 }
 
-/** etcd writes less than this before it serves. */
+/** The size of the test write, which is more than etcd writes before it starts serving. */
 const probeBytes = 1_048_576;
 
 /**

@@ -21,7 +21,7 @@ import { etcdLogPath } from './hand-over.ts';
 export interface EtcdProcess {
   readonly pid: number;
   readonly startTime: number;
-  /** The options that it runs with, as the kernel shows them. */
+  /** The process's command-line arguments, as reported by the kernel. */
   readonly args: readonly string[];
   /** Resolves with its exit status. Undefined if a previous agent started it, in which case poll `isAlive`. */
   readonly ended: Promise<EtcdExit> | undefined;

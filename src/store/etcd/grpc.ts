@@ -16,7 +16,7 @@ export type StoreCredentials = () => StoreMaterial;
 
 /** A method of etcd's services, and how its messages are written and read. */
 export interface Method<Request, Response> {
-  /** `/etcdserverpb.KV/Txn` */
+  /** The gRPC method path, such as `/etcdserverpb.KV/Txn`. */
   readonly path: string;
   readonly encode: (request: Request) => Buffer;
   readonly decode: (bytes: Buffer) => Response;
@@ -35,7 +35,7 @@ export interface Stream<Request, Response> {
 export type Connection = Client;
 
 const common: ChannelOptions = {
-  // Counting every call would only serve a debugging service that Skep does not offer.
+  // Disables per-call statistics, which only feed a debugging service that Skep does not expose.
   'grpc.enable_channelz': 0,
   // Ignore the host's HTTP proxy, which is meant for traffic leaving the cluster.
   'grpc.enable_http_proxy': 0,

@@ -32,7 +32,7 @@ const newStreamsMax = 256;
 /** The calls waiting on one lease renewal. */
 interface Extension {
   readonly questions: Set<Question>;
-  /** Undefined until it is sent. */
+  /** The stream that carries this request, or undefined until it is sent. */
   lane: Lane | undefined;
 }
 

@@ -39,13 +39,13 @@ interface Type<T> {
 
 export interface Message<T> {
   encode(value: T): Buffer;
-  /** Throws RangeError when the bytes are not such a message. */
+  /** Decodes a message. Throws RangeError if the bytes are malformed. */
   decode(bytes: Buffer): T;
   write(writer: Writer, value: T): void;
   read(reader: Reader, end: number): T;
 }
 
-/** Exact up to 2^53. */
+/** A 64-bit integer field, exact up to 2^53. */
 export const number: Type<number> = {
   zero: 0,
   write: (writer, tag, value) => writer.uint32(tag).int64(value),

@@ -95,7 +95,7 @@ const status = message({
 });
 
 export const { AlarmAction: alarmAction, AlarmType: alarmType } = etcd;
-/** Asks for the alarms of all members. */
+/** A request for the alarms of all members. */
 export const everyAlarm = { action: alarmAction.GET, memberId: '0', alarm: alarmType.NONE };
 
 const alarm = message({

@@ -56,7 +56,10 @@ async function explain(
   });
 }
 
-/** `nginx (pid 12)`. Undefined when the process belongs to another user or has ended. */
+/**
+ * Names the process that listens on a port, such as `nginx (pid 12)`. Undefined if it belongs to another user or has
+ * exited.
+ */
 async function portOwner(address: string, port: number): Promise<string | undefined> {
   const tables = await Promise.all(
     // A host without IPv6 has no tcp6.

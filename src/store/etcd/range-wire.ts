@@ -33,7 +33,7 @@ export function encodeRange({ from, to, limit, revision }: RangeQuestion): Buffe
   return writer.finish() as Buffer;
 }
 
-/** Throws RangeError when the bytes are not such a message. */
+/** Decodes a range response. Throws RangeError if the bytes are malformed. */
 export function decodeRange(bytes: Buffer): RangeAnswer {
   const reader = Reader.create(bytes);
   const records: StoredRecord[] = [];

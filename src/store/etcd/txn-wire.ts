@@ -50,7 +50,7 @@ export function encodeTxn({ mutations, alone, fence, asks, gone }: TxnQuestion):
   return writer.finish(true) as Buffer;
 }
 
-/** Throws RangeError when the bytes are not such a message. */
+/** Decodes a transaction response. Throws RangeError if the bytes are malformed. */
 export function decodeTxn(bytes: Buffer): TxnAnswer {
   const reader = Reader.create(bytes);
   return readTxn(reader, reader.len);

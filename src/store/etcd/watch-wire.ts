@@ -35,7 +35,7 @@ export function encodeWatch(question: WatchQuestion): Buffer {
   return writer.ldelim().finish() as Buffer;
 }
 
-/** Throws RangeError when the bytes are not such a message. */
+/** Decodes a watch response. Throws RangeError if the bytes are malformed. */
 export function decodeWatch(bytes: Buffer): WatchAnswer {
   const reader = Reader.create(bytes);
   const answer = {

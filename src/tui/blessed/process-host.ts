@@ -31,7 +31,7 @@ export interface TerminalHost {
 
 interface ProcessHostOptions {
   readonly env: Environment;
-  /** Milliseconds since 1970. */
+  /** Returns the current time in ms since 1970. */
   readonly now: () => number;
   readonly keeper: Keeper;
 }

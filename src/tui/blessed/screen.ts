@@ -117,7 +117,7 @@ class OperatorTerminal implements Terminal {
     this.#listenToStreams();
     this.#listenToProcess();
     this.#take();
-    // Asked first, so that the reply arrives before the first frame is drawn.
+    // Queries the background colour first, so that the reply arrives before the first frame is drawn.
     if (profile.colours >= 16 && !profile.isConsole) this.#writer.write(backgroundQuestion);
     this.#askWidth();
   }

@@ -121,7 +121,7 @@ const table = {
     pages: scrolled,
   },
 
-  // Tables.
+  // Table actions.
   enter: { hint: 'open', help: 'Open the selected row', keys: ['enter'], pages: scrolled },
   mark: { hint: 'mark', help: 'Mark the row and move to the next', keys: ['space'], pages: tables },
   fold: { hint: 'fold', help: 'Collapse or expand the branch', keys: ['|'], pages: ['tree'] },
@@ -195,7 +195,7 @@ const table = {
     pages: ofRows,
   },
 
-  // Objects.
+  // Actions on the selected object.
   describe: { hint: 'describe', help: 'Show details', keys: ['d'], pages: ofRows },
   raw: {
     hint: 'yaml',
@@ -354,7 +354,7 @@ const table = {
     pages: ofRows,
   },
 
-  // Text and logs.
+  // Actions for text and log pages.
   nextMatch: { hint: 'next', help: 'Next match', keys: ['n'], pages: texts },
   previousMatch: { hint: 'previous', help: 'Previous match', keys: ['N'], pages: texts },
   highlight: {

@@ -69,7 +69,7 @@ export function formatCount(count: number): string {
   return Math.abs(count) < 10_000 ? String(count) : grouped(count);
 }
 
-/** `12,345`. Also used for numbers below ten thousand. */
+/** Adds thousands separators, as in `12,345`, even to four-digit numbers. */
 export const grouped = (count: number): string => String(count).replace(/\B(?=(\d{3})+$)/g, ',');
 
 const dayMs = 86_400_000;

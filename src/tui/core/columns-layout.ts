@@ -112,7 +112,7 @@ function sharedWidths(columns: readonly ViewColumn[], room: ColumnRoom): readonl
     widths[at] = (widths[at] ?? 0) + cells;
     left -= cells;
   };
-  // All bars or none, because a bar cannot be compared with a number.
+  // Shows all percentages as bars or none, because a bar is hard to compare with a number.
   if (barRoom <= left) for (const at of bars) give(at, barColumns - (widths[at] ?? 0));
   for (const at of order) {
     const column = columns[at];

@@ -16,9 +16,9 @@ export interface Facts {
 export const noFacts: Facts = { answers: {}, problems: {} };
 
 const eventsMax = 200;
-/** Four minutes, with a measurement every two seconds. This is more than the widest chart shows. */
+/** Keeps four minutes of samples at two-second intervals, which is more than the widest chart shows. */
 export const samplesMax = 120;
-/** More lines than the largest terminal shows. */
+/** Keeps more lines than the largest terminal shows. */
 const linesMax = 300;
 
 /** Merges in data from a feed. If the feed failed, records the error and keeps its earlier data. */

@@ -28,11 +28,11 @@ export const mayHaveWritten = (instance: ActualLrp): boolean =>
 export interface LogRequest {
   /** An LRP means all of its instances, also new ones. An instance is `web/0`, and a task is its guid. */
   readonly target: { readonly lrp: string } | { readonly instance: string } | { readonly task: string };
-  /** More targets. All lines are sorted by time. */
+  /** Additional targets, whose lines are merged by time. */
   readonly beside?: readonly LogRequest['target'][] | undefined;
   /** The targets are all services of this application. */
   readonly application?: string | undefined;
-  /** Only this sidecar. Absent: all containers. */
+  /** Limits the logs to this sidecar. Defaults to all containers. */
   readonly sidecar?: string | undefined;
   /** Only instances that run this definition. During an update, an instance and its replacement share a name. */
   readonly definition?: number | undefined;
@@ -40,7 +40,7 @@ export interface LogRequest {
   readonly tail: number;
   /** For panes: follows fewer instances, limits log floods and omits nonessential notes. */
   readonly isBrief?: true | undefined;
-  /** Nothing older than this, in milliseconds since 1970. */
+  /** The start time, in Unix milliseconds. */
   readonly since?: number | undefined;
   /** The output of the previous container, which crashed. */
   readonly previous: boolean;

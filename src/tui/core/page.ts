@@ -410,6 +410,6 @@ export interface Page {
   lines(context: PageContext): readonly string[];
   /** The names on this page, for completion after `:`. Escape them before they reach the terminal. */
   names?(): readonly string[];
-  /** Only lists have one. */
+  /** Set only for list pages. */
   readonly outline?: Outline | undefined;
 }

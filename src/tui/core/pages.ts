@@ -28,7 +28,7 @@ export interface PageFactories {
   events(subject?: Subject): Page;
   brain(): Page;
 
-  // Detail pages: details/.
+  // Detail pages, implemented in details/.
   pulses(): Page;
   cell(id: string): Page;
   instance(subject: InstanceSubject): Page;
@@ -58,7 +58,7 @@ export interface PageFactories {
   /** The progress of a drain. */
   drainProgress(cell: string): Page;
 
-  // Updates: updates/.
+  // Update pages, implemented in updates/.
   /** The update of an LRP that is in progress, or the last one. */
   update(guid: string): Page;
   history(guid: string): Page;

@@ -1,7 +1,7 @@
 /** A page that is recreated when the operator selects a different time. */
 import type { Page } from './page.ts';
 
-/** @param make gets undefined for the present */
+/** @param make creates the page for a past time, or for the present if given undefined */
 export function timedPage(make: (at: number | undefined) => Page, at?: number, shown = make(at)): Page {
   return {
     ...shown,

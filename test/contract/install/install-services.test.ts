@@ -162,7 +162,7 @@ describe('GitOps packages', () => {
   });
 });
 
-describe('the package for actions', () => {
+describe('installing BusyBox for steps', () => {
   it.each([
     [{ COMMANDS: 'apt-get', DRY_RUN: '1' }, ['change: apt-get install busybox-static']],
     [{ COMMANDS: 'busybox apt-get', DRY_RUN: '1' }, []],

@@ -212,7 +212,7 @@ describe.skipIf(because(noNamespaces()))('a container that is bound to its addre
     expect(await kernel.refusal('add element bridge nowhere x { 1 }\n', it.stop)).toMatch(/No such file/);
   });
 
-  test('has its claim saved even if it sends nothing, and loses it with its port', async () => {
+  test('has its MAC address claim saved even if it sends nothing, and removed along with its bridge port', async () => {
     const quiet = await it.place('quiet');
     await it.start(quiet);
     const claim = `"quiet" . ${quiet.mac}`;

@@ -343,7 +343,7 @@ test("uses lego 5's flags and reports that it renamed rfc2136", async () => {
   );
 });
 
-test('a server without lego says how to install it', async () => {
+test('a server without lego reports how to install it', async () => {
   await setProvider();
   vi.stubEnv('PATH', join(folder, 'empty'));
   onTestFinished(() => void vi.unstubAllEnvs());

@@ -124,7 +124,7 @@ describe('behind a trusted proxy', () => {
   });
 });
 
-describe('a rewrite', () => {
+describe('path rewrites', () => {
   const rewriting = (host: string, from: string, to: string) =>
     route(`${host}.shop.test`, 'a', { rewrite: [{ from, to }] });
 
@@ -190,7 +190,7 @@ it('rejects a path that traverses upwards once its prefix is stripped', async ()
   expect((await seen('https://shop.test/pub..a/b')).url).toBe('/..a/b');
 });
 
-describe('a login service', () => {
+describe('forward authentication', () => {
   const path = "/check?rd=%2F&a='$b'";
   const forwardAuth = { guid: 'login', port: 9091, path, headers: ['Remote-User', 'Remote-Groups'] };
   const routes = [

@@ -50,7 +50,7 @@ it('does not start HAProxy from a configuration emptied by a power cut', async (
   await ask('agent', 30_000);
   await take([route('shop.test', 'b')]);
   expect(await names('shop.test')).toEqual(['b']);
-  // One master and its worker.
+  // Expects exactly one HAProxy master and one worker.
   expect(
     await sh(
       `grep -lsF "$PWD/proxy/"master.sock /proc/[0-9]*/cmdline | xargs -r grep -lzE '(^|/)haproxy$' | wc -l`,

@@ -95,25 +95,28 @@ longTest(
   },
 );
 
-longTest('a step and its output outlive the agent, and the next agent learns its exit status', async () => {
-  const waits = 'echo begun; until [ -e /tmp/go ]; do sleep 0.1; done; echo alone; exit 7';
-  cell.servers.task({
-    guid: 'alone',
-    image: testImage,
-    main: serial(sh('echo once'), sh(waits), sh('echo no')),
-  });
-  await says('alone', 'begun');
-  await cell.stopAgent();
-  await docker('exec', ...(await cell.containers('skep.guid=alone')), 'touch', '/tmp/go');
-  await says('alone', 'alone');
-  cell.startAgent();
-  expect(await cell.ended('alone')).toMatchObject({
-    exitCode: 7,
-    failureReason: 'step 2 (run sh): Exited with status 7',
-    crashCause: { code: 'step-failed' },
-    output: ['once', 'begun', 'alone'],
-  });
-});
+longTest(
+  'a running step and its output survive an agent restart, and the new agent gets its exit status',
+  async () => {
+    const waits = 'echo begun; until [ -e /tmp/go ]; do sleep 0.1; done; echo alone; exit 7';
+    cell.servers.task({
+      guid: 'alone',
+      image: testImage,
+      main: serial(sh('echo once'), sh(waits), sh('echo no')),
+    });
+    await says('alone', 'begun');
+    await cell.stopAgent();
+    await docker('exec', ...(await cell.containers('skep.guid=alone')), 'touch', '/tmp/go');
+    await says('alone', 'alone');
+    cell.startAgent();
+    expect(await cell.ended('alone')).toMatchObject({
+      exitCode: 7,
+      failureReason: 'step 2 (run sh): Exited with status 7',
+      crashCause: { code: 'step-failed' },
+      output: ['once', 'begun', 'alone'],
+    });
+  },
+);
 
 longTest('the stop signal reaches every step, and no further step begins', async () => {
   const polite = (name: string, user: string) =>

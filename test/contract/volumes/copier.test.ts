@@ -264,7 +264,7 @@ describe('rsync', () => {
     );
   });
 
-  test('a host without rsync says what to install', async () => {
+  test('a host without rsync reports what to install', async () => {
     await expect(rsyncCopier(systemClock, folder()).check(signal)).rejects.toMatchObject({
       message: 'rsync is not installed',
       hint: 'install rsync on that host: apt-get install rsync',

@@ -361,7 +361,7 @@ describe('a target on S3', () => {
   });
 });
 
-describe('a target', () => {
+describe('a backup target', () => {
   test('is not recreated if it has disappeared', async () => {
     fs.rmSync(repository.target, { recursive: true });
     await expect(backUp()).rejects.toThrow('does not contain a repository');

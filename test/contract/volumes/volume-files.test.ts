@@ -54,7 +54,7 @@ test('the changes in an old copy include rewrites that kept the mtime, and renam
   expect(await list(copy, '/', since)).toEqual(['file a/new', 'file a/rewritten', 'directory c']);
 });
 
-test('a listing is bounded', async () => {
+test('a file listing is truncated at the limit', async () => {
   shell(`seq ${filesMax} | xargs touch`);
   const { rows, isTruncated } = JSON.parse(
     `${await serve({ action: 'listFiles', source: copy, path: '/' })}`,

@@ -196,7 +196,7 @@ describe('exec rejects', () => {
     expect((await cluster.skep(['rm', 'fails', '--yes'])).code).toBe(0);
   });
 
-  it('-it without a terminal', async () => {
+  it('rejects -it when stdin is not a terminal', async () => {
     const result = await cluster.skep(['exec', '-it', far, '--', 'sh']);
     expect(result.code).toBe(2);
     expect(result.stderr).toMatch(/-t: standard input is not a terminal[\s\S]*-i/);

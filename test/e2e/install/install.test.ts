@@ -139,7 +139,7 @@ describe.skipIf(because(noRoot))('install.sh', () => {
     expect(await pages()).toEqual(['Hello from hello/0', 'Hello from hello/1', 'Hello from hello/2']);
   });
 
-  it('finds nothing to do the second time', async () => {
+  it('makes no changes on a second run', async () => {
     const before = { pid: here.agentPid(), containers: await here.containers(), files: files() };
     const result = await here.install(['--demo']);
     expect(result.code, result.stderr).toBe(0);

@@ -27,7 +27,7 @@ export interface More extends Partial<ReadRequest> {
   readonly earlier?: Earlier;
 }
 
-/** The application is `shop`. */
+/** Translates Compose files for an application named `shop`. */
 export function translated(texts: Texts, { disk = {}, earlier, ...more }: More = {}): Translation {
   const read = readTexts(texts, more);
   const { reading } = routingOf(readingOf(read), { files: [], applications: new Map() });

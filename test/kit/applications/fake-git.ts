@@ -9,7 +9,7 @@ type Reader = (request: CheckoutRequest) => Promise<CheckoutAnswer>;
 type Content = ApplicationInput | Reader | CheckoutAnswer['findings'] | SkepError;
 
 export class FakeGit implements Git {
-  /** Oldest first. */
+  /** The repository's commits, oldest first. */
   readonly commits: { readonly commit: string; readonly subject: string; readonly content: Content }[] = [];
   readonly asked: Source[] = [];
   readonly requests: CheckoutRequest[] = [];

@@ -73,7 +73,7 @@ export class GitServer {
     return (server.address() as AddressInfo).port;
   }
 
-  /** Returns the URL. */
+  /** Serves the repository over SSH and returns its URL. */
   async overSsh(): Promise<string> {
     const server = createServer({ pauseOnConnect: true }, (socket) => {
       const args = ['-i', '-E', this.at('sshd.log'), '-f', this.at('sshd')];

@@ -18,7 +18,7 @@ export interface ImageScript {
   readonly ignoresSigterm?: boolean;
   readonly exitCodeOnSigterm?: number;
   readonly pullMs?: number;
-  /** The pull fails with this. */
+  /** The error that pulling this image fails with. */
   readonly pullError?: SkepError;
   /** The digest that the registry returns after `registryMs`. If unset, the image is not in the registry. */
   readonly digest?: string;

@@ -11,7 +11,7 @@ import { ensureTestImage, run, testImage } from '../e2e-cluster.ts';
 import { eventually } from '../wait.ts';
 
 export interface OwnEngine {
-  /** For the setting `dockerHost`. */
+  /** The engine's address, for the `dockerHost` setting. */
   readonly host: string;
   /** A command prefix for running in the daemon's network namespace, where it can only reach loopback. */
   readonly inside: readonly string[];

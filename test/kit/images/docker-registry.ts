@@ -16,7 +16,7 @@ export const users = (name: string) =>
   `${name}:$2b$04$1xKzaGKhyEhxuJc8H0leS.rF3xHXOQiqk2Kqifj6toVA5Uhd1nNdO\n`;
 
 export interface DockerRegistry {
-  /** `127.0.0.1:port` */
+  /** The registry's address, as `127.0.0.1:port`. */
   readonly host: string;
   /** The certificate file of the private CA, if `hasTls` is set. */
   readonly ca: string;
@@ -103,7 +103,7 @@ interface MadeImage {
   readonly loggedIn?: string;
   /** The value of the `made` label, which makes the image unique. */
   readonly label: string;
-  /** As in a Dockerfile, such as `VOLUME /data`. */
+  /** A Dockerfile instruction to apply, such as `VOLUME /data`. */
   readonly change?: string;
   /** A file to copy into the image. */
   readonly file?: string;

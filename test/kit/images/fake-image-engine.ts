@@ -12,7 +12,7 @@ import { digestOf, type MadeImage, oldLayout, tarOf } from './image-files.ts';
 export class FakeImageEngine implements ImageEngine {
   readonly pack = () => Promise.reject(new Error('this engine writes no tar'));
   readonly unpack = () => Promise.reject(new Error('this engine reads no tar'));
-  /** By full name. */
+  /** The engine's images, by full name. */
   readonly held = new Map<string, MadeImage>();
   /** Require all layers on load, as the containerd store does when the base image was pulled. */
   wantsAllLayers = false;

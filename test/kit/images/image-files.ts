@@ -38,7 +38,7 @@ export function oldLayout({ id, config, layers }: MadeImage, name?: string): Arc
   return { ...files, [manifest.Config]: config, 'manifest.json': JSON.stringify([manifest]) };
 }
 
-/** With compressed layers, and an index that also lists a platform that was not saved. */
+/** Builds an OCI layout with compressed layers, whose index also lists a platform that was not saved. */
 export function ociLayout(
   platforms: readonly MadeImage[],
   name: string,

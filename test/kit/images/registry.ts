@@ -11,13 +11,13 @@ import { pack } from 'tar-stream';
 export interface Registry {
   /** The served image, as `127.0.0.1:port/name:tag`. */
   readonly image: string;
-  /** `127.0.0.1:port` */
+  /** The registry's address, as `127.0.0.1:port`. */
   readonly host: string;
   /** Returns the number of layer downloads. */
   readonly layerFetches: () => number;
-  /** Such as `HEAD /v2/team/tiny/manifests/1`. */
+  /** The requests received, such as `HEAD /v2/team/tiny/manifests/1`. */
   readonly requests: readonly string[];
-  /** From now on it answers every request with this status. */
+  /** Makes the registry respond to all further requests with this status. */
   failWith(status: number): void;
   /** Points the tag at a new image, and resolves with its digest. */
   renew(): Promise<string>;
@@ -46,7 +46,7 @@ interface Oddities {
   readonly settings?: object;
   /** Whether the tag points to an OCI index that contains the image. */
   readonly isIndex?: boolean;
-  /** `user:password` */
+  /** The required credentials, as `user:password`. */
   readonly login?: string;
 }
 

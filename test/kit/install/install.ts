@@ -28,7 +28,7 @@ export interface Installation {
     flags: readonly string[],
     script?: string,
   ): Promise<SignalledRun>;
-  /** The installed command. */
+  /** Runs the installed `skep` command. */
   skep(...args: string[]): Promise<CliResult>;
   agentPid(): number;
   release(): string;

@@ -13,7 +13,7 @@ import { searchingCell } from './searching-cells.ts';
 /** Call once at the top of a test file. */
 export function logFixture() {
   const cells = new Map<string, ReturnType<typeof searchingCell>>();
-  /** By instance guid. */
+  /** The engine's log lines, by instance guid. */
   const engine = new Map<string, LogFrame[]>();
 
   async function serveEngine(

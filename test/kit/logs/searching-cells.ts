@@ -20,7 +20,7 @@ export const searchHere: RunSearch = async (job, { onOutput }) => {
   for await (const line of answerLines(job)) await onOutput(Buffer.from(line));
 };
 
-/** Call it inside a test. */
+/** Creates a cell that serves log searches. Must be called inside a test. */
 export function searchingCell(cellId: string, search = searchHere, clock: Clock = systemClock) {
   const directory = mkdtempSync(join(tmpdir(), 'skep-search-'));
   onTestFinished(() => rmSync(directory, { recursive: true, force: true }));
@@ -29,7 +29,7 @@ export function searchingCell(cellId: string, search = searchHere, clock: Clock 
   return {
     store,
     presence: buildCell(cellId, cellWords(wordsOf('cells'))),
-    /** As `serveStreams` does. */
+    /** Serves a stream request the way `serveStreams` does. */
     async serve(socket: Socket, request: StreamRequest): Promise<void> {
       const ending = new AbortController();
       void socket.closed.then(() => ending.abort());

@@ -2,7 +2,7 @@
 import type { MetricFiles } from '../../../src/agent/metrics/files.ts';
 
 export interface FakeMetricFiles extends MetricFiles {
-  /** By `DAY/PATH`. */
+  /** The file contents, by `DAY/PATH`. */
   readonly all: Map<string, Uint8Array>;
   /** With `full`, a write stores half of its bytes and fails. With `hangs`, it never completes. */
   disk: 'well' | 'full' | 'hangs';

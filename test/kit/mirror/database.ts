@@ -58,7 +58,7 @@ export class MirroredShop {
     for (const host of cluster.hosts) await rig.must(host, 'sync -f /var/lib/docker');
   }
 
-  /** Asks whichever server responds first. */
+  /** Fetches the volume from whichever server responds first. */
   volume(hosts = this.cluster.hosts, timeoutMs = 10_000): Promise<VolumeView> {
     const running = hosts.filter((host) => this.rig.rootOf(host) !== undefined);
     return Promise.any(

@@ -139,7 +139,7 @@ export class MirrorFaults {
     this.#hits += 1;
   }
 
-  /** Clients can still reach the host. */
+  /** Partitions the host from the other hosts. Clients can still reach it. */
   async #isolate(host: string): Promise<void> {
     for (const other of this.#othersThan(host)) await this.#partition(host, other);
   }
@@ -149,7 +149,7 @@ export class MirrorFaults {
     await this.#shop.rig.run(['partition', from, to, ...flags]);
   }
 
-  /** The cluster may be in no state to accept the request. */
+  /** Requests a move of the volume, which the cluster may be unable to accept. */
   async #move(host: string): Promise<void> {
     if (!this.#isOn(host)) return;
 

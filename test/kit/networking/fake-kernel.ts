@@ -10,7 +10,7 @@ export class FakeKernel implements Kernel {
   saved = '';
   prepared = 0;
   missing: string | undefined;
-  /** Why it cannot bind containers. */
+  /** Why the kernel cannot bind containers to their addresses. */
   unbound: string | undefined;
   routes: readonly string[] = [];
   heard: readonly Listener[] = [];

@@ -31,7 +31,7 @@ export function datagram(name: string, from: Station, to: Station, tags: readonl
 export const arp = (name: string, mac: string, claimed: Station, wanted: string): string =>
   `${macHex(everybody)}${macHex(mac)}08060001080006040001${macHex(claimed.mac)}${ipHex(claimed.ip)}${hex(0, 6)}${ipHex(wanted)}${nameHex(name)}`;
 
-/** From fe80::99 to all nodes. */
+/** Builds an IPv6 frame from fe80::99 to the all-nodes multicast address. */
 export const ipv6 = (name: string, mac: string): string =>
   `333300000001${macHex(mac)}86dd60000000${hex(udp(name).length / 2, 2)}11fffe80${hex(0x99, 14)}ff02${hex(1, 14)}${udp(name)}`;
 

@@ -7,7 +7,7 @@ import type { MemoryStore } from '../store/memory/memory-store.ts';
 
 export interface DumpPage {
   readonly v: number;
-  /** When it was taken, by the server's clock. */
+  /** When the dump was taken, by the server's clock. */
   readonly at: number;
   readonly rows: readonly { readonly key: string; readonly value: unknown }[];
 }

@@ -11,7 +11,7 @@ import { freePorts } from '../ports.ts';
 const startDeadlineMs = 20_000;
 
 export interface TestEtcd {
-  /** As `host:port`, for clients. */
+  /** Client endpoints, as `host:port`. */
   readonly endpoints: readonly string[];
   readonly port: number;
   readonly pid: number;

@@ -98,7 +98,7 @@ export function visibleText(emulator: xterm.Terminal): string {
   return lines.join('\n').trimEnd();
 }
 
-/** node-pty would pass on the word "undefined". */
+/** Drops unset variables, which node-pty would pass as the string "undefined". */
 function defined(env: NodeJS.ProcessEnv): NodeJS.ProcessEnv {
   return Object.fromEntries(Object.entries(env).filter(([, value]) => value !== undefined));
 }

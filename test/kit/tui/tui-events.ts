@@ -22,7 +22,7 @@ const event = (
   ...more,
 });
 
-/** Oldest first. */
+/** Sample events for one instance, oldest first. */
 export const instanceEvents = (name: string) => [
   event(18 * hour, 'instance.placed', name, 'placed on host-02', { cellId: 'host-02' }),
   event(18 * hour - 4_000, 'instance.running', name, 'running on host-02 at 10.0.2.15:20018', {
@@ -43,7 +43,7 @@ export const instanceEvents = (name: string) => [
   }),
 ];
 
-/** Oldest first. */
+/** Sample cluster events, oldest first. */
 export const clusterEvents = [
   event(26 * minute, 'cell.lost', 'host-13', 'its lease has run out', { cellId: 'host-13' }),
   event(14 * minute, 'lrp.changed', 'web', 'instances 200 → 240', { actor: 'uid 1000 on host-02' }),

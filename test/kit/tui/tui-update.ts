@@ -41,7 +41,7 @@ const env = [
   { name: 'SEARCH_URL', value: 'http://search:9200' },
 ];
 
-/** The newest first. */
+/** The service's definitions, newest first. */
 export const definitions: readonly DefinitionView[] = [
   definition(
     4,

@@ -49,7 +49,7 @@ export const write = (name: string, text: string): void => fs.writeFileSync(join
 export const inNext = (name: string): string => join(directories().pathOf(set.id), name);
 export const sets = async () => (await directories().list()).map(({ id }) => id).sort();
 
-/** For `beforeEach`. */
+/** Sets up a fresh cell and returns its cleanup function, for use in `beforeEach`. */
 export async function beginCell(): Promise<() => void> {
   cell.root = fs.mkdtempSync(join(tmpdir(), 'skep-backups-'));
   await directories().begin({ ...set, id: volume.data });

@@ -24,7 +24,7 @@ export const start = {
   isReplaced: false,
   permit: { until: 30_000, attempts: 0, isFenced: false } as Permit,
   hasRestarted: false,
-  // Its connections.
+  // The home host's connectivity.
   reachesStore: true,
   reachesStandby: true,
   answersProbes: true,

@@ -22,7 +22,7 @@ interface Switch {
 }
 
 const start = {
-  // The home.
+  // The state of the home host.
   hasDocker: false,
   hasProcesses: true,
   homes: firstHomes,

@@ -31,7 +31,7 @@ interface Stored {
 }
 
 export class MemoryTarget {
-  /** By target. */
+  /** Repositories, keyed by target. */
   readonly all = new Map<string, Stored>();
   /** What simulated disks have backed up, by snapshot ID. */
   readonly volumeFiles = new Map<string, ReadonlyMap<string, string>>();

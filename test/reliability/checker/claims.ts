@@ -15,7 +15,7 @@ const actualPattern = /^\/skep\/v1\/actual\/([^/]+)\/(\d+)(?:\/([a-z]+))?$/;
 
 export interface ClaimsFound {
   readonly violations: readonly string[];
-  /** Zero would mean that nothing was checked. */
+  /** The number of revisions checked. Zero means that the check proved nothing. */
   readonly checkedRevisions: number;
 }
 

@@ -79,7 +79,7 @@ export async function auditWrites(store: Store, since: number) {
   return { kept: writes.filter(({ id }) => ids.has(id)), lost: writes.filter(({ id }) => !ids.has(id)) };
 }
 
-/** Clients can still reach the host. */
+/** Partitions the host from the other hosts. Clients can still reach it. */
 export async function isolate(host: string): Promise<void> {
   for (const other of hosts) if (other !== host) await rig('partition', host, other);
 }

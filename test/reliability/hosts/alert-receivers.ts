@@ -39,7 +39,7 @@ export interface Receivers {
   readonly hooks: readonly Hook[];
   /** The arrival time of each heartbeat. */
   readonly pings: readonly number[];
-  /** Oldest first. */
+  /** The received emails, oldest first. */
   mails(): Promise<{ at: number; subject: string; text: string }[]>;
   stop(): void;
 }

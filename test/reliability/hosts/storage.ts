@@ -8,7 +8,7 @@ const volumeFolder = '/var/lib/skep/volumes';
 /** The two non-server hosts, by the file system of their volumes. Only XFS has reflinks. */
 export const homes = { XFS: 'h4', ext4: 'h5' } as const;
 
-/** The hosts have no udev. */
+/** Creates the loop devices by hand, since the hosts have no udev, and mounts the volume disk. */
 const mountHook = `#!/bin/sh
 mknod /dev/loop-control c 10 237
 for number in $(seq 0 127); do mknod /dev/loop$number b 7 $number; done

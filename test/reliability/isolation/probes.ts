@@ -3,7 +3,7 @@ import { hostScript, user } from './hosts.ts';
 
 export interface Probe {
   readonly what: string;
-  /** Default: h1. */
+  /** The host to run on. Default: h1. */
   readonly host?: string;
   readonly script: string;
   /** Must match the script's stdout or stderr. */

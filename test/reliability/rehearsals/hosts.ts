@@ -35,7 +35,7 @@ printf '#!/bin/sh\\nhead -c $CONTENT_LENGTH >>/root/alerts; echo >>/root/alerts;
 chmod 755 www/cgi-bin/hook; busybox httpd -p 8000 -h www >/dev/null 2>&1
 dnsmasq --no-resolv --address=/outside.test/${address} --log-queries --log-facility=/root/questions --user=root >/dev/null 2>&1`;
 
-/** The hosts have no udev. */
+/** Sets up an XFS volume disk, creating the loop devices by hand since the hosts have no udev. */
 const xfs = `mknod /dev/loop-control c 10 237; for n in $(seq 0 127); do mknod /dev/loop$n b 7 $n; done
 truncate -s 3G /var/lib/volumes.img && mkfs.xfs -q /var/lib/volumes.img && mkdir -p /var/lib/skep/volumes &&
 mount -o loop /var/lib/volumes.img /var/lib/skep/volumes`;

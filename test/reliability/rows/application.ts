@@ -139,7 +139,7 @@ async function loseWebHost(shop: Shop): Promise<void> {
   await shop.isWhole('after the loss of a host of web');
 }
 
-/** The database waits for its data. */
+/** Cuts power to the database's host. The database must wait for that host, which has its data. */
 async function loseDatabaseHost(shop: Shop): Promise<void> {
   const { row } = shop;
   const [victim = ''] = await shop.hostsOf('db');

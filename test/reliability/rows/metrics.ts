@@ -60,7 +60,7 @@ async function countsRequests(row: Row, web: string): Promise<void> {
   row.holds('promtool accepts /metrics', lint.status === 0, lint.stderr);
 }
 
-/** The terminal UI in a real terminal of 80 × 24. */
+/** Checks that the terminal UI shows charts in a real 80×24 terminal. */
 async function showsCharts(row: Row, guid: string): Promise<void> {
   const tmux = (...words: string[]): string =>
     spawnSync('tmux', ['-u', '-L', row.prefix, ...words], { encoding: 'utf8' }).stdout;

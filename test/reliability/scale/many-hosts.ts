@@ -9,7 +9,7 @@ import { operations, survivorsOf } from './operations.ts';
 /** Fifty hosts overload a two-core machine, even at the first deployment. */
 const [few, many] = [3, 30];
 
-/** All hosts share this machine's cores, so ten times the work takes ten times as long. Half as much again is noise. */
+/** All hosts share this machine's cores, so ten times the work takes ten times as long. Allow another 50% for noise. */
 const slowdownLimit = (1.5 * many) / few;
 
 export const manyHostsRow: Playable = {

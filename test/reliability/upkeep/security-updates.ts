@@ -57,7 +57,7 @@ const waitForServers = (
 const waitUntilHealthy = (): Promise<Servers> =>
   waitForServers('three healthy servers', ({ survives }) => survives === 1);
 
-/** Asks the running processes, not Skep. */
+/** Checks the version of each running etcd process directly, instead of relying on Skep. */
 async function checkEtcdVersions(notes: Notes, when: string, expected: string): Promise<void> {
   const ask = "/proc/$(pgrep -x etcd)/exe --version | awk 'NR == 1 { print $3 }'";
   const versions = await Promise.all(hosts.map((host) => must(host, ask)));

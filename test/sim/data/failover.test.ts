@@ -28,7 +28,7 @@ async function protectedShop(service: 'db' | 'vpn' = 'db') {
 }
 type Scene = Awaited<ReturnType<typeof protectedShop>>;
 
-describe('a failed home', () => {
+describe("a volume's failed host", () => {
   test('is replaced, reported and kept, and the volume gets a new standby', async () => {
     const { shop, text, params, home, standby, until, untilReady, problems, hasMoved, stage } =
       await protectedShop();

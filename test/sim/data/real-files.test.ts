@@ -99,7 +99,7 @@ function judge(
   return { kind: isNamed ? 'named obstacle' : 'silent', detail };
 }
 
-describe.skipIf(because(noSharedCompose))('real files', () => {
+describe.skipIf(because(noSharedCompose))('with real files', () => {
   longTest(
     'at least 114 have all their data protected, and the plans of the others name the obstacle',
     async () => {

@@ -143,7 +143,7 @@ export class Shop {
     return this.ask('planApplication', { params, body: { spec: specOf(this.file) } });
   }
 
-  /** `skep up -d`. */
+  /** Deploys the application, like `skep up -d`. */
   async up(): Promise<ApplicationPlan> {
     const plan = await this.plan();
     this.#agreeTo(plan);

@@ -15,7 +15,7 @@ const savedSchema = sinkProgressSchema.pick({ refused: true, deleted: true }).ex
 
 interface Unconfirmed {
   readonly next: number;
-  /** The time of its first line. */
+  /** The timestamp of the log's first line. */
   readonly from: number;
   readonly hasDeleted: boolean;
 }

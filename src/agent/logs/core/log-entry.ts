@@ -2,7 +2,7 @@
 
 export interface StoredLine {
   readonly kind: 'line';
-  /** In ms since 1970. Times are not always in order, even within one log. */
+  /** The timestamp, in ms since 1970. Timestamps can be out of order, even within one log. */
   readonly at: number;
   readonly stream: 'stdout' | 'stderr';
   /** Secrets are already masked. Contains no newline, but may end with a carriage return. */

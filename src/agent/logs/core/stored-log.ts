@@ -5,7 +5,7 @@ const sourceSchema = z.object({
   kind: z.enum(['lrp', 'task']),
   /** Name of the LRP or task. */
   guid: z.string(),
-  /** 0 for a task. */
+  /** The instance index, or 0 for a task. */
   index: z.number(),
   /** The instance guid, or the attempt of a task. */
   instanceGuid: z.string(),
@@ -52,7 +52,7 @@ export interface StoredLog extends LogSource {
   readonly lastAt: number;
   /** Lines before this time have been deleted. Undefined if none were. */
   readonly deletedBefore?: number | undefined;
-  /** The position after its last entry so far. */
+  /** The position after the log's latest entry. */
   readonly next: number;
   /** True once the log receives no more lines. */
   readonly isEnded: boolean;

@@ -5,7 +5,7 @@
 import { freeWhole } from '../../../base/buffers.ts';
 import type { ReadBlock } from '../log-files.ts';
 
-/** One of Node's four threads stays free for files. */
+/** Leaves one of Node's four pool threads free for file I/O. */
 const blocksAhead = 3;
 
 export type SkipBlocks = (files: AsyncIterable<ReadBlock[]>) => AsyncIterable<ReadBlock>;

@@ -14,7 +14,7 @@ export interface DayUse {
   readonly minutes: number;
 }
 
-/** 2 % of the disk, from 32 MiB to 1 GiB. */
+/** The disk budget for metrics: 2% of the disk, clamped between 32 MiB and 1 GiB. */
 export const budgetOf = (diskBytes: number): number => Math.min(2 ** 30, Math.max(2 ** 25, diskBytes / 50));
 
 export interface Removals {

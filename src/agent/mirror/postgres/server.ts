@@ -102,12 +102,12 @@ export class PostgresServer {
     await this.#session.query(reloadQuery);
   }
 
-  /** Works without a session. */
+  /** Reloads the configuration with SIGHUP, which needs no database session. */
   async signalReload(): Promise<void> {
     await this.#host.runtime.kill(this.containerId, 'SIGHUP', { signal: this.#host.signal });
   }
 
-  /** Works without a session. */
+  /** Whether any commit is waiting for the follower. Needs no database session. */
   hasWaitingCommits(): Promise<boolean> {
     const { runtime, clock } = this.#host;
     const late = () => new SkepError('Timeout', "timed out listing PostgreSQL's processes");

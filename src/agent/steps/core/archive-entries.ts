@@ -14,7 +14,7 @@ export interface ArchiveEntry {
 /** Diego's inode limit. */
 export const entriesMax = 200_000;
 const pathMaxChars = 4_096;
-/** The agent holds all names in its memory. */
+/** Limits the total length of entry names, because the agent holds them all in memory. */
 const namesMaxChars = 32 * 2 ** 20;
 const blockBytes = 512;
 

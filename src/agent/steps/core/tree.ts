@@ -42,7 +42,7 @@ export type Progress = z.infer<typeof progressSchema>;
 export interface OpenStep {
   readonly number: number;
   readonly step: Leaf;
-  /** `set-up step 2 (run pip)`. */
+  /** A display name, such as `set-up step 2 (run pip)`. */
   readonly name: string;
   readonly isSetup: boolean;
   /** The signal that the step should have received by now. */

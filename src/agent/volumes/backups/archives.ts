@@ -13,7 +13,7 @@ import { pauseTooShort, withCopies } from './one-pause.ts';
 import { requireRoom, whileThereIsRoom } from './room.ts';
 import { fillSet, type Work } from './work.ts';
 
-/** The other end may be a slow pipe. */
+/** A generous timeout, because the client may be attached to a slow pipe. */
 const clientDeadlineMs = 10 * 60_000;
 
 /** Frees each chunk, so that memory use does not depend on garbage collection. Await each write before the next. */

@@ -96,7 +96,7 @@ async function inPause<T>(
 }
 
 export interface Passes<T> {
-  /** Copies while the containers run. */
+  /** Copies the data while the containers are still running. */
   live(): Promise<void>;
   /** Does any work for the final pass that can happen before the pause. */
   prepare(): Promise<void>;

@@ -3,7 +3,7 @@ import { pause } from '../../../base/clock.ts';
 import { SkepError } from '../../../base/core/errors.ts';
 import type { Work } from './work.ts';
 
-/** An import leaves this much to the services that write to the same disk. */
+/** The most free space that an import reserves for services on the same disk. */
 const reserveMaxBytes = 512 * 2 ** 20;
 
 /** Throws unless the bytes fit. A full disk would stop the services that write to it. */

@@ -56,7 +56,7 @@ export class VolumeReader {
     const last = this.#ofCopy;
     const isIncremental =
       last?.newestMtime !== undefined &&
-      // Otherwise the clock was set back, and ctimes prove nothing.
+      // A later timestamp means the clock was set back, so ctimes are unreliable.
       last.syncedAt <= this.#syncedAt &&
       !hidesChanges(original, last.syncedAt - coarseTickMs, last.newestMtime);
     const parent = isIncremental ? last.id : undefined;

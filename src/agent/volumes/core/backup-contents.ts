@@ -6,7 +6,7 @@ import { z } from 'zod';
 import { SkepError } from '../../../base/core/errors.ts';
 import { withText } from '../../core/text-hash.ts';
 
-/** For `find -printf`. */
+/** The `find -printf` format: type, size and relative path. */
 export const restoredFormat = '%y %s %P\\0';
 
 const nodeSchema = z.object({ type: z.string(), path: z.string(), size: z.number().default(0) });

@@ -22,7 +22,7 @@ export interface CopyRun {
 
 export type PlannedRun = Pick<CopyRun, 'paths' | 'byContent' | 'content' | 'maxBytes' | 'keeps'>;
 
-/** Longer lists would take too much memory, and save little. */
+/** The maximum length of a file list. Longer lists would use too much memory for little gain. */
 const listMax = 100_000;
 /** Files up to this size are cheap to read twice. */
 const smallFileBytes = 2 ** 20;

@@ -4,7 +4,7 @@ import type { FileList, VolumeFile } from '../../../api/volumes/restore-points.t
 import { filesMax } from '../../../api/volumes/restore-points.ts';
 import { SkepError } from '../../../base/core/errors.ts';
 
-/** More skipped files than a client prints warnings for. */
+/** The limit on reported skipped files, which is more than a client prints warnings for. */
 export const skippedMax = 100;
 
 /** Collects a bounded number of entries. */

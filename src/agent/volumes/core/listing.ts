@@ -15,7 +15,7 @@ export interface Entry {
   readonly diskBytes: number;
   /** In seconds since 1970, at full precision. */
   readonly ctime: string;
-  /** As in `find -type`. */
+  /** The file type letter, as in `find -type`. */
   readonly kind: string;
   readonly size: number;
   readonly mtime: string;
@@ -69,7 +69,7 @@ export const parentOf = (path: string): string => path.slice(0, Math.max(0, path
 
 export const inodeOf = (record: string): string => record.slice(0, record.indexOf(' '));
 
-/** In ms since 1970. */
+/** The entry's ctime in milliseconds since the Unix epoch. */
 export const ctimeOf = ({ ctime }: Entry): number => Number(ctime) * 1_000;
 
 export function parseRecord(record: string, directory: string): Entry {
@@ -115,7 +115,7 @@ export function makeDirectory(
 }
 
 export interface Totals extends Pick<Directory, 'diskBytes' | 'changedAt' | 'hasLinks'> {
-  /** Files and directories. */
+  /** The number of files and directories. */
   readonly entries: number;
 }
 

@@ -226,7 +226,7 @@ const errorLineSchema = z.union([
   z.object({ error: z.object({ message: z.string() }) }).transform(({ error }) => `error: ${error.message}`),
 ]);
 
-/** With `--json`, newer versions write their errors as JSON too. */
+/** Extracts the error text. With `--json`, newer restic versions also write errors as JSON. */
 function plain(line: string): string {
   try {
     return errorLineSchema.parse(JSON.parse(line));

@@ -11,7 +11,7 @@ export const setLabelSchema = z.object({
   name: z.string(),
   /** The epoch in which the copy was written. The home cell raises it when the copy becomes active. */
   epoch: z.number().int().min(1),
-  /** All of its data is on the disk. */
+  /** All of the copy's data has been written to disk. */
   isComplete: z.boolean(),
   /**
    * The copy has been active, so containers may have written to it. It is never overwritten, and only an operator can

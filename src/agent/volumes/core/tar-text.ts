@@ -32,7 +32,7 @@ const listedPattern = new RegExp(
 );
 const escapes: Record<string, string> = { a: '\x07', b: '\b', f: '\f', n: '\n', r: '\r', t: '\t', v: '\v' };
 
-/** Each character of the result stands for one byte. */
+/** Unescapes a path from tar's output. Each character of the result represents one byte. */
 const pathOf = (text: string): string =>
   text
     .replace(/\\(?:([0-7]{3})|(.))/g, (_, octal: string | undefined, char: string) =>

@@ -9,4 +9,4 @@ test.each([
   ['-5', undefined],
   ['soon', undefined],
   ['9'.repeat(400), undefined],
-])('Retry-After: %s', (header, waitMs) => expect(retryAfterMs(header, 1_000)).toBe(waitMs));
+])('parses the Retry-After header %s', (header, waitMs) => expect(retryAfterMs(header, 1_000)).toBe(waitMs));

@@ -9,7 +9,7 @@ export type Arch = 'x64' | 'arm64';
 
 export interface Facts {
   readonly hostname: string;
-  /** `uname -sm`. */
+  /** The output of `uname -sm`. */
   readonly machine: string;
   /** Undefined if the platform is unsupported. */
   readonly arch: Arch | undefined;

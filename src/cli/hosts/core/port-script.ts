@@ -93,7 +93,7 @@ while (1) {
   if ($tick < $until) { dial($_) for @dials } elsif ($tick > $until) { tell_once("done") }
 }`;
 
-/** Without Perl it prints `lacking`. */
+/** Builds the port test script, which prints `lacking` if Perl is unavailable. */
 export const portScript = (words: readonly string[]): string =>
   `perl -MSocket -MFcntl -MIO::Select -e 1 2>/dev/null || { echo lacking; exit 0; }
 exec perl -e ${shellWord(program)} ${words.map(shellWord).join(' ')}`;

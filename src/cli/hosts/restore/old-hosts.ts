@@ -7,7 +7,10 @@ import type { Backups } from './ports.ts';
 
 const ports = [22, 443];
 
-/** The new host may be bare, and may reach a network that this machine does not. */
+/**
+ * Probes the old hosts from a new one, which may have no tools installed but may reach networks that this machine
+ * cannot.
+ */
 const probeScript = (hosts: readonly string[]): string =>
   `for host in ${hosts.map(shellWord).join(' ')}; do for port in ${ports.join(' ')}; do
 timeout 3 bash -c 'true <"/dev/tcp/$1/$2" && echo "$1"' probe "$host" "$port" 2>/dev/null &

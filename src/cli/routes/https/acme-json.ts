@@ -26,7 +26,7 @@ export async function readAcmeJson(path: string, signal: AbortSignal): Promise<S
   const text = decodeText(bytes, path);
   if (text.trim() === '') throw refusal(`${path} is empty`, where);
   const data = parsed(text, path);
-  // Version 1 has one list. Later versions have one for each resolver.
+  // Traefik 1 stores one list of certificates. Later versions store one per resolver.
   const resolvers = Object.entries(data ?? {});
   const all = [...storedIn(data, ''), ...resolvers.flatMap(([name, one]) => storedIn(one, ` (${name})`))];
   if (all.length === 0) throw refusal(`no Traefik certificates found in ${path}`, where);

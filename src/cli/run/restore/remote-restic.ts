@@ -59,7 +59,7 @@ export async function withRemoteRestic<T>(
   };
   try {
     return await work({
-      // A note about the repository may come first.
+      // Skips any note about the repository that restic prints before the JSON.
       snapshots: async (repository) =>
         /^(\[|null).*/m.exec(await run(repository, ['snapshots', '--json'], listSeconds))?.[0] ?? 'null',
       dump: async (repository, snapshot, file, output) =>

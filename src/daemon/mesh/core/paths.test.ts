@@ -55,7 +55,7 @@ test.each<[string, Partial<PathFacts>, CellId | undefined]>([
     r2,
   ],
   ['the relay fails, and the direct path works', { via: r1, direct: 'works', sight: undefined }, undefined],
-])('relay: %s', (_, facts, via) => {
+])('chooses a relay: %s', (_, facts, via) => {
   expect(chooseRelay({ ...broken, ...facts })).toBe(via);
 });
 

@@ -28,7 +28,7 @@ export function allowedOf({ host, via }: Peer, all: readonly Peer[]): string[] {
   return [twinAddress(host.range, host.address), ...own, ...relayed].map((one) => `${one}/32`).sort();
 }
 
-/** For `wg syncconf`. The script adds the private key. */
+/** Renders the peer configuration for `wg syncconf`. The script adds the private key. */
 export function peersText(port: number, peers: readonly Peer[]): string {
   const lines = peers.flatMap((peer) => [
     `\n[Peer] # ${peer.host.name}`,
@@ -83,7 +83,7 @@ ${['skep-*', 'docker*', 'br-*', 'podman*', 'cni-*'].map((bridge) => `    iifname
 export interface DevicePeer {
   readonly endpoint: string | undefined;
   readonly allowed: readonly string[];
-  /** In milliseconds since 1970. */
+  /** The time of the latest handshake, in ms since 1970. */
   readonly handshakeAt: number | undefined;
 }
 
@@ -91,7 +91,7 @@ export interface DeviceState {
   readonly driver: 'kernel' | 'wireguard-go';
   readonly publicKey: string;
   readonly port: number;
-  /** By public key. */
+  /** The interface's peers, by public key. */
   readonly peers: ReadonlyMap<string, DevicePeer>;
 }
 

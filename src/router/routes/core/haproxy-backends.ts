@@ -19,7 +19,7 @@ export function cookieName({ backend }: Target): string {
   return `skep-${(hash >>> 0).toString(36)}`;
 }
 
-/** What all targets of a route share. */
+/** The configuration sections shared by all targets of a route. */
 export function sharedSections(route: RouteSpec): Line[] {
   const { rateLimit, protocol } = route;
   const counter = protocol === 'http' ? 'http_req_rate' : 'conn_rate';

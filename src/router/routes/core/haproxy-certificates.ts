@@ -13,7 +13,7 @@ export interface HeldCertificate {
 }
 
 export interface CertificateFiles {
-  /** The crt-list. */
+  /** HAProxy's crt-list file. */
   readonly list: string;
   /** An ACL of the hosts of routes that have a certificate. */
   readonly secured: string;
@@ -36,7 +36,7 @@ export interface Command {
   readonly line: string;
   /** What follows the line: a text, or the content of a certificate's file. */
   readonly payload?: { readonly text: string } | { readonly file: string };
-  /** HAProxy has no status codes. Any other answer is a failure. */
+  /** Matches a successful response, since HAProxy has no status codes. Anything else is a failure. */
   readonly success: RegExp;
 }
 

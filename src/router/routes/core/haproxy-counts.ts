@@ -12,7 +12,7 @@ export interface RouteCount {
   readonly latencyMs: number;
 }
 
-/** A worker that misses a reading must not count from zero at the next one. */
+/** How long a worker's counters are remembered, so that missing one reading does not reset them to zero. */
 const rememberedMs = 600_000;
 
 interface Worker {
@@ -21,7 +21,7 @@ interface Worker {
 }
 
 export class RouteCounter {
-  /** By pid. */
+  /** The last counters of each HAProxy worker, by PID. */
   readonly #workers = new Map<number, Worker>();
 
   /** One row for each route. HAProxy outlives the agent, so the first reading counts nothing. */

@@ -27,7 +27,7 @@ export function oldProxySections({ front }: EdgeList, source: string): string[] 
     // Fail fast if the old proxy is gone.
     'retries 2',
     'timeout connect 2s',
-    // The old proxy has limits of its own.
+    // Uses a long timeout, because the old proxy enforces its own.
     'timeout server 1h',
     'use-server six unless { dst 0.0.0.0/0 }',
     `server four 0.0.0.0:${port} source ${source}${options}${told}`,

@@ -171,7 +171,7 @@ function misdirected(web: readonly RouteSpec[], entrance: Entrance): Line[] {
 /** Formatting an address is slow, so do it once per connection, after the PROXY protocol header. */
 const noteClient = 'tcp-request session set-var-fmt(sess.client) %[src]';
 
-/** Some frameworks read `_` in the name of a header as `-`. */
+/** Also removes the `_` spellings of forwarding headers, since some frameworks treat `_` as `-`. */
 const forwarded = (scheme: string): Line[] => [
   'http-request del-header x-forwarded -m beg',
   'http-request del-header x_forwarded -m beg',

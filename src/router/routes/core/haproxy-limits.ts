@@ -16,7 +16,7 @@ export function bufferSizes(added: number): Line[] {
   return [
     `tune.bufsize ${80 * 1_024 + 2 * added}`,
     `tune.maxrewrite ${1_024 + added}`,
-    // The first line and the headers that Skep adds count too.
+    // Leaves headroom for the request line and the headers that Skep adds.
     `tune.http.maxhdr ${headersMax + 100}`,
   ];
 }

@@ -48,7 +48,7 @@ export function loginSection(target: Target | undefined): Line {
   ]);
 }
 
-/** Some frameworks read `_` in the name of a header as `-`. */
+/** Removes both the `-` and `_` spellings of a header, since some frameworks treat them as the same. */
 const removal = (name: string): string =>
   `http-request del-header ${quoted(`(?i)^${name.replace(/[-_]/g, '[-_]')}$`)} -m reg`;
 

@@ -10,12 +10,12 @@ export interface StatRow {
   /** Requests since the process started, excluding denied ones. */
   readonly total: number;
   readonly errors: number;
-  /** In the last second. */
+  /** The rate over the last second. */
   readonly rate: number;
   readonly latencyMs: number;
 }
 
-/** By the name of the section. */
+/** HAProxy's statistics, by section name. */
 export type Stats = ReadonlyMap<string, readonly StatRow[]>;
 
 export function readStats(text: string): Stats {

@@ -115,7 +115,7 @@ function global({ folder, list }: ProxyFacts, script: string): string {
     'user haproxy',
     'group haproxy',
     `stats socket ${quoted(`${folder}/worker.sock`)} mode 600 level admin`,
-    // Otherwise another HAProxy could share a port with this one, and get half of the clients.
+    // Prevents another HAProxy from sharing a port with this one and taking half of the clients.
     'noreuseport',
     ...poolKeyword,
     'fd-hard-limit 131072',
@@ -123,9 +123,9 @@ function global({ folder, list }: ProxyFacts, script: string): string {
     'hard-stop-after 24h',
     'mworker-max-reloads 100',
     ...bufferSizes(added),
-    // Otherwise an upload over HTTP/2 sends 64 KiB for each round trip.
+    // A larger window, because the default limits HTTP/2 uploads to 64 KiB per round trip.
     'tune.h2.initial-window-size 1048576',
-    // For normalize-uri.
+    // Required by normalize-uri.
     'expose-experimental-directives',
     'ssl-default-bind-options ssl-min-ver TLSv1.2',
     // This way, HAProxy without Lua rejects only the routes that need the script.

@@ -56,7 +56,7 @@ export function linkFor(
 const group = '224.0.0.219';
 
 export const proxyUseSchema = z.object({
-  /** Empty without routes: HAProxy does not run then. */
+  /** HAProxy's ports. Empty if there are no routes, since HAProxy is not running then. */
   ports: z.array(z.number()),
   /** True if port 80 accepts plain HTTP from this host. */
   speaksHttp: z.boolean(),

@@ -27,7 +27,7 @@ const many = (count: number, memoryMb: number): LrpWork[] =>
   Array.from({ length: count }, (_, index) => buildLrpWork('web', index, memoryMb));
 
 describe('[A.8 15] a proxy of 4 MB beside an LRP of 256', () => {
-  test('fits into 260', () => {
+  test('fits on a cell with 260 MB', () => {
     expect(auction([proxied(260)], many(1, 256)).placements).toHaveLength(1);
   });
   test('does not fit into 259, and reports insufficient memory', () => {

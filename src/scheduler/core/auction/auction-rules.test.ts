@@ -43,7 +43,7 @@ describe('[diego 302] volume drivers', () => {
     buildAuctionCell('A', { volumeDrivers: ['d1', 'd2'] }),
     buildAuctionCell('B', { volumeDrivers: ['d3'] }),
   ];
-  test('[A.8 6] all of them must be on one cell', () => {
+  test('[A.8 6] requires one cell to have all of the drivers', () => {
     const [refusal] = refusals(auction(drivers, [lrp('web', 0, { volumeDrivers: ['d1', 'd3'] })]));
     expect(refusal).toMatchObject({
       message: 'found no compatible cell with required volume drivers',
@@ -68,7 +68,7 @@ describe('placement tags', () => {
     [['moo', 'quack'], 'z1-1'],
     [['quack', 'chirp'], 'z2-1'],
     [[], 'z1-2'],
-  ])('[A.8 7] [diego 298] %j goes to %s', (tags, cellId) => {
+  ])('[A.8 7] [diego 298] work with tags %j is placed on %s', (tags, cellId) => {
     expect(where(auction(zoo, [lrp('web', 0, { tags })]))).toEqual({ 'lrp/web/0': cellId });
   });
   test.each([
@@ -119,7 +119,7 @@ test('reports an OCI runtime that no cell has', () => {
 
 describe('a sticky index', () => {
   const home = 'b' as CellId;
-  test('goes to its home, though others are emptier', () => {
+  test('is placed on its home cell even if others have more free capacity', () => {
     const busy = buildAuctionCell('b', { used: { memoryMb: 50, diskMb: 50, containers: 50 } });
     expect(where(auction([...cells('a'), busy], [lrp('db', 0, { sticky: true }, { home })]))).toEqual({
       'lrp/db/0': 'b',

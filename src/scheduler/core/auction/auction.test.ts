@@ -37,7 +37,7 @@ const failed = ({ unplaced }: AuctionResult): string[] => unplaced.map(({ work }
 const messages = ({ unplaced }: AuctionResult): string[] => unplaced.map(({ refusal }) => refusal.message);
 const limited = (maxStarting: number) => ({ weights: diegoWeights, maxStarting });
 
-describe('no cell', () => {
+describe('when no cell is available', () => {
   test('[A.8 1] [diego 303] rejects everything with a reason if there are no cells', () => {
     const result = auction([], [lrp('pg-7', 0, 10), task('job', 10)]);
     expect(result.placements).toEqual([]);
@@ -125,7 +125,7 @@ describe('balance', () => {
   });
 });
 
-describe('the score', () => {
+describe('scoring', () => {
   const choose = (
     a: Partial<AuctionCell>,
     b: Partial<AuctionCell>,
@@ -235,7 +235,7 @@ describe('refusals', () => {
   });
 });
 
-describe('the order of work', () => {
+describe('placement order', () => {
   const single = (memoryMb: number) => [
     buildAuctionCell('A', { capacity: { memoryMb, diskMb: 1_000, containers: 1_000 } }),
   ];

@@ -122,7 +122,7 @@ export function* auctionSteps(
 function openAuction(cells: readonly AuctionCell[], work: readonly Work[], options: AuctionOptions): Auction {
   const { weights, maxStartingPerCell = 0 } = options;
   const perCell = maxStartingPerCell > 0 ? maxStartingPerCell : Number.POSITIVE_INFINITY;
-  // The pool needs the spread and the spread needs the pool. Both are complete before the auction starts.
+  // The pool and the spread refer to each other. Both are fully built before the auction starts.
   const conflicts: Conflicts = createConflicts(cells, (guid, position) => {
     return spread.of(guid).onCell.get(position) ?? 0;
   });

@@ -170,7 +170,9 @@ function shortCause(counts: Readonly<Record<string, number>>, candidates: number
   return isLimit ? { code: 'cell-start-limit' } : { code: 'no-room', lacking };
 }
 
-/** The fields must be in the order in which a record is read back, because refusals are compared as text. */
+/**
+ * Builds a refusal with its fields in the order in which records are decoded, because refusals are compared as text.
+ */
 export function refusedFor(
   cause: RefusalCause,
   cells: number,
@@ -274,7 +276,7 @@ function explainOwnCell(cells: readonly AuctionCell[], work: Work, cellId: CellI
   );
 }
 
-/** There are no cells, or none can be used. */
+/** Explains a refusal when there are no cells, or none is usable. */
 function explainNoCell(cells: readonly AuctionCell[]): Refusal {
   const unusable = cells.length;
   if (unusable === 0) return refusedFor({ code: 'no-cells' }, 0, {});

@@ -94,7 +94,7 @@ const needingRoot = ({ cell: { rootless } }: Seat, work: Work): RootNeed[] =>
 
 const root: Omit<Filter, 'applies'> = {
   name: 'root',
-  // Other cells are nearer, unless the constraints of the work choose this one.
+  // Ranks other cells as closer matches, unless the workload's constraints select this one.
   effort: (_seat, { rules }) => (rules.constraints === undefined ? 50 : 0.5),
   passes: (seat, work) => seat.cell.rootless === undefined || needingRoot(seat, work).length === 0,
   cause: () => ({ code: 'rootless' }),
@@ -126,7 +126,7 @@ function homeCode(work: Work): 'own-cell' | 'home' | 'target' {
 
 const home: Filter = {
   name: 'home',
-  // No change on another cell helps.
+  // The effort is high because no change to another cell would help.
   effort: () => 100,
   applies: (work) => homeOf(work) !== undefined,
   passes: ({ cell }, work) => homeOf(work) === cell.cellId,

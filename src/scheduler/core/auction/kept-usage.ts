@@ -17,7 +17,7 @@ interface Kept {
   readonly claims: Map<string, Claim>;
   /** The result of the last computation. */
   cell: AuctionCell;
-  /** Claims have changed since then. */
+  /** True if the claims have changed since `cell` was computed. */
   isOld: boolean;
 }
 
@@ -203,7 +203,7 @@ function drop(kept: Kept, key: string): void {
   kept.isOld = true;
 }
 
-/** False for claims with host ports, devices or `notWith`. There are few of them. */
+/** Compares two claims. The rare ones with host ports, devices or `notWith` are never considered equal. */
 function areEqual(a: Claim, b: Claim): boolean {
   const { guid, memoryMb, diskMb, isStarting, isLeaving = false } = b;
   if (a.keeps !== undefined || b.keeps !== undefined || (a.isLeaving ?? false) !== isLeaving) return false;
@@ -216,7 +216,7 @@ function cellOf(state: ClusterState, kept: Kept): AuctionCell {
   return kept.cell;
 }
 
-/** If one of these numbers shrinks, something may fit. */
+/** A cell's usage totals. If any of them drops, pending work may now fit. */
 function totalsOf({ memoryMb, diskMb, containers, startingCount }: Tally): readonly number[] {
   return [memoryMb, diskMb, containers, startingCount];
 }

@@ -20,7 +20,7 @@ export function faultyCellsOf(
     const crashes = ordinary?.value.crashes;
     if (crashes !== undefined) histories.push(crashes);
   }
-  // The usual case: it never crashed.
+  // Fast path for an LRP that has never crashed.
   return histories.length === 0 ? none : faultyCells(histories, now);
 }
 

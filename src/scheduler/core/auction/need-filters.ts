@@ -58,7 +58,7 @@ const steps: Filter = {
 const countOn = ({ devices }: AuctionCell, name: string): number =>
   devices?.find((device) => device.name === name)?.count ?? 0;
 
-/** Below zero when a device that is in use has been unplugged. */
+/** The number of free devices, which is negative if a device was unplugged while in use. */
 export const freeDevicesOn = (seat: Seat, name: string): number =>
   countOn(seat.cell, name) - seat.devicesTaken(name);
 
@@ -85,7 +85,7 @@ function howToAdd({ cellId, devices }: AuctionCell, [name, count]: readonly [str
 
 const devices: Filter = {
   name: 'devices',
-  // It is easier to free a device than to get one. A cell that has such devices, or should have, is nearer.
+  // Freeing a device is easier than adding one, so a cell that has or should have such devices is a closer match.
   effort: (seat, work) =>
     absentOn(seat, work).every(([name]) => seat.cell.devices?.some((device) => device.name === name)) ? 3 : 5,
   applies: ({ needs }) => needs !== undefined && needs.devices.size > 0,

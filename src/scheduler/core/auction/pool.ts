@@ -117,8 +117,8 @@ export function at(column: Float64Array | Int32Array, position: number): number 
 }
 
 /**
- * Contains the overhead of the next container. It is computed from whole numbers each time, so that equally full cells
- * have exactly equal scores.
+ * How full a cell is, including the next container's overhead. Recomputed from integers, so that equally full cells get
+ * identical scores.
  */
 function fillOf(pool: Pool, position: number): number {
   const capacity = pool.capacities[position] as Resources;

@@ -2,7 +2,7 @@
 import { at } from './pool.ts';
 
 export interface SortedPositions {
-  /** Read these in order. None is empty. */
+  /** The sorted positions, split into non-empty chunks. */
   readonly chunks: readonly (readonly number[])[];
   /** Removes a position. Its key must not have changed since it was inserted. */
   remove(position: number): void;

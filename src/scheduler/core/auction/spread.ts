@@ -8,7 +8,7 @@ import type { Layout, Leaf } from './layout.ts';
 import { at, type Pool } from './pool.ts';
 
 export interface ProcessSpread {
-  /** Position of the cell → instances there. */
+  /** The number of instances on each cell, by cell position. */
   readonly onCell: Map<number, number>;
   /** Instances per zone, including those on unusable cells. */
   readonly inZone: number[];

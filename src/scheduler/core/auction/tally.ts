@@ -21,7 +21,7 @@ export interface Claim {
   readonly diskMb: number;
   /** Claimed, but not running yet. */
   readonly isStarting: boolean;
-  /** It runs only until its replacement is ready. */
+  /** True if the instance runs only until its replacement is ready. */
   readonly isLeaving?: boolean;
   /** What it excludes for other workloads. Usually undefined. */
   readonly keeps: Keeps | undefined;
@@ -35,7 +35,7 @@ export interface Keeps {
 }
 
 export class Tally {
-  /** Without the cell's overhead for each container. */
+  /** The claimed memory, excluding the cell's per-container overhead. */
   memoryMb = 0;
   diskMb = 0;
   containers = 0;
@@ -52,7 +52,7 @@ export class Tally {
     this.#keep(claim);
   }
 
-  /** @param left the claims that remain, because two claims may rule out the same */
+  /** @param left the remaining claims, needed because two claims may impose the same restriction */
   remove(claim: Claim, left: Iterable<Claim>): void {
     this.#count(claim, -1);
     if (claim.keeps === undefined) return;

@@ -110,7 +110,7 @@ function withoutInstance(cell: AuctionCell, work: LrpWork, { state }: ActualLrp)
   };
 }
 
-/** All cells that could take it, the best first. */
+/** Ranks all cells that could run the instance, best first. */
 function rankCells(
   cells: readonly AuctionCell[],
   work: LrpWork,

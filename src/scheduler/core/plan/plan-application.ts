@@ -95,7 +95,7 @@ export function* planApplication(
   return { summary, moves, stops, unplaced, stopFirst, warnings, tasks: 0 };
 }
 
-/** Reasons to stop first that more cells would not change. */
+/** Reasons for stopping first that apply however many cells there are. */
 const isAnywhere: ReadonlySet<string> = new Set(['sticky', 'every-cell', 'mounts', 'order']);
 const fewCells = 64;
 

@@ -8,7 +8,7 @@ import { type CellId, instanceName, type ProcessGuid } from '../../../model/ids.
 export interface PlannedMove {
   readonly guid: ProcessGuid;
   readonly index: number;
-  /** Where it runs now, if it runs. */
+  /** The instance's current cell, if it is running. */
   readonly from?: CellId | undefined;
   readonly to: CellId;
 }
@@ -44,9 +44,9 @@ export interface PlanOutcome {
   readonly stops: PlannedStop[];
   readonly unplaced: PlannedRefusal[];
   readonly tasks: number;
-  /** Only for a drain. */
+  /** The volumes that must move. Set only for a drain. */
   readonly volumes?: PlannedVolume[];
-  // Only for an update.
+  // The following fields are set only for an update.
   /** Instances that must stop before their replacements start. */
   readonly stopFirst?: StopFirst[];
   readonly warnings?: string[];
@@ -96,7 +96,7 @@ export function drainSummary(cells: readonly CellId[], played: Played, tasks: nu
 
 export function loseSummary(loss: {
   readonly cells: readonly CellId[];
-  /** Empty when the user named single cells. */
+  /** The lost zone. Empty if the user listed individual cells. */
   readonly zone: string;
   readonly played: Played;
   readonly tasks: number;

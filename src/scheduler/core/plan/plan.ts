@@ -54,7 +54,7 @@ export type WhatIf =
 /** Returns the cells with their current usage. */
 export type CellsOf = (state: ClusterState) => Generator<void, readonly AuctionCell[]>;
 
-/** Indexes in one step. */
+/** How many instances to process before yielding. */
 const workPerStep = 2_000;
 
 interface World {

@@ -35,7 +35,7 @@ export interface Shortfall {
   readonly name: string;
   readonly memoryMb: number;
   readonly diskMb: number;
-  /** The nearest first, and lost ones last. */
+  /** The cells closest to fitting come first, and lost cells last. */
   readonly cells: CellShortfall[];
   /** Number of cells not listed. */
   readonly more: number;
@@ -57,7 +57,7 @@ export interface Help {
 interface Waiting {
   readonly name: string;
   readonly work: Work;
-  /** Where it ran before, if that cell is lost. */
+  /** The cell that the workload last ran on, if that cell is lost. */
   readonly ranOn?: CellId | undefined;
 }
 

@@ -20,7 +20,7 @@ export interface Loss {
   readonly name: string;
   /** Number of instances that could not be placed. */
   readonly unplaced: number;
-  /** What they would lack, such as `memory`. */
+  /** The resource that would run short, such as `memory`. */
   readonly reason: string;
   /**
    * A sample of the LRPs that would go down completely. `stopCount` is the total. Unset if there are none, and for

@@ -10,7 +10,7 @@ import type { ClusterState } from '../../../store/core/state.ts';
 
 export function missedUpdate(state: ClusterState, desired: DesiredLrp, now: Millis): Rollout | undefined {
   const { guid, generation, epoch } = desired;
-  // Most LRPs were never updated.
+  // Skip the search for LRPs that were never updated, which is most of them.
   const missed = state.definitions.has(guid) ? outdatedInstance(state, desired) : undefined;
   if (missed === undefined) return undefined;
 

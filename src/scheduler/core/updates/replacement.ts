@@ -13,7 +13,7 @@ import type { Versioned } from '../../../store/core/versioned.ts';
 import { isLost } from '../cell-watch.ts';
 import type { LrpDecision } from '../decision.ts';
 
-/** Whether it can serve or has completed, so that an older instance of its index may stop. */
+/** Whether the instance is serving or has completed, so that the older instance at its index may stop. */
 export function isReady(state: ClusterState, lrp: ActualLrp): boolean {
   if (lrp.state === 'COMPLETED') return true;
   if (runsOnce(state, lrp)) return false;

@@ -124,7 +124,10 @@ function steadyFate({ now, rollout, desired }: Work, lrp: ActualLrp): TurnProgre
   return steadyAt <= now || isFuture ? { kind: 'over' } : { kind: 'going', dueAt: steadyAt };
 }
 
-/** Without a check, an instance that exits at once would count as ready. */
+/**
+ * How long a new instance must stay up. Without health checks, one that exits immediately would otherwise count as
+ * ready.
+ */
 const steadyMsOf = ({ checks, readinessChecks }: DesiredLrp): number =>
   checks.length + readinessChecks.length > 0 ? 0 : defaults.rolloutSteadyMs;
 

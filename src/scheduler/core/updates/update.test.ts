@@ -39,7 +39,7 @@ describe('the old instances keep serving when the new definition fails', () => {
     expect([stops(play), play.records.length]).toEqual([[], 3]);
   };
 
-  test('because it crashes at once', () => {
+  test('because the new instance crashes immediately', () => {
     const play = new LrpPlay(roomy);
     play.update();
     finish(play, { least: 3, bad: 2 });
@@ -62,7 +62,7 @@ describe('the old instances keep serving when the new definition fails', () => {
     );
   });
 
-  test('because it is never healthy', () => {
+  test('because the new instance never becomes healthy', () => {
     const play = new LrpPlay(roomy);
     play.update();
     play.decide().started(0, { routable: false }).after(299_000).decide();

@@ -40,7 +40,7 @@ export function volumeDecision(
   { suspect, evacuating, ordinary }: ActualSlots,
   desired: DesiredLrp,
 ): ReplacementHealth | undefined {
-  // Most LRPs never had a mount.
+  // Fast path: most LRPs have never had a mount.
   if (!hasMounts(desired) && !moment.state.definitions.has(desired.guid)) return undefined;
   for (const record of [suspect, evacuating, ordinary]) {
     const outcome = record && decideForInstance(moment, record, desired);

@@ -15,7 +15,7 @@ import { resourcesOf } from '../auction/work.ts';
 
 type Reserves = Pick<AuctionCell, 'reserved' | 'softReserved'>;
 
-/** Undefined if nothing is reserved. */
+/** The capacity that a cell reserves for failover, or undefined if none. */
 export function failoverReserve(state: ClusterState, cellId: CellId, overheadMb = 0): Reserves | undefined {
   if (!state.volumes.byCell.has(cellId)) return undefined;
 
@@ -27,7 +27,7 @@ export function failoverReserve(state: ClusterState, cellId: CellId, overheadMb 
   return (reserved ?? softReserved) && { reserved, softReserved };
 }
 
-/** Enough for the failure of any one host. */
+/** The resources needed to take over from any single failed host. */
 function largestNeed(
   state: ClusterState,
   expected: readonly Volume[],

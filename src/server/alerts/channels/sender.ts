@@ -24,7 +24,7 @@ export interface AlertSender {
 
 export const sendDeadlineMs = 15_000;
 
-/** Its message is one short line without a token or a password, so it may be stored and shown. */
+/** A delivery failure. Its message is one short line without credentials, so it is safe to store and display. */
 export class SendError extends Error {
   /** The retry delay requested by the receiver. */
   readonly retryAfterMs: number | undefined;

@@ -18,7 +18,7 @@ export interface TrustStep {
 
 export interface Asked {
   readonly by: string;
-  /** In ms since 1970. */
+  /** The current time, in ms since 1970. */
   readonly now: number;
 }
 

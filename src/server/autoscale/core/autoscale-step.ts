@@ -60,7 +60,7 @@ export interface Watch {
 
 export interface Step {
   readonly to: number;
-  /** For the event log. */
+  /** The message for the event log. */
   readonly text: string;
 }
 
@@ -121,7 +121,7 @@ export function whyNotFewer(seen: Situation): string | undefined {
   if (policy.cpuPercent === undefined && routes.length === 0) {
     return 'the service has no route, so Skep cannot count its requests';
   }
-  // The highest indexes stop, and they may be the only ones that work.
+  // Scaling down stops the highest indexes, which may be the only healthy instances.
   if (readyBelow < Math.min(instances - 1, enoughFor(policy, seen.load))) {
     return `instance ${readyBelow} is not ready`;
   }
@@ -157,7 +157,7 @@ function up({ policy, instances, unplaced }: Situation, { looks }: Watch): Step 
   };
 }
 
-/** At most half of the instances stop at a time. */
+/** Decides on a scale-down step, which stops at most half of the instances. */
 function down({ policy, instances }: Situation, { at, low }: Watch): Step | undefined {
   if (low === undefined || at - low.since < policy.downAfterMs) return undefined;
   const to = Math.max(enoughFor(policy, low.peak), Math.ceil(instances / 2));
@@ -175,7 +175,7 @@ function enoughFor(policy: Autoscale, load: Load): number {
   return withinRange(policy, Math.ceil(share / downBelow));
 }
 
-/** `180 requests/s (target 50 each)`. */
+/** Describes the load, such as `180 requests/s (target 50 each)`. */
 export function loadText({ requests, cpuPercent }: Autoscale, load: Load): string {
   const rate = Number(load.requests.toFixed(1));
   return [

@@ -144,7 +144,7 @@ function settingsIn(cluster: ClusterBackup, volume: Volume, now: number): Volume
   return { ...clusterDefaults, timeZone, ...customSettings(volume), ...place, since: now, isNew: true };
 }
 
-/** Drills that were missed while backups were off are not made up. */
+/** Enables a volume's backups, without catching up on drills that were missed while they were off. */
 export function withBackups(volume: Volume, backup: VolumeBackup): Volume {
   const drill =
     volume.drill && volume.backup === undefined ? { ...volume.drill, since: backup.since } : volume.drill;

@@ -87,7 +87,7 @@ export function rowOf(snapshot: Tagged): ClusterBackupRow {
   };
 }
 
-/** The record must stay small. */
+/** Limits the recorded gaps to keep the record small. */
 const gapsMax = 20;
 
 export function summaryOf(id: string, contents: Contents): NonNullable<ClusterBackup['last']> {

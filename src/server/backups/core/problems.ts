@@ -101,7 +101,7 @@ function localProblem({ localTo, target }: ClusterBackup): FoundProblem | undefi
   });
 }
 
-/** Rounded up, because it follows "up to". */
+/** Formats a duration as "up to …", rounding up. */
 function upTo(ms: number): string {
   const minutes = Math.max(1, Math.ceil(ms / 60_000));
   if (minutes < 120) return `up to ${minutes} min`;
@@ -203,7 +203,7 @@ function whyNoBackup(backup: ClusterBackup | undefined): string {
     : `their backups are stored on ${backup.localTo}`;
 }
 
-/** A drill, and a cluster that runs nothing, have nothing to lose. */
+/** Whether the cluster has data to lose. Drill clusters and empty clusters do not. */
 export function hasSomethingToLose({
   clusterBackup,
   desired,

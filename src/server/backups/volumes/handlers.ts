@@ -52,7 +52,7 @@ import { planVolumeRestore, restoreVolume } from './restore.ts';
 import { receivingCell } from './restore-job.ts';
 import { backupGroup } from './schedule.ts';
 
-/** 165 bits. */
+/** The length of a generated password, which gives 165 bits of entropy. */
 const passwordChars = 32;
 
 function refuseSharedTarget(state: ClusterState, volume: Volume, target: string): void {

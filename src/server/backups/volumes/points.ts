@@ -169,7 +169,7 @@ export async function findPoint(
 const selectedBackup = (backups: readonly FoundPoint[], { point: name, at = Infinity }: PointChoice) =>
   backups.find(({ point }) => (name === undefined ? point.at <= at : name.startsWith(point.id)));
 
-/** A copy is still usable when the backup target is unreachable. */
+/** Prefers a newer backup to the copy, but falls back to the copy if the backup target is unreachable. */
 async function copyOrNewerBackup(
   copy: FoundPoint,
   repositories: AsyncGenerator<FoundPoint[]>,

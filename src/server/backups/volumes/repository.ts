@@ -160,7 +160,7 @@ export function refuseDriver(volume: Volume | undefined): void {
   });
 }
 
-/** Throws unless the data can be read now. */
+/** Returns the volume's host. Throws if its data cannot currently be read. */
 export function homeWithData(state: ClusterState, volume: Volume): CellId {
   refuseDriver(volume);
   const { home } = volume;

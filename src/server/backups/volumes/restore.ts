@@ -186,7 +186,7 @@ export async function startRestore(
   return id;
 }
 
-/** A deleted volume comes back with its dump commands and retention. */
+/** Restores a deleted volume's dump commands and retention along with its data. */
 async function withEarlierSettings(context: ApiContext, call: Call, item: RestoreItem): Promise<RestoreItem> {
   if (!item.point.isDeleted || hasOlderHost(context.replica.state, capabilities.suspendedBackups))
     return item;

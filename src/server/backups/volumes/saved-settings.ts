@@ -15,7 +15,7 @@ import { homeWithData, listing, storedRepository } from './repository.ts';
 
 const labelOf = ({ id }: Volume): string => `backup-settings/${id}`;
 
-/** The backup goes ahead without its settings if the vault is unavailable. */
+/** Encrypts a volume's backup settings. If the vault is unavailable, the backup proceeds without them. */
 export async function sealSettings(
   { replica, vault }: ApiContext,
   volume: Volume,

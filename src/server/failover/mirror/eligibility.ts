@@ -60,7 +60,7 @@ export const databaseService = (state: ClusterState, volume: Volume): DesiredLrp
 const unsupportedOption =
   /^(--|-c ?)?((fsync|full.page.writes|synchronous.commit)=(off|false|no|0|local|remote_write)|archive.mode=(on|always)|wal.level=minimal|synchronous.standby.names=.+|unix.socket.directories=(?!.*\/run\/postgresql).*)$/;
 
-/** What the definitions of the services that mount a volume rule out. */
+/** Why the definitions of the services that mount a volume rule out a mirror, if they do. */
 export function whyNoMirror(id: VolumeId, users: readonly DatabaseUser[]): string | undefined {
   const [service, ...others] = users.filter((one) => writes(one, id));
   if (service === undefined) return undefined;
@@ -170,7 +170,7 @@ export const mirrorRefusal = (id: VolumeId, reason: string): SkepError =>
         : copiesHint(id),
   });
 
-/** Undefined if the volume has no data within reach. */
+/** Asks the volume's host about its database. Undefined if the volume has no reachable data. */
 export async function inspectDatabase(
   context: ApiContext,
   { id: volumeId, home, isNew }: Volume,

@@ -14,7 +14,7 @@ const reportAfterMs = 60_000;
 export class LastCopies {
   readonly #context: ApiContext;
   readonly #call: Call;
-  /** By follower ID. */
+  /** Pending copies, keyed by follower ID. */
   readonly #pending = new Map<string, { readonly dueAt: number; readonly isSealed: boolean }>();
 
   constructor(context: ApiContext, call: Call) {

@@ -38,7 +38,7 @@ describe('the plan', () => {
       { others: 'job: {image: "j:1", volumes: ["data:/d:ro", "more:/m"]}' },
       'together with volume more',
     ],
-  ] as const)('with %s stops for %j %j', async ([setting, status, parts, reason]) => {
+  ] as const)('with %s is rejected for %j %j', async ([setting, status, parts, reason]) => {
     const world = await MirrorWorld.begin();
     world.primary = status;
 

@@ -25,7 +25,7 @@ import {
   whyDisqualified,
 } from './eligibility.ts';
 
-/** A failover must first replay the backlog. */
+/** The maximum acceptable replay lag, since a failover must first replay the backlog. */
 export const replayLagMaxMb = 1_024;
 /** Limits how often a busy database changes its record. */
 export const markEveryMs = 15_000;
@@ -67,7 +67,7 @@ export function withService(state: ClusterState, volume: Volume, mirror: Mirror)
   };
 }
 
-/** Rounding up to a power of four spares the store most writes. */
+/** Rounds the lag up to a power of four, which avoids most writes to the store. */
 function roundedLagMb(bytes: number): number {
   let mb = 1;
   while (mb * 2 ** 20 <= bytes) mb *= 4;
@@ -85,7 +85,7 @@ function latestMark(
   { state, marks }: PrimaryStatus,
   now: number,
 ): MirrorFollower['mark'] {
-  // A 0.4.0 host does not keep it up to date.
+  // Drop the mark if the host runs 0.4.0, which does not keep it up to date.
   if (state === 'running' && marks === undefined) return undefined;
 
   const reported = marks?.[id];

@@ -19,12 +19,12 @@ import { configObstacle, progressOf, writingTask } from './status.ts';
 
 const askTimeoutMs = 10_000;
 const pollMs = 500;
-/** The follower replays its backlog while the database is down. */
+/** The largest backlog allowed for a switchover, since the follower replays it during the downtime. */
 const backlogMaxBytes = 64 * 2 ** 20;
 /** How long a follower may report nothing new. Verifying a large clone takes a while. */
 const stalledMs = { working: 60 * 60_000, failing: 120_000 };
 
-/** Undefined if its host does not respond. */
+/** Fetches a follower's status. Undefined if its host does not respond. */
 export function askFollower(
   context: ApiContext,
   { id: volumeId }: Volume,
@@ -44,7 +44,7 @@ export async function planSwitchover(move: PartialMove): Promise<MovePart | unde
   if (!volume.mirror?.followers.length || whyNoFollower(context.replica.state, volume, to) !== undefined)
     return undefined;
 
-  // A follower's unlogged tables are empty.
+  // Unlogged tables are empty on a follower, so a database that has any must be copied.
   const primary = await inspectDatabase(context, volume, signal);
   if (primary?.state !== 'running' || primary.hasUnloggedTables === true) return undefined;
 

@@ -14,7 +14,7 @@ const views = [
   { spanMs: longestViewMs, aheadMs: 7 * 24 * hourMs },
 ] as const;
 const parts = 4;
-/** Below this there is still time to see whether a rise continues. */
+/** Below this disk usage, there is still time to see whether the growth continues. */
 const leastPercent = 70;
 /** A drop of this size after a peak is treated as a cleanup. */
 const cleanedPercent = 2;

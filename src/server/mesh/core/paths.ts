@@ -9,7 +9,7 @@ import { type MeshHost, meshMtu } from '../../../model/mesh.ts';
 export type Fault = NonNullable<MeshPath['fault']>;
 type Host = Pick<MeshHost, 'name' | 'endpoint'>;
 
-/** What WireGuard and IPv6 add to a packet. */
+/** The bytes that WireGuard and IPv6 add to each packet. */
 const overheadBytes = 80;
 
 export class PathMap {

@@ -50,7 +50,7 @@ test('traces a name to its ready instances', () => {
 });
 
 test.each(['database', 'DB.shop', 'db.shop.skep.internal', '198.19.1.5', 'shop-db-1', 'db.shop_default'])(
-  '%s is the same service',
+  '%s resolves to the same service',
   (name) => {
     expect(trace(`${name}:5432`)[0]).toContain('is service shop-db');
   },
@@ -64,7 +64,7 @@ test.each([
     /^no .* is not listening on port 5432 \| connect to a port that the service listens on: 15432$/,
   ],
   [[], /^no .* is not listening on port 5432 \| .*skep logs shop-db\/0/],
-])('an instance that listens at %j', (listens, said) => {
+])('traces an instance that listens on %j', (listens, said) => {
   expect(trace('db:5432', { listening: new Map([['i-0', listens]]) })[2]).toMatch(said);
 });
 

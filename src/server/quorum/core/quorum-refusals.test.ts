@@ -27,7 +27,7 @@ describe('removing', () => {
       /^\S+ is unresponsive or disconnected\. .* 1 of 2 servers would be healthy, but quorum requires 2/,
     ],
     ['one of two that answer', voters(true, false), /0 of 1 servers would be healthy, but quorum requires 1/],
-  ])('refuses %s', (_what, there, message) => {
+  ])('rejects removing a server: %s', (_what, there, message) => {
     expect(() => refuseRemoving({ ...removal, voters: there })).toThrow(message);
   });
 
@@ -57,7 +57,7 @@ describe('adding', () => {
     ['a host that cannot', { isServer: false, serving: { can: false, reason: 'no etcd' } }, 3, /no etcd/],
     ['a host with an older agent', { isServer: false, serving: undefined }, 3, /too old/],
     ['an eighth one', able, 7, /already has the maximum of 7 servers/],
-  ])('refuses %s', (_what, candidate, count, message) => {
+  ])('rejects adding a server: %s', (_what, candidate, count, message) => {
     expect(() => refuseAdding('h9', candidate, count)).toThrow(message);
   });
 

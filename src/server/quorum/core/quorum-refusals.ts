@@ -15,7 +15,7 @@ export interface Candidate {
   readonly serving: { readonly can: boolean; readonly reason?: string | undefined } | undefined;
 }
 
-/** Only one server changes at a time. Throws `ResourceConflict`. */
+/** Throws `ResourceConflict` if a membership change is in progress, since only one is allowed at a time. */
 export function refuseWhileChanging(change: QuorumChange | undefined): void {
   if (change === undefined) return;
   const { kind, server, by } = change;

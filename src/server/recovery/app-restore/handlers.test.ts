@@ -143,7 +143,7 @@ test('enforces the current conflict checks and grants', async () => {
     });
 });
 
-test('a copy stays until it is removed, and needs a free name', async () => {
+test('a restored copy is kept until it is removed, and requires an unused name', async () => {
   const { world } = await backedUpShop();
   const start = (as: string) => world.call('restoreAppData', { params, body: { as, volumes: [] } });
   const phase = () => world.state.rehearsals.get('rescue')?.value.phase;
@@ -208,7 +208,7 @@ test('the leader deploys the restored configuration without the client', async (
   expect(result).toEqual(['done', 'restored', 'side:old', 1]);
 });
 
-test('a new leader deploys it if the data has already been replaced', async () => {
+test('a new leader deploys the restored configuration if the data has already been replaced', async () => {
   expect(await runRestoreJob(() => expect.unreachable(), 'restored')).toEqual([
     'done',
     'restored',

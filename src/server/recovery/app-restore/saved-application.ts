@@ -60,7 +60,7 @@ async function readRecords(context: ApiContext, target: Target, id: string, sign
   return records;
 }
 
-/** Skips the backups in which the application was deleted or taken down. */
+/** Finds the application in a cluster backup, skipping backups in which it was deleted or taken down. */
 export async function findSavedApplication(
   context: ApiContext,
   name: string,
@@ -94,7 +94,7 @@ export async function findSavedApplication(
 }
 
 export interface RestoredDefinition {
-  /** With the values of the application's own secrets. */
+  /** The spec, including the values of the application's own secrets. */
   readonly spec: ApplicationSpec;
   readonly digests: Revision['digests'];
   /** The one-shot services that had completed. */
@@ -134,7 +134,7 @@ export async function restoredDefinition(
   });
 
   const secrets = await restoredSecrets(context, saved, services, signal);
-  // The directories that once populated volumes are on a client.
+  // Drops `fill`, because the directories that populated the volumes are on a client.
   const volumes = revision.volumes.map(({ fill: _fill, ...volume }) => volume);
   const shared = secrets.filter(({ base64 }) => base64 === undefined).map(secretText);
   return { spec: { ...specOf(revision), services, volumes, secrets }, digests, completed, paused, shared };

@@ -109,7 +109,7 @@ export async function findSavedData(
   return { items, images, warnings: [...warnings, ...items.flatMap((item) => itemWarnings(state, item))] };
 }
 
-/** A deleted volume comes back with its dump commands and retention. */
+/** Returns the volume to restore into. A deleted volume gets its dump commands and retention back. */
 function destinationOf(
   context: ApiContext,
   { records, snapshots }: SavedApplication,

@@ -100,7 +100,7 @@ function containerOf(real: DesiredLrpSpec | Sidecar, everyCell: boolean, copying
   return {
     ...picked(real, containerFields),
     privileged: false,
-    // Programs on the host, such as a proxy, act on labels.
+    // Drops the labels, because programs on the host, such as a proxy, act on them.
     labels: {},
     mounts: some((real.mounts ?? []).flatMap((mount) => mountOf(mount, everyCell, copying))),
     capAdd: some((real.capAdd ?? []).filter((one) => isPlain({ capAdd: [one] }))),

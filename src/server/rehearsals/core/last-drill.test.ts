@@ -11,7 +11,7 @@ test.each([
   expect(drillThatCounts(stored, { at: 30, hasPassed, text: 'ended' }, begunAt).text).toBe(counts);
 });
 
-test('a pass replaces a failure that is dated in the future', () => {
+test('a successful drill replaces a failed one that is dated in the future', () => {
   const stored = { at: 86_400_000, hasPassed: false, text: 'stored' };
   expect(drillThatCounts(stored, { at: 30, hasPassed: true, text: 'ended' }, 10).text).toBe('ended');
 });

@@ -121,7 +121,7 @@ async function obtain(order: LegoOrder, place: LegoPlace): Promise<string> {
     const env = {
       ...proxyVariables(process.env),
       ...Object.fromEntries(provider.variables.map(({ name, value }) => [name, value])),
-      // Some providers look for credentials there.
+      // Some DNS providers look for credentials in the home directory.
       HOME: folder,
       ...(settings.ca && { LEGO_CA_CERTIFICATES: join(folder, 'ca'), LEGO_CA_SYSTEM_CERT_POOL: 'true' }),
     };

@@ -71,8 +71,7 @@ export function readChain(pair: KeyPair, source: string, now: number): Chain {
   const cert = [...new Set([...chain].map(String))].join('');
   const keyText = String(key.export({ type: 'pkcs8', format: 'pem' }));
   try {
-    // As strict as HAProxy on Debian.
-    // Without `ca`, Node would load all public CAs and keep them in memory.
+    // Validates as strictly as HAProxy on Debian. Without `ca`, Node would load all public CAs and keep them in memory.
     createSecureContext({ ca: [], cert, key: keyText, ciphers: 'DEFAULT:@SECLEVEL=2' });
   } catch (error) {
     throw refusal(
@@ -88,7 +87,7 @@ export function readChain(pair: KeyPair, source: string, now: number): Chain {
   };
 }
 
-/** The shortest comes first, so the next certificate for the same hosts gets the same name. */
+/** Returns the certificate's hosts, shortest first, so that its replacement gets the same name. */
 function hostsOf({ subjectAltName = '' }: X509Certificate): string[] {
   const hosts = subjectAltName
     .split(', ')

@@ -68,7 +68,7 @@ class Keeper {
   async pass(): Promise<Millis> {
     const { replica, clock } = this.#context;
     const { state } = replica;
-    // The defaults would send private names to a public CA.
+    // Does nothing if the settings are unreadable, because the defaults would send private names to a public CA.
     if (state.corrupt.has(httpsSettingsKey)) return Infinity;
     let nextAt = Infinity;
     const internal: Job[] = [];

@@ -33,7 +33,7 @@ export function calmTexts(facts: CalmFacts): string[] {
   return hurting === undefined ? [text] : [text, hurting];
 }
 
-/** `losing host-e would stop search and metrics`. */
+/** Describes the impact of a host failure, such as `losing host-e would stop search and metrics`. */
 function hurtText({ cellCount, worstCells }: Survives): string | undefined {
   // With a single cell, this would state the obvious.
   if (cellCount < 2) return undefined;

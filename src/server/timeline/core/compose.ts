@@ -25,7 +25,7 @@ export interface Evidence {
   /** Usage of the instances and tasks on that host, highest first. */
   readonly byMemory: readonly Series[];
   readonly byCpu: readonly Series[];
-  /** Whole sentences. */
+  /** Explanations for missing metrics, as complete sentences. */
   readonly missingMetrics: readonly string[];
 }
 

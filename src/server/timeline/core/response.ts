@@ -94,7 +94,7 @@ export function unplacedText(incident: ClusterEvent, sequel: readonly ClusterEve
   return event && `Scheduling failed ${atText(event.at)}: ${event.subject} ${clipped(event.message, 300)}`;
 }
 
-/** `1 min 33 s`: the two largest units. */
+/** Formats a duration in its two largest units, such as `1 min 33 s`. */
 function lengthText(ms: number): string {
   const [unitMs, nextMs = Infinity] = [86_400_000, 3_600_000, 60_000, 1_000].filter((one) => one <= ms);
   if (unitMs === undefined) return 'less than 1 s';

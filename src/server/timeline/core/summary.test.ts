@@ -219,7 +219,7 @@ test.each(['03:10:05', '03:11:00'])(
   },
 );
 
-test('the page of a drained host says who drained it', () =>
+test("a drained host's page shows who drained it", () =>
   expect(tell(drained, '03:11:00', { question: { name: 'a', kind: 'cell' } }).page).toContain(
     'ann started the drain at 03:10:00',
   ));

@@ -9,7 +9,7 @@ import type { CellSpec } from '../../../model/cell-spec.ts';
 import { noNewContainers } from '../../../model/new-containers.ts';
 
 export interface CellSituation {
-  /** One of the states in view-columns.ts. */
+  /** The cell's display state, one of those in view-columns.ts. */
   readonly state: string;
   readonly presence: CellPresence | undefined;
   readonly spec: CellSpec | undefined;

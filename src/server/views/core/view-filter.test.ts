@@ -146,7 +146,7 @@ describe('invalid filters report the error and its position', () => {
     ['instances', 'cell:', /missing search text/],
     ['cells', 'mem:>1x', /is not a size/],
     ['instances', Array.from({ length: 17 }, () => 'a').join(' & '), /17 terms, but the maximum is 16/],
-  ])('%s %s', (kind, text, message) => {
+  ])('the %s view rejects the filter %s', (kind, text, message) => {
     const parsed = parseFilter(kind, text, compile);
     expect(parsed).toMatchObject({ ok: false });
     if (!parsed.ok) expect(parsed.refusal.message).toMatch(message);

@@ -13,7 +13,7 @@ import { usersOf, volumeOf } from '../../../store/core/volumes.ts';
 
 type Instance = Pick<ActualLrp, 'index' | 'cellId'>;
 
-/** Omits the application, so that a rehearsal or a restore under another name finds the entry. */
+/** The service's name without its application, so that a rehearsal or a restore under another name finds the entry. */
 const serviceOf = ({ guid, domain }: DesiredLrp): string =>
   guid.startsWith(`${domain}_`) ? guid.slice(domain.length + 1) : guid;
 
@@ -63,7 +63,7 @@ export function hostnameWarnings(
   });
 }
 
-/** Returns undefined if the instance writes to no volume. */
+/** Returns the hostname recorded with an instance's volumes, or undefined if it writes to none. */
 export function hostnameFor(
   state: ClusterState,
   lrp: DesiredLrp,
@@ -84,7 +84,7 @@ export function hostnameFor(
 
 const isFull = ({ hostnames = [] }: Volume): boolean => hostnames.length >= hostnamesMax;
 
-/** Returns the same object if nothing changes. */
+/** Records a hostname on the volume. Returns the same object if nothing changes. */
 export function withHostname(volume: Volume, lrp: DesiredLrp, index: number, name: string): Volume {
   const own = ownEntry(volume, lrp, index);
   if (own === undefined ? isFull(volume) : own.name === name) return volume;

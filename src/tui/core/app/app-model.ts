@@ -38,7 +38,7 @@ export interface Entry {
   readonly page: Page;
   /** The page that the UI opened with. Escape stops there. */
   readonly isHome?: true;
-  /** When it was last visible. */
+  /** When the page was last visible. */
   readonly leftAt?: Millis;
 }
 
@@ -103,7 +103,7 @@ export interface AppModel {
 export type AppMessage =
   | { readonly kind: 'key'; readonly key: Key }
   | { readonly kind: 'paste'; readonly text: string }
-  /** `at` is in milliseconds. Only differences count. */
+  /** `at` is in milliseconds, and is only used to measure intervals. */
   | { readonly kind: 'mouse'; readonly mouse: Mouse; readonly at: number }
   | { readonly kind: 'resize'; readonly size: Size }
   | { readonly kind: 'data'; readonly page: PageKey; readonly want: string; readonly data: Data }

@@ -54,7 +54,7 @@ export function shownTabs(model: AppModel): readonly Tab[] {
 export const hasSign = (crumb: string): crumb is 'lrps' | 'cells' | 'tasks' =>
   crumb === 'lrps' || crumb === 'cells' || crumb === 'tasks';
 
-/** `2:cells`. */
+/** Formats a tab's label with its key, such as `2:cells`. */
 export function tabName({ title, action }: Tab, keysOf: AppParts['keysOf']): string {
   const [key] = keysOf(action);
   return key === undefined ? title : `${keyName(key)}:${title}`;

@@ -174,7 +174,7 @@ function prompted({ model, filter, command }: PromptTurn, parts: AppParts): AppS
   return isShown ? { ...step, model: { ...step.model, inPanes: false } } : step;
 }
 
-/** Undefined when the action does nothing on this page now. */
+/** Runs an action. Returns undefined if it currently does nothing on this page. */
 export function doAction(model: AppModel, action: ActionId, parts: AppParts): AppStep | undefined {
   const { key, page } = topOf(model);
   const refusal = refusalOf(model, action);

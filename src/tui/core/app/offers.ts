@@ -10,7 +10,7 @@ import { type AppModel, type AppParts, contextOf, flashed, topOf } from './app-m
 import { refusalOf } from './read-only.ts';
 
 export interface Offers {
-  /** In the order of the hints. */
+  /** The available actions, in the order of their hints. */
   readonly ids: readonly ActionId[];
   /** The actions of the selected row and its resource. */
   readonly row: Keys;

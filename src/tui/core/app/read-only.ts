@@ -9,7 +9,7 @@ import { type AppModel, type AppParts, type AppStep, flashed, type ShellEffect }
 interface Refusal {
   readonly message: string;
   readonly hint: string;
-  /** For help and the menu. */
+  /** A short version for the help page and the menu. */
   readonly brief: string;
 }
 

@@ -27,7 +27,7 @@ function linksOf({ connections, services }: ApplicationView): Link[] {
     .map(({ kind, from, to }) => ({ from: kind === 'route' ? routesTo(to) : from, to }));
 }
 
-/** `db:5432, cache`. */
+/** Lists the services that a service uses, such as `db:5432, cache`. */
 function usesText({ connections }: ApplicationView, name: string): string {
   const own = connections.filter(({ kind, from }) => kind !== 'route' && from === name);
   const texts = [...Map.groupBy(own, ({ to }) => to)].map(([to, all]) =>

@@ -11,7 +11,7 @@ import {
 } from './workspace-layout.ts';
 import { type PaneScreens, type Tab, tabOf, typing, type Workspace, withTab } from './workspace-model.ts';
 
-/** Each pane needs an emulator here and a session on a cell. */
+/** Limits the number of panes, since each needs a local emulator and a session on a cell. */
 export const panesMax = 48;
 
 /** Shows the pane that has this session, and gives it the focus; undefined when no pane has it. */

@@ -28,7 +28,7 @@ function open(id = 'host-05') {
   return { ...driver, driver, act };
 }
 
-describe('its instances', () => {
+describe('the instance list', () => {
   test('keeps the cursor on its instance as rows are added and removed', () => {
     const { driver, act } = open();
     driver.send(rows(row('a/0'), row('b/0'), row('c/0')));
@@ -87,7 +87,7 @@ describe('its instances', () => {
   });
 });
 
-describe('its host', () => {
+describe('the host details', () => {
   test('uses the singular for one instance', () => {
     const { driver } = open();
     driver.send(answer('cell', { ...cellViewOf('host-05'), instances: 1 }));
@@ -114,7 +114,7 @@ describe('its host', () => {
   });
 });
 
-describe('its drain', () => {
+describe('drain progress', () => {
   test('is fetched and shown only while the cell is draining', () => {
     const { driver } = open('host-08');
     expect(driver.page.wants.map(({ id }) => id)).not.toContain('drain');
@@ -150,13 +150,13 @@ test.each([
   ['tree', 'tree [{"kind":"cell","id":"host-08"}]'],
   ['copyCell', 'copy'],
   ['escape', 'back'],
-])('%s leads to %s', (action, crumb) => {
+])('the %s action opens %s', (action, crumb) => {
   const { driver, act } = open('host-08');
   driver.send(answer('cell', cellViewOf('host-08')));
   expect(act(action)).toEqual([crumb]);
 });
 
-describe('a shell on its host', () => {
+describe('opening a host shell', () => {
   const cellWith = (hostShell: boolean) => {
     const view = cellViewOf('host-05');
     return { ...view, presence: { ...view.presence, hostShell } };

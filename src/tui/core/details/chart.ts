@@ -7,7 +7,7 @@ import { clip, fit, widthOf } from '../screen/text.ts';
 import type { Role, Theme } from '../screen/theme.ts';
 
 interface Area {
-  /** The oldest value comes first. */
+  /** The values to plot, oldest first. */
   readonly values: readonly number[];
   readonly role: Role;
   /** The top of the scale. Defaults to the largest value. */
@@ -54,7 +54,7 @@ export function fillArea(
 
 interface ChartSeries {
   readonly name: string;
-  /** The oldest value comes first. */
+  /** The values to plot, oldest first. */
   readonly values: readonly number[];
   readonly colour: 1 | 2 | 3 | 4;
 }

@@ -56,7 +56,7 @@ function healthLine({ state, routable }: ActualLrp): TextLine | undefined {
     : { key: 'health', text: 'healthy, but not ready: it receives no traffic', role: 'warn' };
 }
 
-/** Empty for an instance without sidecars. */
+/** Lists the usage of each container. Empty for an instance without sidecars. */
 export function containerLines(containers: readonly ContainerSample[] = []): readonly TextLine[] {
   const example = containers[1]?.name;
   if (example === undefined) return [];

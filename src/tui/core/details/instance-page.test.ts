@@ -148,7 +148,7 @@ describe('keys', () => {
     ['copy', 'copy'],
     ['escape', 'back'],
     ['cellOf', 'flash'],
-  ])('%s leads to %s', (action, crumb) => {
+  ])('the %s action opens %s', (action, crumb) => {
     const { driver, act } = open();
     driver.send(records(actualOf(18)));
     expect(act(action)).toEqual([crumb]);

@@ -7,7 +7,7 @@ import type { Role } from '../screen/theme.ts';
 
 export type Rate = 'placed' | 'started' | 'crashed' | 'unplaced' | 'rejected';
 
-/** In the order in which they are shown. */
+/** The event rates to track, in display order. */
 export const rates: readonly {
   readonly rate: Rate;
   readonly text: string;

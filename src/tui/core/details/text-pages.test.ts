@@ -200,7 +200,7 @@ describe('task page', () => {
     ['why', 'why [{"kind":"task","guid":"nightly-003"}]'],
     ['describe', 'describe [{"kind":"task","guid":"nightly-003"}]'],
     ['raw', 'raw [{"kind":"task","guid":"nightly-003"}]'],
-  ])('%s leads to %s', (action, crumb) => {
+  ])('the %s action opens %s', (action, crumb) => {
     expect(fed(taskPage('nightly-003')).act(action)).toEqual([crumb]);
   });
 });

@@ -119,7 +119,7 @@ describe('tree of one resource', () => {
     ['logs', 'logs [{"target":{"lrp":"web"},"tail":200,"previous":false}]'],
     ['copy', 'copy'],
     ['escape', 'back'],
-  ])('%s leads to %s', (action, crumb) => {
+  ])('the %s action opens %s', (action, crumb) => {
     const { driver, act } = open({ kind: 'lrp', guid: 'web' });
     driver.send(rows('rows', [instance('web/0')]));
     expect(act(action)).toEqual([crumb]);

@@ -40,7 +40,7 @@ export interface Seen {
   readonly counts: Readonly<Record<string, number>>;
   /** The current restart or update, if any, of each LRP in `counted`. */
   readonly rollouts?: Readonly<Record<string, RolloutView | undefined>>;
-  /** Only with `needsRoutes`. */
+  /** The cluster's routes. Set only with `needsRoutes`. */
   readonly routes?: readonly RouteView[];
 }
 
@@ -48,7 +48,7 @@ export interface Seen {
 export type Request = CallEffect | Extract<Effect, { do: 'console' | 'forward' }>;
 
 export interface ActionSpec {
-  /** `Scale web`. The page asks "Scale web on prod?". */
+  /** The action's title, such as `Scale web`, which the dialog shows as "Scale web on prod?". */
   readonly title: string;
   /** The confirm button's label. */
   readonly verb: string;

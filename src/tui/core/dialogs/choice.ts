@@ -7,7 +7,7 @@ import { confirmKeys, drawBox, drawButtons } from './box.ts';
 interface Choice {
   readonly title: string;
   readonly text: string;
-  /** The button beside Cancel. */
+  /** The label of the confirm button. */
   readonly verb: string;
   readonly danger: boolean;
   readonly command: string;

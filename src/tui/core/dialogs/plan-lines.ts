@@ -101,7 +101,7 @@ export function survivesLines(status: Status | undefined, needsRoom = false): re
 
 const lossesMax = 3;
 
-/** `the loss of any host except host-e`. */
+/** Describes which failures are tolerated, such as `the loss of any host except host-e`. */
 function lossText({ cell, cellCount, worstCells, zone, worstZones }: Survives): string {
   const [worstZone] = worstZones;
   const zones = zone ? ' or zone' : worstZone === undefined ? '' : `, but not of zone ${worstZone.name}`;

@@ -13,7 +13,7 @@ import { lrpDialog } from './lrp-dialog.ts';
 import { say } from './plan-lines.ts';
 import { updateSpec } from './update-dialog.ts';
 
-/** Without a value, the variable is to be removed. */
+/** A variable as the user typed it. A missing value means that it should be removed. */
 interface Typed {
   readonly name: string;
   readonly value?: string;

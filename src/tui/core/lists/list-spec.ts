@@ -51,7 +51,7 @@ export interface Source<T> {
   readonly isSlow?: true;
   /** The rows form a diagram, so they use the theme's glyphs and keep their order. */
   readonly isDrawing?: true;
-  /** A call that costs too much to repeat. It is made once for each id. */
+  /** An additional call that is too expensive to poll. It is made once per ID. */
   more?(answer: T): CallEffect | undefined;
   content(answer: T, context: RowsContext): Content;
 }
@@ -60,7 +60,7 @@ export interface ListSpec extends Pick<Page, 'kind' | 'crumb' | 'title' | 'hintW
   readonly command: string | ((row: Row | undefined) => string);
   /** The key of the row on which the cursor begins. */
   readonly cursor?: string | undefined;
-  /** One of these two is set. */
+  /** Exactly one of `request` and `source` is set. */
   readonly request?: ListRequest;
   readonly source?: Source<unknown>;
   /** Adds the resource and key handlers to a row from the server. */

@@ -5,7 +5,7 @@ import { warn } from '../keys.ts';
 import { cursorRow, wentTo } from './view-list.ts';
 import { marksMax, type ViewState, type ViewStep } from './view-state.ts';
 
-/** Undefined when the action does not mark rows. */
+/** Handles a row-marking action. Returns undefined for any other action. */
 export function markAction(state: ViewState, action: ActionId, visible: number): ViewStep | undefined {
   switch (action) {
     case 'mark':

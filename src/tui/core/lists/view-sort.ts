@@ -8,7 +8,7 @@ import type { Sort } from '../table.ts';
 import { reordered } from './view-list.ts';
 import { allColumns, columnsOf, sortOf, type ViewState, type ViewStep } from './view-state.ts';
 
-/** Undefined when the action does not sort. */
+/** Handles a sort action. Returns undefined for any other action. */
 export function sortAction(state: ViewState, action: ActionId, context: PageContext): ViewStep | undefined {
   const all = allColumns(state);
   switch (action) {

@@ -26,7 +26,7 @@ export const logBounds = { lines: 100_000, bytes: 64 * 1024 * 1024 } as const;
 export interface LogChunk {
   /** Number of its first line. */
   readonly first: number;
-  /** At most 512. */
+  /** The chunk's lines, at most 512. */
   readonly lines: readonly LogLine[];
   readonly bytes: number;
 }

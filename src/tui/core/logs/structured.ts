@@ -23,7 +23,7 @@ function parsed(text: string): unknown {
   }
 }
 
-/** Undefined unless the whole line consists of pairs. */
+/** Parses a logfmt line. Undefined unless the whole line consists of key=value pairs. */
 function logfmtFields(text: string): Fields | undefined {
   // Fast path: this runs for every visible line on every frame, and most lines are not logfmt.
   if (!/^[\w.@-]+=/.test(text)) return undefined;

@@ -29,7 +29,7 @@ const markKinds: readonly { readonly kind: string; readonly sign: string; readon
 export const stepOf = ({ since, stepMs }: MetricHistory, at: number): number =>
   Math.floor((at - since) / stepMs);
 
-/** `11-21 03:12`. */
+/** Formats a time to the minute, such as `11-21 03:12`. */
 export const minuteText = (at: number, { settings }: PageContext): string =>
   formatTime(at, settings.times).replace(/:\d\d(Z?)$/, '$1');
 

@@ -26,7 +26,7 @@ const roundSteps = [1, 2, 5, 10, 15, 20, 30, 60, 120, 180, 240, 360, 480, 720, 1
 interface State {
   readonly subject: MetricSubject;
   readonly span: number;
-  /** The time that the operator has set. */
+  /** The past time being viewed, if the user has selected one. */
   readonly moment: number | undefined;
   /** The width of the page at its last event. */
   readonly columns: number;

@@ -67,7 +67,7 @@ function hueDistance(a: Rgb, b: Rgb): number {
   return hueOf(a) === undefined ? 0 : Math.min(difference, 360 - difference);
 }
 
-/** Degrees; undefined for a colour that is nearly grey. */
+/** The hue in degrees, or undefined for a colour that is nearly grey. */
 function hueOf(rgb: Rgb): number | undefined {
   const [r, g, b] = rgb;
   const most = Math.max(...rgb);

@@ -25,7 +25,7 @@ function seen(style: Style, name: ThemeName): { text: Rgb; ground: Rgb } {
   return style.inverse ? { text: ground, ground: text } : { text, ground };
 }
 
-/** Machado, Oliveira and Fernandes 2009, severity 1: on linear RGB. */
+/** Colour blindness simulation matrices for linear RGB, from Machado, Oliveira and Fernandes (2009) at severity 1. */
 const matrices: Readonly<Record<'deuteranopia' | 'protanopia' | 'tritanopia', readonly number[]>> = {
   deuteranopia: [0.367322, 0.860646, -0.227968, 0.280085, 0.672501, 0.047413, -0.01182, 0.04294, 0.968881],
   protanopia: [0.152286, 1.052583, -0.204868, 0.114503, 0.786281, 0.099216, -0.003882, -0.048116, 1.051998],

@@ -8,7 +8,7 @@ import { drawMeter } from '../screen/meter.ts';
 import { clip, fit, widthOf } from '../screen/text.ts';
 import type { Part } from './part.ts';
 
-/** More than fit on the largest screen. */
+/** How many hosts to fetch: more than fit on the largest screen. */
 const count = 40;
 const nameMax = 20;
 const barMax = 10;
@@ -26,7 +26,7 @@ const bars = [
 
 interface Widths {
   readonly name: number;
-  /** Includes the gap after it. 0 if all hosts are in one zone. */
+  /** The width of the zone column, including the gap after it. 0 if all hosts are in one zone. */
   readonly zone: number;
   readonly bar: number;
 }

@@ -12,7 +12,7 @@ import { withDefinitions, withoutDefinition } from '../updates/two-definitions.t
 import { waitingText } from '../waiting.ts';
 import type { Part } from './part.ts';
 
-/** More than fit into the largest pane. */
+/** How many instances to fetch: more than fit in the largest pane. */
 const count = 60;
 
 export function instancesPart({ subject }: Target): Part {

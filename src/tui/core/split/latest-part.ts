@@ -95,6 +95,6 @@ function drawLatest(canvas: Canvas, lines: readonly LatestLine[], context: DrawC
   return y - 1;
 }
 
-/** `22:10`; after a day `6d`. */
+/** Formats a time as `22:10`, or as an age such as `6d` once it is a day old. */
 const whenText = (at: number, now: number, settings: Settings): string =>
   now - at < dayMs ? secondText(at, settings).slice(0, 5) : roughSpan(now - at);

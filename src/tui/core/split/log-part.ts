@@ -19,7 +19,7 @@ import { textPart } from './text-part.ts';
 
 /** Initial number of lines per instance, enough for a large pane. */
 const tail = 50;
-/** ` 22:05:36 ` */
+/** The width of a timestamp such as `22:05:36`, with a space on each side. */
 const timeColumns = 10;
 
 /** Limits the number of services, because each needs its own streams whenever the cursor stops on the row. */

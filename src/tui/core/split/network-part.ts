@@ -5,7 +5,7 @@ import type { StatsTarget, Want } from '../page.ts';
 import { subjectName, type Target } from '../subject.ts';
 import type { Part } from './part.ts';
 
-/** Each instance needs a stream of its own from its cell. */
+/** Limits the number of instances, since each needs its own stream from its cell. */
 const instancesMax = 8;
 
 /** Undefined when there are too many instances. Also for a cell, because its own page has these metrics. */

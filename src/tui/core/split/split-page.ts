@@ -20,7 +20,7 @@ const restMs = 300;
 
 interface SplitState {
   readonly room: PaneRoom | undefined;
-  /** The time that the operator has set. */
+  /** The past time being viewed, if the user has selected one. */
   readonly at?: number | undefined;
   readonly list: Page;
   /** Position of the divider between list and pane. Undefined until the list has rows. */
@@ -155,7 +155,7 @@ function afterList(state: SplitState, list: Page): Step {
     return only(rested({ ...next, cursor: row.key, division: { rows, isMoved: false } }));
   if (row === undefined || row.key === next.cursor) return only(refreshed(next));
   const moves = next.moves + 1;
-  // Details need no data.
+  // The details view fetches no data, so it can update immediately.
   const atOnce = rested({ ...next, cursor: row.key, moves });
   if (viewOf(atOnce) === 'details' && next.layout.corner === undefined) return only(atOnce);
   return {
@@ -195,7 +195,7 @@ function rested(state: SplitState): SplitState {
 const refreshed = (state: SplitState): SplitState =>
   state.list.outline?.row?.key === state.target?.key ? rested(state) : state;
 
-// Sizes.
+// Layout.
 
 const withLayout = (state: SplitState, { size, settings }: PageContext): SplitState => {
   const layout = splitLayout(size, settings.hidesPane === true ? undefined : state.division, state.room);
@@ -217,7 +217,7 @@ function fitted(state: SplitState, context: PageContext): Step {
   return { state: { ...next, list: page }, effects };
 }
 
-// Keys.
+// Key handling.
 
 const paneKeys: readonly ActionId[] = ['paneNext', 'panePrevious', 'paneHide', 'paneUp', 'paneDown'];
 

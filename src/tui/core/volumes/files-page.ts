@@ -14,7 +14,7 @@ import { poll } from '../page.ts';
 import { rowsPage } from '../rows-page.ts';
 import { localColumn } from '../table.ts';
 
-/** A restore point does not change, and each listing is an entry in the audit log. */
+/** Poll rarely: a restore point never changes, and each listing adds an audit log entry. */
 const everyMs = 86_400_000;
 
 const columns = [

@@ -12,7 +12,7 @@ export const followerPrefix = 'skep_';
 
 export interface ImageDefaults {
   readonly args: readonly string[];
-  /** As `NAME=VALUE`. */
+  /** Environment variables in `NAME=VALUE` form. */
   readonly env: readonly string[];
 }
 

@@ -35,7 +35,7 @@ export interface VolumePlan extends Omit<SavedVolume, 'home'> {
 /** A workload that cannot run on any new host. */
 export interface Misfit {
   readonly work: string;
-  /** Such as `node.hostname == db1`. */
+  /** A placement constraint, such as `node.hostname == db1`. */
   readonly rule: string;
   /** The old host that `--map` would need to replace, or undefined if mapping would not help. */
   readonly oldHost: string | undefined;

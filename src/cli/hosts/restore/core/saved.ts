@@ -42,7 +42,7 @@ export interface Saved {
   /** `HOST:PORT` of the old servers, outside of a mesh. */
   readonly servers: readonly string[];
   readonly meshRange: string | undefined;
-  /** Such as `ann (admin)`. */
+  /** Users and their roles, such as `ann (admin)`. */
   readonly users: readonly string[];
   readonly work: readonly SavedWork[];
   /** Only volumes that contained data. */

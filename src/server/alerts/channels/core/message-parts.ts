@@ -7,7 +7,7 @@ import { cleanLine, cleanText } from '../../../../base/core/clean-text.ts';
 import { andMore, clipped, plural } from '../../../../base/core/text.ts';
 import { spanOf } from '../../../../base/core/words.ts';
 
-/** The newest lines that fit into `budget` characters. */
+/** The most recent lines that fit within `budget` characters. */
 export function newestLines(lines: readonly string[], budget: number): string[] {
   const kept = lines.slice(-20).map((line) => cleanLine(line, Math.min(300, budget)));
   while (kept.join('\n').length > budget) kept.shift();

@@ -41,7 +41,7 @@ export async function sendMail(attempt: Attempt, signal: AbortSignal): Promise<v
       to: to.map((address) => ({ name: '', address })),
       ...mailBody(message),
       messageId: `<${attempt.id}${from.slice(from.indexOf('@'))}>`,
-      // Stops out-of-office replies.
+      // Suppresses out-of-office replies.
       headers: { 'Auto-Submitted': 'auto-generated' },
     });
     // Fail only for tests, since retrying a real alert would resend it to the other recipients.
