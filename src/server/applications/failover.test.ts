@@ -190,3 +190,13 @@ test("a mirror and its application's files prefer the same standby host", async 
   ];
   expect(rankCells(files, '', hosts, companionHosts(world.state, files))).toEqual([c, b]);
 });
+
+test('simulating the loss of two servers says that nothing would move', async () => {
+  const world = await cluster();
+  for (const host of ['host-a', 'host-b']) await world.setCell(host, true);
+  const summaryOf = async (...cells: string[]) =>
+    (await world.call('plan', { body: { kind: 'loseCells', cells } })).summary;
+
+  expect(await summaryOf('host-a')).not.toContain('quorum');
+  expect(await summaryOf('host-a', 'host-b')).toContain('would lose quorum, so nothing would move');
+});

@@ -8,6 +8,7 @@ import { type DesiredLrp, wantedIndexes } from '../../../model/desired-lrp.ts';
 import type { CellId, Millis, ProcessGuid } from '../../../model/ids.ts';
 import { majorityOf } from '../../../model/quorum.ts';
 import { type RosterMember, stormsOf } from '../../../model/roster.ts';
+import { isMirrored } from '../../../model/volume-protection.ts';
 import { volumeText } from '../../../model/volume-use.ts';
 import { refuseAutoscale } from '../../../store/core/autoscale.ts';
 import { lrpToStart } from '../../../store/core/definitions.ts';
@@ -176,24 +177,31 @@ function* planLoss(
   const summary = loseSummary({ cells: [...cellIds], zone, played, tasks: runningTasks, isHeld });
 
   return answer(played, {
-    summary: [summary, ...failoverTexts(state, cellIds)].join('; '),
+    summary: [summary, ...quorumTexts(state, cellIds), ...failoverTexts(state, cellIds)].join('; '),
     stops: [],
     tasks: runningTasks,
   });
 }
 
+const keepsQuorum = ({ servers }: ClusterState, lost: ReadonlySet<CellId>): boolean =>
+  [...servers.keys()].filter((server) => !lost.has(server as CellId)).length >= majorityOf(servers.size);
+
+const quorumTexts = (state: ClusterState, lost: ReadonlySet<CellId>): string[] =>
+  state.servers.size < 2 || keepsQuorum(state, lost)
+    ? []
+    : ['the cluster would lose quorum, so nothing would move until you restore it'];
+
 function failoverTexts(state: ClusterState, lost: ReadonlySet<CellId>): string[] {
   const volumes = [...lost].flatMap((cellId) =>
     volumesOn(state, cellId).filter(({ home }) => home === cellId),
   );
-  const survivors = [...state.servers.keys()].filter((server) => !lost.has(server as CellId));
-  const hasQuorum = survivors.length >= majorityOf(state.servers.size);
+  const hasQuorum = keepsQuorum(state, lost);
 
   return volumes.flatMap((volume) => {
     if (volume.failover === undefined) return [];
 
     const to = failoverTarget(state, volume);
-    const loss = volume.mirror
+    const loss = isMirrored(volume)
       ? 'no confirmed commits'
       : `at most ${exactSpan(volume.failover.maxLossMs)} of writes`;
     return to !== undefined && !lost.has(to) && hasQuorum

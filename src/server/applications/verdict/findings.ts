@@ -86,7 +86,7 @@ function volumeFindings(
     return [{ text, hint: parts.isRequested ? hint : enableHint }];
   }
 
-  const showHint = `for details: skep volume show ${name}`;
+  const showHint = `skep volume show ${name}`;
   const target = isPlanned ? undefined : failoverTarget(state, volume);
   if (target !== undefined) {
     if (lost.has(target))
