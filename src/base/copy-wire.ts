@@ -62,7 +62,7 @@ const messageSchema = z.discriminatedUnion('kind', [
   }),
   /** The sender reached the pause limit. With `expectedMs`, it declined to pause because of that estimate. */
   z.object({ kind: z.literal('late'), pausedMs: z.number().optional(), expectedMs: size.optional() }),
-  /** To the receiver: compare, write to the disk, and mark as complete. */
+  /** Tells the receiver to verify the copy, flush it to disk and mark it complete. */
   z.object({
     kind: z.literal('complete'),
     fingerprints: each(z.string()),

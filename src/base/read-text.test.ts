@@ -7,8 +7,8 @@ const text = 'A=café\nB=日本\n';
 test.each([
   ['UTF-8', Buffer.from(text)],
   ['UTF-8 with a byte-order mark', Buffer.from(`\ufeff${text}`)],
-  ['UTF-16, little end first', Buffer.from(`\ufeff${text}`, 'utf16le')],
-  ['UTF-16, big end first', Buffer.from(`\ufeff${text}`, 'utf16le').swap16()],
+  ['little-endian UTF-16', Buffer.from(`\ufeff${text}`, 'utf16le')],
+  ['big-endian UTF-16', Buffer.from(`\ufeff${text}`, 'utf16le').swap16()],
   ['text with the line ends of old Macs', Buffer.from(text.replaceAll('\n', '\r'))],
 ])('decodes %s', (_, bytes) => expect(decodeText(bytes, 'f')).toBe(text));
 

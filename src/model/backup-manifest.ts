@@ -19,7 +19,7 @@ export const volumePath = (volumeId: string): string => `volumes/${volumeId}`;
 /** The files in the snapshot of a backup. */
 export const storeFile = 'cluster.skep-backup';
 export const manifestFile = 'manifest.json';
-/** The file in the snapshot of an image. */
+/** The name of the image archive inside its restic snapshot. */
 export const imageFile = 'image.tar';
 
 /** Credentials for the target's server. */

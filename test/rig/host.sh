@@ -1,5 +1,5 @@
 #!/bin/bash
-# What a host of the rig is, how it boots and dies, and its network. Sourced by rig.sh; runs itself again as
+# Defines a rig host's startup, shutdown and networking. Sourced by rig.sh; runs itself again as
 # "__supervise NAME" (in the machine's own namespaces), "__unshare NAME" and "__init NAME" (as PID 1 of the host).
 #
 # A host has its own network, mount, pid, uts, ipc and cgroup namespaces:

@@ -50,8 +50,8 @@ describe('demultiplex', () => {
   });
 
   test.each([
-    ['a stream of another kind', Buffer.from('plain text of a terminal')],
-    ['a frame without end', header(1, 2 ** 31)],
+    ['a non-multiplexed stream', Buffer.from('plain text of a terminal')],
+    ['an oversized frame', header(1, 2 ** 31)],
   ])('rejects %s', async (_, bytes) => {
     await expect(all(demultiplex(inPieces(bytes, [3])))).rejects.toMatchObject({ code: 'Internal' });
   });
@@ -84,7 +84,7 @@ describe('jsonLines', () => {
   });
 
   test.each([
-    ['what is no JSON', '<html>\n'],
+    ['invalid JSON', '<html>\n'],
     ['a line without end', 'x'.repeat(1_048_577)],
   ])('rejects %s', async (_, text) => {
     await expect(all(jsonLines(inPieces(Buffer.from(text), [65_536])))).rejects.toMatchObject({

@@ -12,7 +12,7 @@ test('never assigns a reserved fixed port automatically', () => {
   expect(() => ports.reserve('c', 1)).toThrow('cannot find 1 free host ports');
 });
 
-test('only its holder can reserve a fixed port again until it is released', () => {
+test('a fixed port is exclusive to one instance until it is released', () => {
   const ports = hostPorts(range, seededRng(1));
   ports.reserve('a', 0, [80]);
   expect(ports.reserve('a', 0, [80])).toEqual([]);

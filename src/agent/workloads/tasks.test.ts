@@ -291,7 +291,7 @@ test('[diego 55] a RUNNING task without a container fails', async () => {
   await world.stopAgent();
 });
 
-test('a container that was created and not started by the last agent is never started', async () => {
+test('fails the task if the agent restarts between creating and starting its container', async () => {
   const world = await cellWorld({ images: { job: { ...job, startMs: 60_000 } } });
   world.servers.task({ guid: 'job', image: 'job' });
   await world.until(() => world.runtime.containers.size === 1);

@@ -115,7 +115,7 @@ describe('data from a previous cluster', () => {
     await done('run db img:1 -d --app shop -v data:/d');
   });
 
-  test('blocks only desired instances, including after scaling up', async () => {
+  test('blocks run and scale only if a requested instance would use its volume', async () => {
     await seedFound({ name: 'data.1' });
     await done('run db img:1 -d --volume-each data:/d');
     await refused('scale db 2 -d', 'skep volume use data.1 old');

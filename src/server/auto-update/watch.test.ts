@@ -205,7 +205,7 @@ test('LRPs with the same image share a query, and Retry-After applies registry-w
   ]);
 });
 
-test('keeps polling after a pause recorded while the clock was a year ahead', async () => {
+test('ignores a rate-limit backoff recorded while the clock was a year ahead', async () => {
   const world = await running({ everyMs: minute });
   const yearMs = 365 * 1_440 * minute;
   world.registry.set('db:17.2', { failure: 'too many requests', retryAfterMs: 5 * minute });

@@ -57,7 +57,7 @@ export interface RequestedUpdate {
   readonly atOnce: number;
 }
 
-/** @param running the rollout of the LRP that is in progress */
+/** @param running the LRP's active rollout, if any */
 export function requestedUpdate(
   state: ClusterState,
   desired: DesiredLrp,

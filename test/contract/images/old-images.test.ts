@@ -47,7 +47,7 @@ describe.skipIf(because(noRegistry))('a disk with space for two large images', (
     rmSync(files, { recursive: true });
   });
 
-  test('pulling a third evicts the oldest unneeded image, even after a restart', async () => {
+  test('pulling a third image evicts the oldest unneeded one, even after a restart', async () => {
     const images: string[] = [];
     for (const label of ['one', 'two', 'three']) {
       const file = join(files, label);

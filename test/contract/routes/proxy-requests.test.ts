@@ -138,7 +138,7 @@ it.for(isHaproxy3 ? versions : [])('does not count a client disconnect as an err
   await eventually(async () => expect(await metrics('scur', 'hrsp_5xx')).toEqual([0, 0]));
 });
 
-it.for(versions)('handles a write on a reused connection like the first request (%s)', async (version) => {
+it.for(versions)('proxies a POST the same way on new and reused connections (%s)', async (version) => {
   await takeSecured('later', [route('shop.test', 'a')]);
   await sh('head -c 20000000 /dev/zero >upload');
   const send = `${version} --interface 127.0.0.5 -H 'Expect:' --data-binary @upload`;

@@ -10,7 +10,7 @@ import type { CellId } from '../../../src/model/ids.ts';
 import { type Mirror, mirrorAfterRestore, withoutFollowers } from '../../../src/model/volume-mirror.ts';
 import { cloneOf, type FakeFollower, type FakePrimary, fakePostgres, newPrimary } from './fake-postgres.ts';
 
-/** The product's pure functions, and switches for the rules that its shells carry out. */
+/** The production decision functions, plus flags for the rules that the I/O code enforces. */
 export const mirrorRules = {
   nextPrimaryStep,
   mirrorAfterRequest,

@@ -243,7 +243,7 @@ test('an apply reports that it is waiting for an unknown container that writes t
   );
 });
 
-test('an instance gets the data in the VOLUME of its unknown container', async () => {
+test('an instance inherits the anonymous volume of its stray container', async () => {
   const shop = await Shop.open(1, { hasCache: true });
   const backup = await shop.save();
   await shop.restart('cache');

@@ -94,7 +94,7 @@ test('a standby copy leaves a host that cannot pull the image, but only for one 
 });
 
 test.each(['exec', 'console'] as const)(
-  '%s waits for a sync pause, unless its client leaves',
+  '%s waits for a sync pause to end, unless its client disconnects',
   async (kind) => {
     const shop = await Shop.open();
     const { stage } = shop;

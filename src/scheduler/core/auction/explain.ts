@@ -162,7 +162,7 @@ function shortageOf(free: Resources, need: Resources): Shortage {
   return resourceNames.flatMap((name) => (free[name] < need[name] ? [[name, need[name] - free[name]]] : []));
 }
 
-/** Names only what all candidates lack, as Diego does. */
+/** Reports only the resources that every candidate is short of, as Diego does. */
 function shortCause(counts: Readonly<Record<string, number>>, candidates: number): RefusalCause {
   const words = resourceNames.map((name) => resourceWords[name]);
   const lacking = words.filter((word) => counts[word] === candidates);
