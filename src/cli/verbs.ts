@@ -175,7 +175,6 @@ export const clusterVerbs: readonly Verb[] = [
       'backup',
       'backups',
       'backup-config',
-      'verify',
       'drill',
       'files',
       'get',

@@ -1,4 +1,4 @@
-/** `skep volume backup`, `backup-config`, `verify` and `drill`. */
+/** `skep volume backup`, `backup-config` and `drill`. */
 
 import { SkepError } from '../../base/core/errors.ts';
 import { shellWord } from '../../base/core/text.ts';
@@ -17,7 +17,6 @@ Containers are paused while the final changes are copied. To back up all volumes
 
 Related commands:
   skep volume backup-config   set the target, schedule, retention, hooks and exclusions
-  skep volume verify          check the entire repository for damage
   skep volume drill           test a restore
 
 Examples:
@@ -76,10 +75,11 @@ export function volumeBackupCommand(host: Host): Command {
     .description('Creates an encrypted restic backup of a volume.')
     .details(backupManual);
 
-  // Scripts written for 0.4.0 use these flags instead of the other three commands.
-  withSettingFlags(command).option('--verify', 'verify the repository').option('--drill', 'test a restore');
+  // Scripts written for 0.4.0 use these flags instead of the other two commands.
+  withSettingFlags(command).option('--drill', 'test a restore');
   for (const option of command.options) option.hideHelp();
 
+  command.option('--verify', 'after the backup, read and verify the entire repository');
   return withAction(host, command, runBackupCommand);
 }
 
@@ -96,16 +96,6 @@ export function volumeBackupConfigCommand(host: Host): Command {
       hint: `to see the current settings: skep volume show ${shellWord(text)}`,
     });
   });
-}
-
-export function volumeVerifyCommand(host: Host): Command {
-  const command = new Command('verify')
-    .summary("check a volume's backups for damage")
-    .description('Backs up a volume, then reads and verifies its entire repository.')
-    .example('shop/data');
-  return withAction(host, command, (cli, text, flags) =>
-    runBackupCommand(cli, text, { ...flags, verify: true }),
-  );
 }
 
 export function volumeDrillCommand(host: Host): Command {

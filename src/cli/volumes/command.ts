@@ -4,12 +4,7 @@ import { Command } from '../command.ts';
 import type { Host } from '../io.ts';
 import { volumeExportCommand, volumeImportCommand } from './archive.ts';
 import { volumeBackupsCommand } from './backup.ts';
-import {
-  volumeBackupCommand,
-  volumeBackupConfigCommand,
-  volumeDrillCommand,
-  volumeVerifyCommand,
-} from './backup-commands.ts';
+import { volumeBackupCommand, volumeBackupConfigCommand, volumeDrillCommand } from './backup-commands.ts';
 import { volumeCreateCommand } from './create.ts';
 import { volumeFailoverCommand } from './failover.ts';
 import { volumeFilesCommand } from './files.ts';
@@ -62,7 +57,6 @@ export function volumeCommand(host: Host): Command {
     .addCommand(volumeBackupCommand(host))
     .addCommand(volumeBackupsCommand(host))
     .addCommand(volumeBackupConfigCommand(host))
-    .addCommand(volumeVerifyCommand(host))
     .addCommand(volumeDrillCommand(host))
     .addCommand(volumeFilesCommand(host))
     .addCommand(volumeGetCommand(host))

@@ -93,7 +93,7 @@ test('restores files from a backup, a standby copy and an old copy', async () =>
 
   execFileSync('find', [join(nas.directory, 'data'), '-type', 'f', '-exec', 'shred', '-xn1', '{}', '+']);
   await skep('volume backup-config up --before true');
-  expect(await skep('volume verify up', { code: 1 })).toContain('repository is damaged');
+  expect(await skep('volume backup up --verify', { code: 1 })).toContain('repository is damaged');
 }, 1_500_000);
 
 longTest(
