@@ -71,7 +71,9 @@ export function setPlace({ kind, cellId, before, damage }: DataSet): string {
 export function setText(set: DataSet, now: Millis): string {
   // Omits the size of a damaged copy, because the recorded value is no longer accurate.
   const size = set.bytes === undefined || set.damage ? '' : `, ${sizeText(set.bytes)}`;
-  return `${setPlace(set)}${size}, with data as of ${spanOf(now - set.at)} ago`;
+  // Skep knows when it failed over, but not when the lost host last wrote.
+  const event = set.lostWrites ? 'replaced by a failover' : 'with data as of';
+  return `${setPlace(set)}${size}, ${event} ${spanOf(now - set.at)} ago`;
 }
 
 /**

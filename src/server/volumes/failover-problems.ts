@@ -18,7 +18,10 @@ export function unprotectedProblems(state: ClusterState, volume: Volume): Proble
   if (failover === undefined || home === undefined || isNew === true || !state.cells.has(home)) return [];
   if (failoverTarget(state, volume) !== undefined) return [];
 
-  const { text, hint } = failover.obstacle ?? {
+  // Hosts that are still pairing have no firewall problem to fix.
+  const { obstacle } = failover;
+  const isPairing = obstacle?.isPending && obstacle.isHomeSilent;
+  const { text, hint } = (isPairing ? undefined : obstacle) ?? {
     text: isMirrored(volume) ? 'its mirror is not ready' : 'the standby host has not been checked yet',
     hint: `for details: skep volume show ${volumeText(volume)}`,
   };

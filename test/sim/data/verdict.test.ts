@@ -35,6 +35,7 @@ test('a healthy deployment is pending until its first common sync, and unprotect
       await stage.advance(500);
       const { state, notes } = (await view()).failover ?? {};
       if (state === 'protected') expect(notes).toEqual([]);
+      if (state === 'pending') expect((await shop.problemsOf('blog/db')).join()).not.toContain('heartbeats');
       if (state !== states.at(-1)) states.push(state);
     }
     return states;
