@@ -46,7 +46,7 @@ test('no test names a row that A.8 does not have', () => {
   expect([...named].toSorted((a, b) => a - b)).toEqual(rows.map(([row]) => row));
 });
 
-test.each(['HA: 18 and 2', 'preference: az1', 'nested preferences: 12', 'a faulty cell'])(
+test.each(['HA: spreads 18', 'preference: az1', 'nested preferences: spreads 12', 'a faulty cell'])(
   'the swarmkit scenario "%s" is a named test',
   (name) => {
     expect(tests.some(({ text }) => text.includes(`[swarmkit] ${name}`))).toBe(true);
