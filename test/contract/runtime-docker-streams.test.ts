@@ -281,7 +281,7 @@ describe('a terminated command', () => {
     await eventually(async () => expect(await processes()).not.toMatch(/sleep 4243|\[s(h|leep)\]/));
   });
 
-  dockerTest('leaves no background process, even after exiting by itself', async () => {
+  dockerTest('leaves no background process, even after a normal exit', async () => {
     const process = await exec(idle, sh('sleep 4244 >/dev/null 2>&1 & echo begun'));
     expect(await outputOf(process)).toEqual({ stdout: 'begun\n', stderr: '' });
     expect(await processes()).toContain('sleep 4244');
