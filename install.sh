@@ -6,7 +6,7 @@ set -eu
 
 HERE=$(cd "$(dirname "$0")" && pwd -P)
 SELF=$HERE/$(basename "$0")
-# How to run this file again, for the commands that messages suggest. Root may be on a machine without sudo.
+# The command that reruns this script, for use in messages. A machine may have no sudo.
 SUDO='sudo '
 if [ "$(id -u)" = 0 ] && [ -z "${SUDO_USER:-}" ]; then SUDO=''; fi
 AGAIN="sh $0"
@@ -265,7 +265,7 @@ is_ipv4() {
   printf '%s' "$1" | grep -qE '^((25[0-5]|2[0-4][0-9]|1[0-9]{2}|[1-9]?[0-9])\.){3}(25[0-5]|2[0-4][0-9]|1[0-9]{2}|[1-9]?[0-9])$'
 }
 
-# Eight groups, or fewer and one "::".
+# An IPv6 address has eight groups, or fewer with one "::".
 is_ipv6() {
   printf '%s\n' "$1" | awk '{
     halves = split($0, half, "::")
@@ -303,7 +303,7 @@ places() {
   GROUP=skep
   COMMAND=skep
   if [ -n "$ROOT" ]; then COMMAND=$LAUNCHER; fi
-  # All installations on a machine share its images, so one below another root needs an image name of its own.
+  # Installations on one machine share its images, so one under a custom root needs its own image name.
   DEMO_IMAGE=skep-demo/hello:1
   if [ -n "$ROOT" ]; then DEMO_IMAGE=skep-demo/hello:$PORT_BASE; fi
   KIT=$HERE

@@ -1,13 +1,11 @@
-/**
- * What the tests are and what runs beside what, for `npm test` and for a plain `vitest run`.
- */
+/** Defines the test projects and their concurrency, for both `npm test` and `vitest run`. */
 import { fileURLToPath } from 'node:url';
 import { defaultExclude, defineConfig } from 'vitest/config';
 import { BaseSequencer, type TestSpecification } from 'vitest/node';
 import { filesOfThisRun } from './test/kit/test-files.ts';
 import { waitTimeoutMs } from './test/kit/wait.ts';
 
-// Much of the work of a process that a test starts is compiling: Node does it once for all of them.
+// Share a compile cache, since processes started by tests spend much of their time compiling.
 process.env['NODE_COMPILE_CACHE'] ??= fileURLToPath(new URL('node_modules/.cache/compile', import.meta.url));
 
 /** Longer than a wait, so that a wait that fails can report what it was waiting for. */
@@ -18,7 +16,7 @@ const exclude = [...defaultExclude, ...elsewhere, ...skipped.map(({ path }) => p
 
 type Extra = { maxWorkers: number; groupOrder: number; isolate?: boolean; globalSetup?: string[] };
 
-/** One vitest project: a name, where its tests live, and what differs from the rest. */
+/** Defines a vitest project from its name, test files and overrides. */
 function project(name: string, include: string[], { groupOrder, ...rest }: Extra) {
   return {
     test: {
@@ -39,12 +37,12 @@ function project(name: string, include: string[], { groupOrder, ...rest }: Extra
 }
 
 /**
- * One process runs many files, one after the other: they leave no listener, variable or timer behind, and importing
- * the same modules for each anew would take two thirds of the time.
+ * Reuse one process for many files, which must leave no listeners, variables or timers behind. Reimporting the modules
+ * for each file would take two thirds of the run.
  */
 const shared = { isolate: false };
 
-/** What takes half a minute and more, longest first: begun last, one of them would run on alone. */
+/** Files that take over half a minute, longest first. Starting one last would leave it running alone. */
 const longest = [
   // Row 80 plays two long simulations in this file.
   'sim/schedules',
@@ -52,7 +50,7 @@ const longest = [
   'sim/seeds-even',
   'attack/fuzz',
   'sim/sim',
-  // It keeps Docker busy for a minute. The next files have engines of their own, so no test waits behind it.
+  // This keeps Docker busy for a minute. The next files have their own engines, so it delays no other test.
   'e2e/tasks',
   'e2e/volumes/mirror',
   'e2e/volumes/failover',
@@ -99,7 +97,7 @@ const longest = [
   'e2e/quorum/servers',
 ].map((name) => `test/${name}.test.ts`);
 
-/** Vitest's own order, but the long files of a group first, also on a machine that never timed them. */
+/** Runs each group's longest files first, even without cached timings. The rest keep Vitest's order. */
 class LongestFirst extends BaseSequencer {
   override async sort(files: TestSpecification[]): Promise<TestSpecification[]> {
     const rank = ({ project: { config }, moduleId }: TestSpecification): number => {
@@ -111,18 +109,18 @@ class LongestFirst extends BaseSequencer {
   }
 }
 
-/** What computes: no more at once than there are CPUs. */
+/** CPU-bound tests, with one worker per CPU. */
 const computing = { groupOrder: 0, maxWorkers: 2 };
 
 /**
- * What mostly waits, for etcd, Docker and timers: not beside what computes, which would make it late. Three clusters
- * already fill two slow CPUs. With more, the deadlines of the product pass.
+ * Tests that mostly wait for etcd, Docker and timers. They run separately from CPU-bound tests, and more than three
+ * clusters on two slow CPUs would exceed Skep's own timeouts.
  */
 const waiting = { groupOrder: 1, maxWorkers: 3 };
 
 const ownedRun = 'test/kit/owned-run.ts';
 
-/** What starts `skep`, time and again: it is built first. */
+/** Tests that start `skep` repeatedly, so it is built once beforehand. */
 const starting = { ...waiting, globalSetup: [ownedRun, 'test/kit/built-program.ts'] };
 
 export default defineConfig({

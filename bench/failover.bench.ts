@@ -59,7 +59,7 @@ async function measureOne(
   samples: number,
   say: BenchOptions['say'],
 ): Promise<Measurements> {
-  // A peer needs up to a minute for each of the other faults, so it gets them once.
+  // Peers take up to a minute per fault, so the other faults are sampled only once for them.
   const others = contender.name === 'skep' ? samples : 1;
   const plan = (Object.keys(faults) as Fault[]).flatMap((fault) =>
     Array.from({ length: fault === 'killed' ? samples : others }, () => fault),

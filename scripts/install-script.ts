@@ -13,7 +13,7 @@ const begin = '  # parts: begin';
 const end = '  # parts: end';
 const unpinned = "PINNED_KEY=''";
 
-/** What a release takes from packaging/: templates, the demo, and the one part of install.sh that they use. */
+/** The files from packaging/ that ship in a release: templates, the demo, and the installer module that they source. */
 const templates = [
   'agent.yaml',
   'complete.sh',
@@ -72,7 +72,7 @@ function partOf(root: string, name: string): string {
   return text.replace(/^# shellcheck shell=.*\n/, '');
 }
 
-/** Puts the script and its templates beside the program. */
+/** Copies the install script and its templates next to the program. */
 export function copyInstaller(root: string, out: string): void {
   writeFileSync(join(out, 'install.sh'), wholeInstallScript(root, releaseKey()), { mode: 0o755 });
   for (const name of templates) {

@@ -111,7 +111,7 @@ export class SimulatedCell {
     else this.#lease = answer.result as { leaseId: string; revision: number };
   }
 
-  /** It does not wait for the last heartbeat's answer, because a real cell waits only one second. */
+  /** Sends a heartbeat without awaiting the previous response, since a real cell waits only one second. */
   async #beat(): Promise<void> {
     const lease = this.#lease;
     if (lease === undefined || this.#isRegistering) return this.#register();

@@ -1,5 +1,5 @@
 # shellcheck shell=sh disable=SC2034,SC2153 # the parts share their variables; install.sh loads them all
-# The role of this host and its options. It remembers them, so that a second run without options changes nothing.
+# Determines the host's role and options, and saves them so that a rerun without options changes nothing.
 
 CHOICES=$STATE/choices
 

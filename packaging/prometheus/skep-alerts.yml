@@ -99,7 +99,7 @@ groups:
         annotations:
           summary: The host at {{ $labels.instance }} has {{ $value }} unknown containers
           description: They keep running until a server with quorum tells the host to stop them.
-  # The conditions of Skep's own alerts (docs/reference/problems.md). Every server reports them, and max makes one alert of that.
+  # Mirrors Skep's built-in alerts (docs/reference/problems.md). Every server reports them, so max deduplicates them.
   - name: skep-problems
     interval: 10s
     rules:
@@ -194,7 +194,7 @@ groups:
         annotations:
           summary: Route {{ $labels.subject }} is returning errors
           description: Run skep routes for the error rate, and skep why ROUTE for the cause.
-      # All other problems, also those of later releases. The group above has its own alerts for the last three codes.
+      # All other problems, including those added by later releases. The group above covers the last three codes.
       - alert: SkepError
         expr: max by (cluster, code, subject) (skep_problems{severity="error", code!~"lrp.unhealthy|update.failed|cell.lost|zone.lost|engine.down|task.failed|volume.backup|route.errors|leader.none|state.stale|server.agent"})
         for: 20s

@@ -1,4 +1,4 @@
-/** What runs in a container and what the agent does with it: reference/diego.md 2.8 to 2.12. */
+/** Container and agent behaviours, from reference/diego.md 2.8 to 2.12. */
 import type { Section } from './behaviour.ts';
 
 const noProxy = 'there is no TLS proxy beside a container';

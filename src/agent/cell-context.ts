@@ -1,4 +1,4 @@
-/** All parts of a cell: those of cell-parts.ts, and those that are built on them. */
+/** The cell's full context: the shared dependencies from cell-parts.ts, plus the components built on them. */
 
 import type { CellParts } from './cell-parts.ts';
 import type { CellSteps } from './steps/cell-steps.ts';

@@ -1,4 +1,4 @@
-/** The settings of a cell, and the parts that all of its code shares. */
+/** A cell's configuration and shared dependencies. */
 
 import type { Check } from '../api/status/doctor-shapes.ts';
 import type { PortTry } from '../api/status/port-tries.ts';
@@ -149,9 +149,9 @@ export interface CellOptions {
   /** Required for rebooting the host. */
   readonly rebooter?: Rebooter | undefined;
   readonly createEmulator: CreateEmulator;
-  /** Opens shells on the host itself. Absent unless the settings of this cell allow them. */
+  /** Opens host shells. Unset unless the cell's settings allow them. */
   readonly hostShell?: OpenHostShell | undefined;
-  /** The part of this host that can be a server. */
+  /** Controls this host's server role. */
   readonly serverRole?: ServerRole | undefined;
   /** Receives the addresses of all servers each time one of them sends the list. */
   readonly onServers?: ((servers: readonly string[]) => void) | undefined;

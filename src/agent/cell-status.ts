@@ -1,4 +1,4 @@
-/** A cell as the rest of its agent sees it. */
+/** The interface that a cell exposes to the rest of the agent. */
 import type { CellPresence } from '../model/cell.ts';
 import type { Assigned } from './core/assignments.ts';
 import type { EngineStatus } from './engine.ts';

@@ -121,7 +121,7 @@ export interface ProcessStream {
    */
   readonly output: AsyncIterable<{ readonly stream: 'stdout' | 'stderr'; readonly data: Uint8Array }>;
   write(data: Uint8Array): Promise<void>;
-  /** Ends the input. The main process of a container keeps its input open. */
+  /** Closes stdin, except for a container's main process. */
   endInput(): void;
   resize(size: TerminalSize): Promise<void>;
   /** Sends a signal to the process. After `exec`, SIGTERM, SIGHUP and SIGKILL reach its children first. */

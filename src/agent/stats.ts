@@ -27,11 +27,11 @@ export interface StatsOptions {
   readonly signal: AbortSignal;
   /** The container data directory, whose disk is measured. Undefined until the engine reports it. */
   containersPath(): string | undefined;
-  /** The containers that run now. */
+  /** Returns the running containers. */
   running(): readonly Container[];
 }
 
-/** All readings of one moment. */
+/** One round of host and container readings. */
 interface Round {
   readonly host: HostReading | undefined;
   readonly containers: ReadonlyMap<string, ContainerReading>;

@@ -46,7 +46,7 @@ interface UsageOptions {
   readonly signal: AbortSignal;
   /** The container data directory, whose disk is measured. Undefined until the engine reports it. */
   containersPath(): string | undefined;
-  /** The containers that run now. */
+  /** Returns the running containers. */
   running(): readonly Container[];
   /** The sizes of the volumes whose active copy is here, by name. */
   volumes(): ReadonlyMap<string, number>;

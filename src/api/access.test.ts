@@ -50,7 +50,7 @@ test.each<[Role, readonly Right[]]>([
   ['console', ['none', 'console']],
   ['server', ['none', 'read', 'server', 'host']],
   ['cell', ['none', 'cell', 'host']],
-])('%s has the rights %s', (role, allowed) => {
+])('%s has the permissions %s', (role, allowed) => {
   const all: readonly Right[] = ['none', 'read', 'change', 'admin', 'console', 'server', 'cell', 'host'];
   expect(all.filter((right) => refusal(caller(role), right) === undefined)).toEqual(allowed);
   expect(roles).toContain(role);

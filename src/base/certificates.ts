@@ -91,7 +91,7 @@ export interface ShownCertificate {
 }
 
 /**
- * The server name that asks a listener for its certificate of one CA.
+ * Returns the TLS server name that selects a listener's certificate from a specific CA.
  * @param hash SHA-256 of the CA's certificate
  */
 export const caName = (hash: Uint8Array): string =>

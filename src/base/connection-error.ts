@@ -6,8 +6,8 @@ const startHint =
 const firstHint = 'to create a cluster or connect to an existing one: skep host add USER@HOST';
 
 /**
- * Translates the error of a socket that could not be opened, or that broke.
- * @param address the address as a person would write it: a path or `host:port`
+ * Converts a connection error to a `SkepError`.
+ * @param address the address to display: a path or `host:port`
  */
 export function connectionError(error: unknown, address: string): SkepError {
   if (error instanceof SkepError) return error;

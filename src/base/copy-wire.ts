@@ -30,7 +30,7 @@ const messageSchema = z.discriminatedUnion('kind', [
     sets: each(z.object({ origin: z.string().optional(), hasLinks: z.boolean() })),
     direct: listening.optional(),
   }),
-  /** To the sender: what the receiver has already, and where it listens. */
+  /** Tells the sender which data the receiver already has, and where it listens. */
   z.object({
     kind: z.literal('targets'),
     direct: listening.extend({ address: z.string() }).optional(),

@@ -33,13 +33,13 @@ test.skipIf(because(noAutogroup))('does nothing for a process that is not a sess
 
 test.each([
   [
-    'a child of the service gets a scope of its own, with its children',
+    'moves a child of the service and its children into their own scope',
     '0::/system.slice/skep.service',
     false,
     true,
   ],
-  ['one that ends at once does not', '0::/system.slice/skep.service', true, false],
-  ['nor does a child of a command', '0::/user.slice/session-1.scope', false, false],
+  ['creates no scope for a child that exits immediately', '0::/system.slice/skep.service', true, false],
+  ['creates no scope for a child of a CLI command', '0::/user.slice/session-1.scope', false, false],
 ])('%s', async (_name, groups, hasEnded, isMoved) => {
   const folder = mkdtempSync(`${tmpdir()}/skep-share-`);
   writeFileSync(`${folder}/calls`, '');

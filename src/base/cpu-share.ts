@@ -1,7 +1,6 @@
 /**
- * Gives a daemon its share of the CPU. Linux first divides the CPU among process sessions (setsid(2) and
- * sched_autogroup), and applies niceness only within each. So without this, a daemon gets no more than any terminal
- * beside it.
+ * Raises a daemon's CPU share. With sched_autogroup, Linux divides the CPU among sessions (setsid(2)) and applies
+ * niceness only within each, so a daemon would otherwise get the same share as any terminal.
  */
 
 import { existsSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';

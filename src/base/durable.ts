@@ -208,7 +208,7 @@ export async function syncFileSystem(path: string, signal: AbortSignal): Promise
     () => true,
     () => false,
   );
-  // An agent that is not root cannot open the directory of the engine.
+  // A non-root agent cannot open the engine's data directory.
   if (!mayRead && path !== dirname(path)) return await syncFileSystem(dirname(path), signal);
   await runShortProgram('sync', ['-f', path], { deadlineMs: syncDeadlineMs, signal }).catch(
     (error: unknown) => {

@@ -179,7 +179,7 @@ export const offered = ({ config, sizes }: WireMessage<'offer'>): ImageContent =
 
 /** Allows for zstd making a piece slightly larger. */
 export const packedMaxBytes = pieceBytes + 2_048;
-/** A whole piece fits, so zstd needs one call and no window of its own. */
+/** Large enough for a whole chunk, so zstd needs only one call and no separate window buffer. */
 const chunkSize = packedMaxBytes;
 const fastest = { chunkSize, params: { [constants.ZSTD_c_compressionLevel]: 1 } };
 

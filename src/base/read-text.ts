@@ -1,6 +1,6 @@
 /**
- * Reads text files that people wrote: env files, settings, contexts, edited specs. Text in an unknown encoding is
- * refused and never changed.
+ * Reads user-written text files: env files, settings, contexts and edited specs. Unknown encodings are rejected rather
+ * than converted.
  */
 import { isUtf8 } from 'node:buffer';
 import { closeSync, openSync, readSync } from 'node:fs';

@@ -64,6 +64,6 @@ export function runShortProgram(
   });
 }
 
-/** What a failed program has printed. Both texts are empty for any other error. */
+/** Returns a failed program's output, or empty strings for any other error. */
 export const outputOfFailure = (error: unknown): ProgramOutput =>
   error instanceof ProgramError ? error : { stdout: '', stderr: '' };

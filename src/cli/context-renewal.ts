@@ -50,7 +50,7 @@ export function contextRenewal(
   function adopt(): boolean {
     const other = stored();
     if (other === undefined || other.certificate === current.certificate) return false;
-    // `skep host add` has replaced it, so nothing is left to renew.
+    // `skep host add` has replaced the context, so there is nothing to renew.
     if (other.user !== current.user) return true;
     current = other;
     source = tlsOf(other);

@@ -155,7 +155,7 @@ test('waits for a slow edge host but eventually times out', async () => {
   );
 });
 
-test('a command waits for its own change, and not for those that come after it', async () => {
+test('a command waits only for its own change, not for later ones', async () => {
   // The host always lags, serving the revision from three polls ago.
   const seen = [0, 0, 0].map(() => api.replica.state.revision);
   report = () => {

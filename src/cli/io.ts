@@ -35,7 +35,7 @@ export interface InStream {
 export interface ContextFiles {
   /** The names, sorted. */
   list(): readonly string[];
-  /** The text of a context; undefined when it does not exist. */
+  /** Returns the context file's content, or undefined if it does not exist. */
   read(name: string): string | undefined;
   /** Only the owner can read the file. */
   write(name: string, text: string): void;

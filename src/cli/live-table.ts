@@ -17,7 +17,7 @@ const ageMs = 1_000;
 export interface LiveTable<T> {
   readonly columns: (now: number, rows: readonly T[]) => Column<T>[];
   readonly nameOf: (row: T) => string;
-  /** Leaves out rows that the operator did not ask for; without it, all rows are shown. */
+  /** A row filter. By default, all rows are shown. */
   readonly isShown?: (row: T) => boolean;
 }
 

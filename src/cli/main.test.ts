@@ -152,7 +152,7 @@ describe('ps', () => {
     });
   });
 
-  test('-w prints what changes until Ctrl-C', async () => {
+  test('-w prints changes until Ctrl-C', async () => {
     await seedLrp('web', 1);
     const run = start(['ps', '-w', 'web', '--no-headers']);
     await eventually(() => expect(run.out.text).toMatch(/web\/0 +running/));

@@ -7,7 +7,7 @@ import { escapeLines } from './core/escape.ts';
 import { exitCodeOf, exitCodes } from './core/exit-codes.ts';
 import { type Io } from './io.ts';
 
-/** Prints one line that says what went wrong, and one that says what to do. */
+/** Prints the error on one line, and its suggested fix on the next. */
 export function report(error: unknown, io: Io): number {
   if (error instanceof CommanderError) return error.exitCode === 0 ? exitCodes.done : exitCodes.usage;
   if (!(error instanceof SkepError)) {

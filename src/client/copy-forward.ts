@@ -12,7 +12,7 @@ export interface DataStream {
   readonly opened: Extract<Control, { kind: 'opened' }>;
   /** Yields the cell's data until `endInput` or `exit`. Throws the cell's error or `LostStream`. */
   read(): AsyncGenerator<Uint8Array>;
-  /** Resolves when the cell has done everything. Throws as `read` does. */
+  /** Resolves when the cell has finished. Throws the same errors as `read`. */
   done(): Promise<void>;
   /** Sends all chunks, then `endInput`. Stops without throwing if the stream ends, because `read` reports why. */
   send(chunks: AsyncIterable<Uint8Array>): Promise<void>;

@@ -38,7 +38,7 @@ test('returns the saved text and removes the temporary file', async () => {
   expect(leftOver()).toEqual(before);
 });
 
-test('text that is not in UTF-8 is refused, and its file kept', async () => {
+test('rejects non-UTF-8 text and keeps the file', async () => {
   const error = await refusal(editText(editor(`printf 'a: caf\\351' > "$file"`), '', '.yaml'));
   const [, path = ''] = /^(.*):1: invalid UTF-8$/.exec(error.message) ?? [];
   expect(readFileSync(path, 'latin1')).toBe('a: café');

@@ -113,7 +113,7 @@ test('a stalled client applies backpressure to the service without losing data',
   expect(bytes).toBe(blocks << 20);
 });
 
-test('a connection that breaks in the middle is reset at both ends, and the next one works', async () => {
+test('resets a broken connection at both ends, and accepts the next one', async () => {
   const ends: Promise<unknown>[] = [];
   const port = await listening((socket) => {
     ends.push(all(socket).catch((error: unknown) => error));

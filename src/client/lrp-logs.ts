@@ -21,7 +21,7 @@ export interface FollowedInstance {
 export interface InstanceListener extends LogListener {
   /** @param record the record of the current instance with this name */
   ended(end: LogEnd, record: ActualLrp | undefined): void;
-  /** The instance is still there, but its log cannot be read. The other logs continue. */
+  /** Called if a live instance's log cannot be read. The other logs continue. */
   failed(error: unknown): void;
 }
 

@@ -250,7 +250,7 @@ function ownerOf(cell: Cell, cellId: string): { readonly clusterId: string; read
 /** Uses the installed release's install.sh, located next to the program. */
 function installerOf(dataDir: string, clock: AgentContext['clock']): Installer | undefined {
   const script = join(dirname(process.argv[1] ?? '/'), 'install.sh');
-  // The npm package has an install.sh too, but no Node beside it.
+  // The npm package also has an install.sh, but no bundled Node.
   if (!existsSync(join(dirname(script), 'node'))) return undefined;
   return releaseInstaller({ script, folder: join(dataDir, 'upgrade'), clock });
 }

@@ -84,7 +84,7 @@ async function resume(context: BaseContext, certificates: HostCertificates): Pro
     try {
       await renewStore(context, certificates);
     } catch (error) {
-      // The certificate is still valid for weeks, and the agent tries again while it runs.
+      // Not fatal: the certificate is valid for weeks, and the running agent retries.
       if (!isShortage(error)) throw error;
       context.log.error('agent.certificate_not_renewed', { reason: messageOf(error) });
     }

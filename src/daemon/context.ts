@@ -1,4 +1,4 @@
-/** What the parts of an agent need: settings, log, clock, metrics, certificates. */
+/** The context shared by an agent's components: settings, log, clock, metrics and certificates. */
 import type { HostProblemSource } from '../agent/host.ts';
 import type { MetricRegistry } from '../base/core/metric-registry.ts';
 import type { Log } from '../base/log.ts';
@@ -15,7 +15,7 @@ export interface BaseContext {
   readonly rng: typeof systemRng;
   readonly version: string;
   readonly metrics: MetricRegistry;
-  /** What is wrong with this host now, such as a full disk. */
+  /** The host's current problems, such as a full disk. */
   readonly lacks: HostProblemSource;
 }
 

@@ -55,7 +55,7 @@ test('removing etcdBinary keeps the minor version that it ran', async () => {
   expect(await start(release)).toBe('3.5.16');
 });
 
-test('a host that becomes a server again uses the etcd of its release', async () => {
+test("a host that is promoted again uses its release's bundled etcd", async () => {
   await forgetEtcdProgram(dataDir);
   expect(await start(createRelease('3.5.16'))).toBe('3.5.16');
 });

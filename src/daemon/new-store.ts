@@ -1,6 +1,6 @@
 /**
- * Opens the store of a host whose agent is stopped, to repair or restore it. It locks the data directory, so that no
- * agent starts meanwhile, and ends an etcd that the agent left running.
+ * Opens a stopped agent's store for a repair or restore. It locks the data directory so that no agent can start, and
+ * stops any etcd left running.
  */
 
 import type { Server } from 'node:net';
@@ -129,7 +129,7 @@ export async function holdServer(config: AgentConfig, verb: string): Promise<Ser
 
 export const etcdDirectoryOf = (config: AgentConfig): string => join(config.dataDir, 'etcd');
 
-/** Ends an etcd that outlived its agent. Returns whether there was one. */
+/** Stops an etcd that outlived its agent. Returns whether there was one. */
 export async function endLeftEtcd(config: AgentConfig, folder: string): Promise<boolean> {
   const living = await findEtcd(config.etcdBinary ?? defaultEtcd(), folder);
   if (living === undefined) return false;

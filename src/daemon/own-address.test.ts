@@ -52,7 +52,7 @@ test('continues once the address appears, and frees the socket for the API', asy
 
 test.each([
   ['a server that has its address', { address: '127.0.0.1' }],
-  ['a cell, which listens on none', { address: absent, server: false, join: ['127.0.0.1:7400'] }],
+  ['a cell, which does not listen,', { address: absent, server: false, join: ['127.0.0.1:7400'] }],
 ])('%s does not wait for its address', async (_name, settings) => {
   const context = host(settings);
   await untilOwnAddress(context, new AbortController().signal);

@@ -70,8 +70,8 @@ export class PkiDirectory {
   }
 
   /**
-   * The files for etcd. etcd reads its own certificate at each connection, but the CAs only once. So the name
-   * of that file depends on its content, and the command line of etcd shows which CAs it uses.
+   * Returns etcd's TLS files. etcd reloads its certificate on each connection, but reads the CAs only once, so the CA
+   * file is named after its content and etcd's command line shows which one is in use.
    */
   storeFilesOf({ store, trust, refused }: Pick<HostPki, 'store' | 'trust' | 'refused'>): StoreFiles {
     const name = trust === undefined ? 'store-ca.pem' : `store-ca-${digest(sorted(store?.ca ?? ''))}.pem`;

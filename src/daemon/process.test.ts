@@ -28,12 +28,8 @@ async function outcome(fault: string): Promise<{ code: number; logged: string }>
 }
 
 test.each([
-  ['a socket without a listener for errors', "connect('/no/such/socket');", 'ENOENT'],
-  [
-    'a rejection that nobody handles',
-    "Promise.reject(Object.assign(new Error('x'), { code: 'EMFILE' }));",
-    'EMFILE',
-  ],
+  ['a socket without an error listener', "connect('/no/such/socket');", 'ENOENT'],
+  ['an unhandled rejection', "Promise.reject(Object.assign(new Error('x'), { code: 'EMFILE' }));", 'EMFILE'],
 ])('the agent survives %s', async (_what, fault, code) => {
   const seen = await outcome(fault);
   expect(seen.code).toBe(7);

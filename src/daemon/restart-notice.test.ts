@@ -51,7 +51,7 @@ it('exits immediately without a restart notice', async () => {
 it.each([
   ['restart', ['stay 90000', 'known', 'ended']],
   ['stop', ['ended']],
-])('systemctl %s leads to %j', async (verb, expected) => {
+])('systemctl %s results in %j', async (verb, expected) => {
   const { steps, known, ended } = world(`412 skep.service ${verb} running`);
   known.resolve();
   await ended();

@@ -71,7 +71,7 @@ interface ServerContext extends AgentContext {
   readonly explain: ExplainSink;
 }
 
-/** What a server needs to be a candidate for leader. */
+/** The dependencies that a server needs to run for leader. */
 interface Candidacy {
   readonly store: StoreAccess;
   readonly ear: CellContactSource & RouteWatch;
@@ -369,7 +369,7 @@ class Server implements RunningServer {
   }
 }
 
-/** Adds and replaces servers for as long as the brain leads. */
+/** Runs the quorum keeper, which adds and replaces servers, for the brain's term. */
 async function withKeeper(
   brain: Brain,
   keeping: QuorumKeeperOptions | undefined,

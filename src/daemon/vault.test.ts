@@ -93,8 +93,8 @@ async function withSecret(...servers: string[]) {
 }
 
 describe.each([
-  ['the vault of a server', () => world().start('a')],
-  ['the vault for tests', testVault],
+  ["the server's vault", () => world().start('a')],
+  ['the fake vault', testVault],
 ])('%s', (_, make) => {
   test.each([value, Buffer.alloc(0)])(
     'decrypts what it encrypted, and never repeats a ciphertext',

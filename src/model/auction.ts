@@ -11,7 +11,7 @@ import type { Resources } from './resources.ts';
 import type { Rootless, RootNeed } from './rootless.ts';
 import type { CellStorage, Storage } from './storage.ts';
 
-/** One cell as the auction sees it. */
+/** The auction's view of a cell. */
 export interface AuctionCell {
   readonly cellId: CellId;
   readonly zone: string;
@@ -107,9 +107,9 @@ export interface LrpWork {
   readonly fixedPorts: readonly number[];
   /** The definition that these fields come from. Defaults to 1. */
   readonly definition?: number;
-  /** The only cell that it may go to: the home of a sticky instance, its own cell, or the target of a move. */
+  /** The only eligible cell: a sticky instance's home, an every-cell instance's own cell, or a move's target. */
   readonly home?: CellId | undefined;
-  /** Its LRP runs one instance on every cell, and `home` is the cell of this one. */
+  /** Whether the LRP runs on every cell, in which case `home` is this instance's cell. */
   readonly isOnEveryCell?: boolean;
   /** The cell with its image `VOLUME` data. It is placed elsewhere only if that cell cannot run it. */
   readonly dataOn?: CellId | undefined;

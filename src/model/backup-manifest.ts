@@ -39,7 +39,7 @@ export const manifestFormat = 1;
 const placeSchema = z.union([
   /** Relative to the target's current location. */
   z.object({ path: z.string().regex(/^volumes\/[a-zA-Z0-9-]+$/), password: z.string() }),
-  /** The volume has a target of its own. */
+  /** The volume has its own backup target. */
   z.object({ target: backupTargetSchema, keys: backupKeysSchema }),
 ]);
 
@@ -88,7 +88,7 @@ export type Gap = Readonly<z.infer<typeof manifestGapSchema>>;
 
 export const manifestSchema = z.object({
   format: z.literal(manifestFormat),
-  /** The release that wrote it, and the newest format of records that this release reads. */
+  /** The release that wrote the backup, and the newest record format that it supports. */
   release: z.string(),
   storeFormat: z.number().int(),
   clusterId: z.string(),

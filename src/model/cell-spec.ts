@@ -27,7 +27,7 @@ export const drainSchema = z.object({
   force: z.boolean().default(false),
   /** Number of instances to move at once. Defaults to all. */
   maxParallel: z.number().int().min(1).optional(),
-  /** How many instances were here when the drain began. */
+  /** The number of instances on the host when the drain began. */
   instances: z.number().int().min(0).optional(),
   /** When the host became empty. Set by the leader. */
   doneAt: z.number().optional(),

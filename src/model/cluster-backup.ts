@@ -40,7 +40,7 @@ export const clusterBackupSchema = clusterBackupSettingsSchema.extend({
   repository: z.string(),
   /** When another owner took over the target, if one has. */
   foreignSince: z.number().optional(),
-  /** The host of this cluster that the target is on. */
+  /** The cluster host that stores the target, if any. */
   localTo: z.string().optional(),
   run: runSchema.optional(),
   /** Result of the last run. `since` is its start time, or that of the run it retried. */

@@ -141,7 +141,7 @@ const nouns = {
 export const rightText = ({ setting, name }: ContainerRight): string =>
   `${nouns[setting]} ${name} (cell.${setting})`;
 
-/** What an operator must change so that a cell allows these rights. */
+/** Describes the cell settings that would allow these privileges. */
 export const howToAllow = (rights: readonly ContainerRight[]): string =>
   rights
     .map(({ setting, name }) =>

@@ -1,4 +1,4 @@
-/** Every time constant and limit of the cluster, in one place. */
+/** The cluster's timeouts, intervals and limits. */
 
 export const defaults = {
   heartbeatMs: 2_000,
@@ -44,7 +44,7 @@ export const defaults = {
    */
   leaderBlindMs: 15_000,
   leaderKeyPollMs: 1_000,
-  /** How often the leader reads its record when its own member already shows that Raft has not changed. */
+  /** How often the leader rereads its record while its etcd member reports no Raft change. */
   leaderKeySweepMs: 10_000,
   leadReturnMs: 5_000,
   serversMax: 7,
@@ -170,7 +170,7 @@ export const defaults = {
   listPageSize: 10_000,
 } as const;
 
-/** Ports of one agent. */
+/** An agent's default ports. */
 export const defaultPorts = { api: 7400, etcdClient: 7401, etcdPeer: 7402 } as const;
 
 /** The domain that the CLI uses. Skep always treats it as up to date. */

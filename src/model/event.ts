@@ -1,4 +1,4 @@
-/** One event: what happened, to what, why, and who asked for it. */
+/** A cluster event: its type, subject, cause and actor. */
 import { z } from 'zod';
 
 export const eventTypes = [

@@ -40,7 +40,7 @@ export const hostProblemCodes = [
   'network.docker',
   /** The host does not have its configured address. `reason`: that address. */
   'network.address',
-  /** The engine has bound the ports of an instance to an earlier address of this host. `reason`: its LRP. */
+  /** An instance's ports are bound to a previous address of this host. `reason` is its LRP. */
   'network.old-address',
   /** The agent cannot change its ufw or firewalld rules. `reason` gives the cause. */
   'network.firewall-rules',

@@ -11,7 +11,8 @@ interface Version {
 }
 
 const form = /^(v?)(\d{1,15}(?:\.\d{1,15}){0,3})(-.+)?$/;
-// In 22.04 the last number is a month, and 22.10 is another release. In 2025.02.1 it counts patches.
+// Detects date-based tags. In 22.04 the last number is a month, so 22.10 is a new release. In 2025.02.1 it is a patch
+// number.
 const endsWithDate = /(^|\.)0\d+$/;
 const rebuild = /(?<=-ls|-r)\d{1,15}$/;
 const preRelease = /-(alpha|beta|rc|pre|preview|dev|nightly|snapshot|canary|next|m\d)(?![a-z])/i;

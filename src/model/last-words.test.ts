@@ -3,9 +3,9 @@ import { lastWords } from './last-words.ts';
 
 test.each<readonly [what: string, lines: readonly string[], words: string]>([
   ['nothing', [], ''],
-  ['blank lines', ['', '  '], ''],
-  ['the init of Docker', ['[FATAL tini (7)] exec app failed'], 'exec app failed'],
-  ['one line', ['cannot open /etc/app.conf'], 'cannot open /etc/app.conf'],
+  ['output with blank lines', ['', '  '], ''],
+  ["output from Docker's init", ['[FATAL tini (7)] exec app failed'], 'exec app failed'],
+  ['a single line of output', ['cannot open /etc/app.conf'], 'cannot open /etc/app.conf'],
   [
     'Node',
     [
@@ -43,6 +43,6 @@ test.each<readonly [what: string, lines: readonly string[], words: string]>([
   ['nginx', ['2026/12/24 22:05:36 [emerg] 1#1: host not found'], '1#1: host not found'],
   ['PostgreSQL', ['2026-12-24 22:05:36.123 UTC [1] FATAL:  no such role'], 'no such role'],
   ['only indented lines', ['  usage: app PORT'], 'usage: app PORT'],
-  ['a word that begins like a level', ['errors.txt is missing'], 'errors.txt is missing'],
-  ['a level alone', ['Error: '], 'Error:'],
+  ['a word that starts like a log level', ['errors.txt is missing'], 'errors.txt is missing'],
+  ['a line with only a log level', ['Error: '], 'Error:'],
 ])('%s', (_what, lines, words) => expect(lastWords(lines)).toBe(words));

@@ -1,4 +1,4 @@
-/** What the first release would drop from an LRP or a task, or could not read. */
+/** Detects LRP and task options that the first release would drop or reject. */
 import { hasOptionsOrDevices } from './container-options.ts';
 import type { Defined } from './definition.ts';
 

@@ -1,4 +1,4 @@
-/** Where an LRP or a task may run, and how instances are spread over cells. */
+/** Placement constraints and spread rules for LRPs and tasks. */
 import { z } from 'zod';
 import { constraintRule, parseConstraint } from './constraint.ts';
 import { processGuidSchema } from './ids.ts';

@@ -1,4 +1,4 @@
-/** A public address is on one edge host at a time, and moves to another one when that host fails or leaves. */
+/** A floating IP is held by one edge host at a time, and moves when that host fails or leaves. */
 
 import { z } from 'zod';
 import { isIpv4, isIpv6 } from './ip.ts';

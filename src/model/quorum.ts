@@ -90,7 +90,7 @@ export interface Voter {
 }
 
 export interface RemovalCount {
-  /** How many voters are left. */
+  /** The number of remaining voters. */
   readonly left: number;
   readonly reachable: number;
   readonly needed: number;

@@ -8,7 +8,7 @@ import { cellIdSchema } from './ids.ts';
 const mountCodes = [
   /** The volume `wanted` is on `cellId`. `said` explains why that host cannot run the workload. */
   'volume-home',
-  /** Its volume cannot be mounted right now. `said`: why. */
+  /** The volume cannot be mounted right now. `said` gives the reason. */
   'volume-held',
   'volume-unreadable',
   /** The workload's volumes are on different hosts. `said` names two of them. */

@@ -41,8 +41,8 @@ describe('the crash policy', () => {
 
   it.each([
     ['[diego 140] more than five minutes of running resets the count', 7, true, 5 * minute + 1, 1],
-    ['exactly five minutes do not', 7, true, 5 * minute, 8],
-    ['a short run counts on', 2, true, 1_000, 3],
+    ['exactly five minutes of running does not reset the count', 7, true, 5 * minute, 8],
+    ['a crash after a short run increments the count', 2, true, 1_000, 3],
     ['a crash while CLAIMED never resets', 7, false, 60 * minute, 8],
   ])('%s', (_name, count, wasRunning, age, expected) => {
     expect(nextCrashCount(count, wasRunning, 1_000, 1_000 + age)).toBe(expected);

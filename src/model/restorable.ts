@@ -105,7 +105,7 @@ export const restoredTogether = (
       (candidate.backup.group !== undefined && candidate.backup.group === entry.backup.group),
   );
 
-/** Volumes that are restored together get the newest backups that they all made in one pause. */
+/** Chooses a volume's backup. Volumes restored together get their latest backups from a common pause. */
 function chooseBackup(
   manifest: Manifest,
   entry: ManifestVolume,

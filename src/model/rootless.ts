@@ -1,4 +1,4 @@
-/** A cell whose agent and engine run as an ordinary user. It runs only tasks, and only those that need no root. */
+/** Rootless cells, whose agent and engine run as an unprivileged user. They run only tasks that do not need root. */
 import type { CellPresence } from './cell.ts';
 import { usesOf } from './secret-use.ts';
 import type { Task } from './task.ts';

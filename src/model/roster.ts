@@ -1,6 +1,6 @@
 /**
- * All cells that the brain knows, with their zones and when each was lost. The storm guard decides from this record
- * alone, so a new leader decides the same.
+ * The roster lists every known cell with its zone and time of loss. The storm guard uses only this record, so a new
+ * leader reaches the same decisions.
  */
 import { z } from 'zod';
 import { defaults } from './defaults.ts';
@@ -62,11 +62,11 @@ export function lostCellsOf(roster: Roster | undefined): LostCell[] {
     .sort((a, b) => (a.cellId < b.cellId ? -1 : 1));
 }
 
-/** Cells of one zone that were lost at once. */
+/** A group of cells in one zone that were lost together. */
 export interface Storm {
   readonly zone: string;
   readonly lost: readonly CellId[];
-  /** How many cells the zone had just before. */
+  /** The number of cells in the zone before the loss. */
   readonly ofCells: number;
 }
 

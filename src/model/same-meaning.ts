@@ -45,7 +45,7 @@ const inOneOrder: { readonly [Name in keyof Defined]?: (defined: Defined) => unk
   dockerDefaults: ({ dockerDefaults: own }) => own && { ...own, unsetEnv: plain(own.unsetEnv) },
   sidecars: ({ sidecars }) =>
     sidecars?.map((sidecar) => {
-      // A sidecar has the fields of a definition under the same names.
+      // Sidecars use the same field names as definitions.
       const own = sidecar as unknown as Defined;
       const fields = Object.entries(sidecar) as [keyof Defined, unknown][];
       return Object.fromEntries(fields.map(([name, value]) => [name, inOneOrder[name]?.(own) ?? value]));

@@ -26,7 +26,7 @@ export const scheduleNameSchema = guidSchema.max(100, 'must be at most 100 chara
 
 export const commandSchema = z.array(z.string().max(131_072)).min(1, 'must specify a command').max(1_024);
 
-/** What each run does. */
+/** The job that each run executes. */
 const jobSchema = z.discriminatedUnion('kind', [
   /** A new container with the service's configuration at the time of the run. */
   z.strictObject({

@@ -176,7 +176,7 @@ export const networkZone = (name: string): string => `_${name.toLowerCase()}`;
 /** Identifies an application's inner network in access rules. The `/` cannot collide with an application name. */
 export const innerGroup = (application: string, network: string): string => `${application}/${network}`;
 
-/** What the addresses of an LRP depend on. */
+/** The LRP fields that determine its addresses. */
 interface Reached {
   readonly ports: readonly unknown[];
   readonly fixedPorts: readonly unknown[];
@@ -218,7 +218,7 @@ interface Scaled extends Reached {
   readonly cells?: readonly unknown[] | undefined;
 }
 
-/** How many instances have addresses of their own. */
+/** Returns the number of instances that get their own address. */
 export function namedCount({ service, everyCell, cells = [], instances }: Scaled): number {
   if (service?.nameInstances !== true) return 0;
   return Math.min(everyCell === true ? cells.length : instances, namedInstancesMax);

@@ -1,4 +1,4 @@
-/** A sidecar: one more container of an instance. It has its own image, and shares the network of the instance. */
+/** A sidecar is an additional container in an instance. It has its own image, and shares the instance's network. */
 import { z } from 'zod';
 import { checkSchema, healthcheckSchema } from './check.ts';
 import { containerOptionsShape, devicesShape } from './container-options.ts';

@@ -52,7 +52,7 @@ export type Step =
   | { readonly kind: 'timeout'; readonly action: Step; readonly timeoutMs: number }
   | { readonly kind: 'try'; readonly action: Step };
 
-/** An LRP, a definition, a task, or a change of one. */
+/** Anything that has steps: an LRP, definition or task, or an update to one. */
 export interface WithSteps {
   readonly setup?: Step | null | undefined;
   readonly main?: Step | null | undefined;
@@ -122,7 +122,7 @@ export function leafName(step: Leaf): string {
 export const inOrder = (actions: readonly Step[]): Step | undefined =>
   actions.length > 1 ? { kind: 'serial', actions } : actions[0];
 
-/** The steps that run one after the other. */
+/** Returns a tree's top-level serial steps. */
 export const stepsOf = (tree: Step | undefined): readonly Step[] =>
   tree?.kind === 'serial' ? tree.actions : tree === undefined ? [] : [tree];
 

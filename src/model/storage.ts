@@ -13,13 +13,13 @@ export interface Storage {
         readonly cellId: CellId;
         readonly volume: string;
         readonly remedy: string;
-        /** How many standby copies it has. */
+        /** The number of standby copies. */
         readonly copies?: number;
       }
     | undefined;
   /** Volumes without a home. They are placed on the cell that gets the workload. */
   readonly fresh: readonly VolumeId[];
-  /** Where `fresh` should go if the work fits there. */
+  /** The preferred home for the volumes in `fresh`, if the workload fits there. */
   readonly preferredHome?: CellId | undefined;
   /** The keys of `fresh`, and of other unplaced volumes that are mounted together with them. */
   readonly kin: readonly string[];

@@ -35,35 +35,55 @@ const resolving = next(resolveTask(completed, 5));
 
 describe('task state transitions', () => {
   it.each([
-    ['a PENDING task is given to a cell', assignTask(pending, a, 9), 'PENDING'],
-    ['but not to a second one', assignTask(assigned, b, 9), 'InvalidStateTransition'],
-    ['its cell starts it', startTask(assigned, a, 'try-1', 9), 'RUNNING'],
-    ['[diego 25] the same attempt asking again is told yes', startTask(running, a, 'try-1', 9), 'unchanged'],
-    ['another attempt of the same cell is not', startTask(running, a, 'try-2', 9), 'InvalidStateTransition'],
-    ['[diego 25] another cell is refused', startTask(assigned, b, 'try-1', 9), 'RunningOnDifferentCell'],
-    ['an unassigned task starts nowhere', startTask(pending, a, 'try-1', 9), 'RunningOnDifferentCell'],
+    ['a PENDING task can be assigned to a cell', assignTask(pending, a, 9), 'PENDING'],
+    ['a task cannot be assigned to a second cell', assignTask(assigned, b, 9), 'InvalidStateTransition'],
+    ['the assigned cell can start a task', startTask(assigned, a, 'try-1', 9), 'RUNNING'],
+    [
+      '[diego 25] a repeated start by the same attempt succeeds',
+      startTask(running, a, 'try-1', 9),
+      'unchanged',
+    ],
+    [
+      'a start by another attempt on the same cell is rejected',
+      startTask(running, a, 'try-2', 9),
+      'InvalidStateTransition',
+    ],
+    [
+      '[diego 25] a start by another cell is rejected',
+      startTask(assigned, b, 'try-1', 9),
+      'RunningOnDifferentCell',
+    ],
+    ['an unassigned task cannot start', startTask(pending, a, 'try-1', 9), 'RunningOnDifferentCell'],
     [
       '[diego 25] a COMPLETED task does not start',
       startTask(completed, a, 'try-1', 9),
       'InvalidStateTransition',
     ],
-    ['its cell completes it', completeTask(running, a, { failed: false }, 9), 'COMPLETED'],
+    ['the assigned cell can complete a task', completeTask(running, a, { failed: false }, 9), 'COMPLETED'],
     [
-      '[diego 26] another cell does not',
+      '[diego 26] another cell cannot complete a task',
       completeTask(running, b, { failed: false }, 9),
       'RunningOnDifferentCell',
     ],
     [
-      'a PENDING task is not completed',
+      'a PENDING task cannot be completed',
       completeTask(assigned, a, { failed: false }, 9),
       'InvalidStateTransition',
     ],
-    ['[diego 45] a PENDING task is cancelled', failTask(pending, cancelReason, 9), 'COMPLETED'],
-    ['[diego 46] a COMPLETED one is not', failTask(completed, cancelReason, 9), 'InvalidStateTransition'],
-    ['[diego 46] nor a RESOLVING one', failTask(resolving, cancelReason, 9), 'InvalidStateTransition'],
-    ['[diego 22] a RUNNING task is not resolved', resolveTask(running, 9), 'InvalidStateTransition'],
+    ['[diego 45] a PENDING task can be cancelled', failTask(pending, cancelReason, 9), 'COMPLETED'],
+    [
+      '[diego 46] a COMPLETED task cannot be cancelled',
+      failTask(completed, cancelReason, 9),
+      'InvalidStateTransition',
+    ],
+    [
+      '[diego 46] a RESOLVING task cannot be cancelled',
+      failTask(resolving, cancelReason, 9),
+      'InvalidStateTransition',
+    ],
+    ['[diego 22] a RUNNING task cannot be resolved', resolveTask(running, 9), 'InvalidStateTransition'],
     ['COMPLETED → RESOLVING', resolveTask(completed, 9), 'RESOLVING'],
-    ['a COMPLETED task is not rejected', rejectTask(completed, 'x', 9), 'InvalidStateTransition'],
+    ['a COMPLETED task cannot be rejected', rejectTask(completed, 'x', 9), 'InvalidStateTransition'],
   ])('%s', (_name, move, expected) => {
     expect(outcome(move)).toBe(expected);
   });

@@ -132,7 +132,7 @@ export const suspendedBackupSchema = backupSettingsSchema.extend({
 /** The last restore or import. Used to explain subsequent crashes. */
 export const restoredDataSchema = z.object({
   at: z.number(),
-  /** The epoch that began with it. */
+  /** The volume epoch that the restore started. */
   epoch: z.number().int(),
   /** Omitted for an import. */
   backup: backupSchema.optional(),

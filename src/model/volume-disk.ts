@@ -1,4 +1,4 @@
-/** What a cell reports in its presence about its volume disk. */
+/** The volume disk details in a cell's presence record. */
 import { z } from 'zod';
 import { domainNameSchema } from './ids.ts';
 import { drawnIdSchema, volumeNameSchema } from './volume.ts';

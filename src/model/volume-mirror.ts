@@ -5,7 +5,7 @@ import { cellIdSchema } from './ids.ts';
 const pathSchema = z.string().max(1_024);
 export const mirrorCertificateSchema = z.string().max(4_096);
 
-/** What a follower must know about the primary server. */
+/** The primary's properties that a follower needs. */
 export const mirroredDatabaseSchema = z.object({
   /** Changes when the data directory is initialised again. */
   systemId: z.string().max(32),
@@ -65,7 +65,7 @@ export const mirrorSchema = z.object({
   pairedWith: z.string().optional(),
   /** The followers, at most two. The first is kept until the second is in sync. */
   followers: z.array(followerSchema),
-  /** The last follower that was in sync before all were given up. It is kept until another is in sync. */
+  /** The last in-sync follower from before all followers were dropped. It is kept until another is in sync. */
   retired: retiredSchema.optional(),
   /** The cluster state was restored, and may have forgotten a failover to one of the followers. */
   isInDoubt: z.boolean().optional(),
@@ -136,7 +136,7 @@ export function withFollowersRetired(mirror: Mirror, now: number): Mirror {
   return { ...withoutFollowers(mirror), retired: last && { database, container, ...last } };
 }
 
-/** Gives up the followers, and leaves it to a person to delete the last one that was in sync. */
+/** Drops the followers, but keeps the last in-sync copy until an operator deletes it. */
 export function withLastCopyKept(mirror: Mirror, now: number): Mirror {
   const { retired, ...next } = withFollowersRetired(mirror, now);
   return { ...next, retired: retired && { ...retired, isLastCopy: true } };

@@ -73,7 +73,7 @@ export const dataSetSchema = z.object({
   baseline: baselineSchema.optional(),
   /** Shared by the standby copies that one sync made for an application's recovery group. */
   recoveryGroup: z.string().optional(),
-  /** What the copy contained at its sync, or else at its first check. */
+  /** The copy's fingerprint, taken at its sync or else at its first check. */
   fingerprint: fingerprintSchema.optional(),
   /** Why the copy failed its last check. */
   damage: z.string().optional(),
@@ -122,7 +122,7 @@ export const volumeSchema = z.object({
   /** While this is set, nothing that mounts the volume may run. `text` says why, such as `it moves to host-b`. */
   hold: z.object({ text: z.string(), since: z.number() }).optional(),
   job: volumeJobSchema.optional(),
-  /** How the last job of each kind ended. */
+  /** The outcome of the last job of each kind. */
   ended: z.record(z.string(), jobEndSchema).optional(),
   /** `false` if an operator disabled it. */
   standby: standbySchema.or(z.literal(false)).optional(),

@@ -1,4 +1,4 @@
-/** What LRPs and tasks have in common: the image, what runs in it, and its limits. */
+/** The fields shared by LRPs and tasks: the image, command and limits. */
 
 import { z } from 'zod';
 import { containerOptionsShape, devicesShape } from './container-options.ts';

@@ -1,4 +1,4 @@
-/** The public addresses, as the cell of an edge host sees them. */
+/** The interface through which an edge host's cell manages floating IPs. */
 
 import { type EdgeList, reopened } from '../api/routes/edge-shapes.ts';
 import type { AddressDuty, AddressReport, WantedAddress } from '../model/public-address.ts';

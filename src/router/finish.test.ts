@@ -15,13 +15,13 @@ interface Case {
 test.each<[string, Case, number]>([
   ['nothing is connected', { connectedMs: 0, openMs: never }, 0],
   ['a connection is idle', { connectedMs: never, openMs: 0 }, 2],
-  ['a request needs 25 s', { connectedMs: 25_000, openMs: never }, 25],
-  ['the same beside an idle connection', { connectedMs: never, openMs: 25_000 }, 25],
-  ['the same on the network of the host', { openMs: 25_000 }, 25],
-  ['no request is open on the network of the host', { openMs: 0 }, 0],
+  ['a request takes 25 s', { connectedMs: 25_000, openMs: never }, 25],
+  ['a slow request and an idle connection', { connectedMs: never, openMs: 25_000 }, 25],
+  ['a slow request on the host network', { openMs: 25_000 }, 25],
+  ['no open request on the host network', { openMs: 0 }, 0],
   ['a request never ends', { connectedMs: never, openMs: never }, 60],
-  ['the setting allows more', { connectedMs: never, openMs: never, waitMs: 90_000 }, 90],
-  ['no server answers', { connectedMs: never }, 60],
+  ['a longer configured limit', { connectedMs: never, openMs: never, waitMs: 90_000 }, 90],
+  ['no server is reachable', { connectedMs: never }, 60],
 ])('delays the stop signal until the instance has drained: %s', async (_what, one, seconds) => {
   const { connectedMs, openMs, waitMs = 60_000 } = one;
   const clock = virtualClock();

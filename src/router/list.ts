@@ -1,6 +1,6 @@
 /**
- * Keeps the newest list of services that any server has sent. It is also on disk, so that an agent that starts without
- * a server continues with it.
+ * Caches the newest service list from any server, and saves it to disk for agents that start while no server is
+ * reachable.
  */
 import type { ServicesMessage } from '../api/networking/service-list.ts';
 import type { Clock } from '../base/clock.ts';

@@ -53,7 +53,7 @@ async function running(): Promise<Router> {
   return router;
 }
 
-test('leaves the rules of an earlier agent alone until it knows the list and the containers', async () => {
+test("keeps a previous agent's rules until the service list and containers are known", async () => {
   const router = start();
   await clock.advance(100);
   expect([router.isOn, router.routing.revision, kernel.loaded]).toEqual([true, 0, []]);

@@ -29,7 +29,7 @@ async function benchWith(actual: ActualLrp, memoryMb = 1_024) {
 test.each([
   ['it has no data', undefined, 1_024, 'a'],
   ['b has its data', dataOn('b'), 1_024, 'b'],
-  ['b has its data, but no room', dataOn('b'), 500, 'a'],
+  ['b has its data, but no capacity', dataOn('b'), 500, 'a'],
 ])('chooses a cell after a crash when %s', async (_, imageData, memoryMb, cellId) => {
   const { state } = await benchWith(buildActual({ crashCount: 1, imageData }), memoryMb);
   expect(ordinary(state)).toMatchObject({ state: 'CLAIMED', cellId });

@@ -29,7 +29,7 @@ async function loss(desired = buildDesired(), other = buildCell('b')) {
   return { b, auction, writes };
 }
 
-test('one write makes the instance suspect and gives its replacement a cell', async () => {
+test('marks the instance suspect and places its replacement in one write', async () => {
   const { b, auction, writes } = await loss();
   await auction();
   expect(writes()).toHaveLength(1);

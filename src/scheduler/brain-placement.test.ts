@@ -54,7 +54,7 @@ describe('preemption', () => {
 });
 
 describe('a sticky index', () => {
-  test('remembers its home and goes back there after its record was unclaimed', async () => {
+  test('returns to its home after its record is unclaimed', async () => {
     const desired = [buildDesired({ placement: placement({ sticky: true }) })];
     const b = await brainBench(onTestFinished, { desired, cells: ['a'] });
     await b.lead();

@@ -27,7 +27,7 @@ const disk = (freeMb: number) => ({
 });
 
 describe('a new volume', () => {
-  test('gets its home in the transaction of the first claim', async () => {
+  test('is assigned a home in the same transaction as the first claim', async () => {
     const { state, volume, places } = await volumePlay({ desired: [db] });
     expect(places()).toEqual(['0 CLAIMED a']);
     expect(volume('data')).toMatchObject({ home: 'a', isNew: true, epoch: 1 });
@@ -336,7 +336,7 @@ test("plans and placement explanations account for the volume's host", async () 
   );
 });
 
-test('a rebalance moves nothing that has a volume', async () => {
+test('a rebalance does not move instances with volumes', async () => {
   const actual = [0, 1, 2].map((index) => runsOn('a', index));
   const { state } = await volumePlay(
     { desired: [{ ...db, instances: 3 }], actual },

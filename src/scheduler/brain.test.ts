@@ -63,7 +63,7 @@ describe('a leadership term', () => {
     expect([ordinary(b.state, 0), ordinary(b.state, 1)]).toEqual(before);
   });
 
-  test('decides nothing before the server’s copy of the state has its leader key', async () => {
+  test('makes no decisions until the replica contains its leader key', async () => {
     const records = { desired: [buildDesired()], cells: ['a'], domains: [] };
     const b = await brainBench(onTestFinished, records, { isFollowing: false });
     await b.lead();

@@ -55,6 +55,6 @@ export interface BrainObserver {
   placed(placements: readonly Placement[], conflicts: number): void;
   /** Called with all unplaced workloads, including those reported before. */
   refused(unplaced: readonly Unplaced[]): void;
-  /** A pass has ended. All calls since the last one belong to it. */
+  /** Called at the end of a pass. All calls since the previous one belong to that pass. */
   passed(summary: PassSummary): void;
 }

@@ -39,7 +39,7 @@ export interface ServerOrders {
 
 /** Revokes the server certificates of a removed server. */
 export interface ServerCertificates {
-  /** What to write together with the end of the removal. Throws `Unavailable`. */
+  /** Returns the records to write when the removal completes. Throws `Unavailable`. */
   leaving(
     server: string,
     options: { readonly by: string; readonly signal: AbortSignal },

@@ -1,6 +1,6 @@
 /**
- * Keeps the answer to "which losses would the cluster survive" ready for `skep status`. It works in very short steps,
- * so that nothing else on the server waits for it.
+ * Precomputes which failures the cluster would survive, for `skep status`. It works in short slices to avoid blocking
+ * the server.
  */
 import type { Clock } from '../base/clock.ts';
 import type { Rng } from '../base/core/rng.ts';
@@ -29,7 +29,7 @@ export interface SurvivalWatch {
   readonly done: Promise<void>;
 }
 
-/** A pause that ends later than this shows that the server is busy. */
+/** A timer that fires this late indicates that the server is busy. */
 const lateMs = 50;
 const busyChanges = 100;
 /** A virtual clock stands still during a slice, so the number of steps needs a limit too. */

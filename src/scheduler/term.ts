@@ -310,7 +310,7 @@ export class Term {
     this.#writer.note(fresh.map((guid) => event('lrp.changed', clock.now(), guid, noAddressLeft)));
   }
 
-  /** Handles what needs no decision: time, domains, cells that came or went, and records that cannot be read. */
+  /** Handles housekeeping: time, domains, cells that joined or left, and unreadable records. */
   #lookAround(state: ClusterState): void {
     const now = this.#options.clock.now();
     for (const what of this.#agenda.take(now)) {

@@ -54,7 +54,7 @@ export async function askCell<N extends QuestionName>(
 
 /** Both lists are in request order. */
 interface Replies<Asked, Answer> {
-  /** `at`: when the answer came. */
+  /** `at` is when the response arrived. */
   readonly answers: (Asked & { readonly answer: Answer; readonly at: number })[];
   /** Cells that returned an error, timed out, or sent a response that this release cannot parse. */
   readonly silent: (Asked & { readonly why: string })[];
@@ -95,7 +95,7 @@ export async function askCells<
   return { answers: answers.filter(Boolean), silent: silent.filter(Boolean) };
 }
 
-/** The same question for each of the cells. */
+/** Builds the same request for each cell. */
 export const toEach = <Params>(
   cells: Iterable<CellId>,
   params: Params,

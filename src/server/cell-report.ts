@@ -19,7 +19,7 @@ import type { CommitQueue } from './cell-commits.ts';
 import type { CellEvents, CellLine } from './cell-events.ts';
 import type { Vault } from './vault.ts';
 
-/** What the handlers of one cell's requests need. */
+/** The context for handling one cell's requests. */
 export interface CellContext {
   /** The cell that is connected. It may report only about itself. */
   readonly cellId: CellId;
@@ -50,7 +50,7 @@ export type Decision =
   | { readonly kind: 'refuse'; readonly error: SkepError };
 
 export interface Report<R> {
-  /** What the report is about, for messages. */
+  /** The report's subject, for error messages. */
   readonly subject: string;
   /** The records from this server's replica, which may be stale. */
   cached(): R;

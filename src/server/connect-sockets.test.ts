@@ -74,8 +74,8 @@ describe('late arguments', () => {
   }
 
   test.each<[string, string | Uint8Array | undefined, string]>([
-    ['no list', '"date"', 'InvalidRequest'],
-    ['no JSON', 'date', 'InvalidRequest'],
+    ['not an array', '"date"', 'InvalidRequest'],
+    ['not JSON', 'date', 'InvalidRequest'],
     ['input', Uint8Array.of(0, 65), 'InvalidRequest'],
     ['nothing', undefined, 'Timeout'],
     ['a command that the cell refuses', '["date"]', 'Busy'],

@@ -137,7 +137,7 @@ export type Question =
   | { readonly kind: 'reshape'; readonly next: DesiredLrp }
   | (Replacing & {
       readonly kind: 'update';
-      /** The LRP as it would be. */
+      /** The LRP after the proposed change. */
       readonly next: DesiredLrp;
       /** The task that runs before any instance is replaced. */
       readonly before?: Task | undefined;

@@ -28,7 +28,7 @@ const running = (index: number, cellId: string, more: ActualChange = {}) =>
     ...more,
   });
 
-test('a connection to an LRP goes to the lowest index that is ready', () => {
+test("forwards a connection to the LRP's lowest ready index", () => {
   const chosen = (...actual: ActualLrp[]) =>
     indexToForwardTo(
       buildState({ desired: [buildDesired()], actual, cells: [buildCell('a')] }),

@@ -81,7 +81,7 @@ export class LiveMetrics {
     return this.#reports.size === 0;
   }
 
-  /** @param order tells this cell what to sample more often */
+  /** @param order asks the cell to sample certain containers more often */
   take(cellId: CellId, message: NamedMetrics, order: (order: MeasureOrder) => void): void {
     const at = this.#clock.monotonic();
     const before = this.#reports.get(cellId);

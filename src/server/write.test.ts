@@ -136,8 +136,8 @@ describe('with a slow store', () => {
   }
 
   test.each([
-    ['was made', (commit: () => Promise<unknown>) => commit()],
-    ['was not made', () => Promise.resolve()],
+    ['was committed', (commit: () => Promise<unknown>) => commit()],
+    ['was not committed', () => Promise.resolve()],
   ])('a write that %s but got no response succeeds and is applied once', async (_what, instead) => {
     expect((await outcome(readAndAdd(contextWith(forgetful(instead))))).result).toBe('1');
     expect(await stored()).toBe('1');

@@ -26,7 +26,7 @@ export interface BackupFile {
   readonly bytes: number;
   readonly header: BackupHeader;
   readonly trailer: BackupTrailer;
-  /** Where the compressed records begin. */
+  /** The offset of the compressed records. */
   readonly bodyFrom: number;
 }
 

@@ -40,7 +40,7 @@ export interface BbsObserver {
 
 export type MutationOutcome =
   | { readonly committed: true; readonly revision: number }
-  /** A comparison failed, and nothing of this mutation was written. */
+  /** A comparison failed, so the mutation was not applied. */
   | { readonly committed: false };
 
 export interface ReadResult {

@@ -152,7 +152,7 @@ export class CopyCheck {
       if (!this.#isOtherStore && this.#freshness.answered({ begunAtMs, revision }, this.#options.revision()))
         this.#found();
     } catch {
-      // No answer means that the copy is not known to be current.
+      // Without a response, the replica is not confirmed to be current.
     } finally {
       this.#reads.delete(read);
     }

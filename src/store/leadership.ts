@@ -1,6 +1,6 @@
 /**
- * The common part of the elections: a candidate writes the leader's record under a lease, leads while both exist, and
- * then gives them up. The elections in etcd/ only decide who may try, and when.
+ * The election code shared by all adapters: a candidate writes the leader record under a lease, leads while both exist,
+ * and then releases them. The adapters in etcd/ only decide who may try, and when.
  */
 import { type Clock, pause, toNextBeat, withDeadline } from '../base/clock.ts';
 import { backoffMs } from '../base/core/backoff.ts';

@@ -26,7 +26,7 @@ export interface Replica {
   subscribe(listener: ReplicaListener): () => void;
   /** Resolves when the copy has reached `revision` (0: the first snapshot). Throws `Unavailable` after `deadlineMs`. */
   waitFor(revision: number, deadlineMs: number, signal: AbortSignal): Promise<void>;
-  /** Remembers what this process is about to write, so that it need not be parsed when it comes back. */
+  /** Caches values that this process is about to write, to avoid parsing them when the watch delivers them. */
   expect(mutations: readonly Mutation[]): void;
   /** Follows the store until the signal aborts. */
   run(signal: AbortSignal): Promise<void>;

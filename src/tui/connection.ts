@@ -62,7 +62,7 @@ export function startConnection(options: ConnectionOptions): ClusterConnection {
     while (!signal.aborted) {
       await beat();
       const { failures, known } = servers;
-      // The first round through all servers is made without a pause.
+      // Try each server once before backing off.
       const isRound = failures > 0 && failures <= known;
       const ms = failures === 0 ? statusEveryMs : isRound ? 0 : backoffMs(retry, failures, rng);
       const waiting = new AbortController();

@@ -50,7 +50,7 @@ export interface ConsoleEnd {
   readonly message: string;
 }
 
-/** What a pane holds: a console on a cell, or a command on this machine. */
+/** A pane's connection to a console on a cell or to a local command. */
 export interface PaneLink {
   readonly cell: string;
   readonly session: string | undefined;
@@ -207,7 +207,7 @@ export class ConsoleLink implements PaneLink {
       : `${target} moved to ${cell}`;
   }
 
-  /** Where the instance runs now. */
+  /** Looks up the instance's current cell. */
   async #cellNow(signal: AbortSignal): Promise<string | undefined> {
     const { connection, request } = this.#options;
     const subject =

@@ -62,7 +62,7 @@ test('applies the same frame rate limit to continuous key presses', async () => 
   expect(drawn.length).toBeLessThanOrEqual(33);
 });
 
-test('nothing is drawn, and no timer set, while nothing changes', async () => {
+test('draws nothing and sets no timer while idle', async () => {
   const { clock, drawn, frames } = world();
   frames.dirty();
   await clock.advance(60_000);

@@ -70,9 +70,9 @@ test('prefers XDG directories to the home directory', async () => {
 });
 
 test.each([
-  ['cut off', '{"settings": {"the'],
-  ['of another program', '[1, 2]'],
-  ['of a later version', '{"settings": {"times": "sidereal"}, "commandHistory": []}'],
+  ['truncated', '{"settings": {"the'],
+  ['written by another program', '[1, 2]'],
+  ['written by a later version', '{"settings": {"times": "sidereal"}, "commandHistory": []}'],
 ])('ignores and reports an invalid state file: %s', async (_, text) => {
   write('.local/state/skep/ui.json', text);
   const kept = await open().load();

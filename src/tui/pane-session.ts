@@ -1,4 +1,4 @@
-/** What runs in one pane: a console stream, the emulator that shows it, and input that is not sent yet. */
+/** A pane's session: its console stream, terminal emulator and pending input. */
 import type { Clock, Timer } from '../base/clock.ts';
 import type { Rng } from '../base/core/rng.ts';
 import type { ClusterConnection } from './connection.ts';

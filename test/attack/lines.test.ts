@@ -71,9 +71,9 @@ test('retries only once, and reports it if the new connection closes too', async
 });
 
 test.each([
-  ['before that time is over', { keep: '3600' }],
-  ['by a server that does not say how long it keeps it', {}],
-  ['in the midst of an answer', { keep: '0', begins: true }],
+  ['before the keep-alive timeout', { keep: '3600' }],
+  ['by a server that announces no keep-alive timeout', {}],
+  ['in the middle of a response', { keep: '0', begins: true }],
 ])('reports a connection closed %s without retrying', async (_name, options) => {
   const { ask, opened } = await endingServer(options);
   expect(await ask()).toBe(200);

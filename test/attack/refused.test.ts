@@ -159,14 +159,14 @@ test.each([
   ['a body that is too large', post, 'x'.repeat(1_100_000), 413, 'TooLarge', /larger than 1 MiB/],
   ['headers that are too large', [...post, `x: ${'y'.repeat(20_000)}`], '', 413, 'TooLarge', /headers/],
   [
-    'a bomb in gzip',
+    'a gzip bomb',
     [...post, 'content-encoding: gzip'],
     gzipSync('0'.repeat(50_000_000)),
     400,
     'InvalidRequest',
     /not valid UTF-8/,
   ],
-  ['JSON as deep as it goes', post, deep, 400, 'InvalidRequest', /body: is nested more than 64 levels deep/],
+  ['deeply nested JSON', post, deep, 400, 'InvalidRequest', /body: is nested more than 64 levels deep/],
   ['a huge array', post, array, 400, 'InvalidRequest', /ports/],
   [
     '__proto__',
@@ -179,23 +179,23 @@ test.each([
   ['1e999', post, '{"guid":"w","image":"x","instances":1e999}', 400, 'InvalidRequest', /instances/],
   ['NaN', post, '{"guid":"w","image":"x","instances":NaN}', 400, 'InvalidRequest', /not valid JSON/],
   [
-    'bytes that are no UTF-8',
+    'invalid UTF-8',
     post,
     Buffer.from('7b2267756964223a22ff227d', 'hex'),
     400,
     'InvalidRequest',
     /not valid UTF-8/,
   ],
+  ['an unsupported Expect header', [...post, 'expect: the-impossible'], '', 400, 'InvalidRequest', /expect/],
   [
-    'what expects more than there is',
-    [...post, 'expect: the-impossible'],
-    '',
-    400,
-    'InvalidRequest',
-    /expect/,
+    'a request from a browser',
+    [...post, 'origin: http://evil.example'],
+    '{}',
+    403,
+    'Unauthorized',
+    /browsers/,
   ],
-  ['a browser', [...post, 'origin: http://evil.example'], '{}', 403, 'Unauthorized', /browsers/],
-  ['no HTTP at all', ['\u0000\u0001 nonsense'], '', 400, 'InvalidRequest', /invalid HTTP request/],
+  ['data that is not HTTP', ['\u0000\u0001 nonsense'], '', 400, 'InvalidRequest', /invalid HTTP request/],
 ] as const)('%s', async (_name, lines, body, status, code, reason) => {
   const answer = await ask(await holder('oscar', ['operator']), lines, body);
   expectRefusal(answer, status, code, reason);
@@ -233,11 +233,11 @@ const dial = async (path: string, as: Holder) =>
   await wsDial(`wss://${server.listening.address}${path}`, { signal, tls: as });
 
 test.each([
-  ['no JSON', '{', /not valid JSON/],
-  ['no request', '{"type":"welcome"}', /malformed/],
+  ['invalid JSON', '{', /not valid JSON/],
+  ['a message that is not a request', '{"type":"welcome"}', /malformed/],
   ['an unknown method', '{"type":"request","id":1,"method":"__proto__","params":{}}', /malformed/],
   ['bytes', new Uint8Array([1, 2, 3]), /expected a text message/],
-  ['JSON as deep as it goes', deep, /malformed/],
+  ['deeply nested JSON', deep, /malformed/],
 ] as const)(
   'disconnects a cell that sends %s, without affecting other clients',
   async (_name, frame, reason) => {
@@ -263,8 +263,8 @@ test("rejects a report about another cell's instance, without affecting other cl
 });
 
 test.each([
-  ['a question to a view', '/v1/view', 'vera', ['viewer'], 65_537],
-  ['a report of a cell', linkPath, 'c-1', ['cell'], 1_048_577],
+  ['a view query', '/v1/view', 'vera', ['viewer'], 65_537],
+  ['a cell report', linkPath, 'c-1', ['cell'], 1_048_577],
 ] as const)('closes the socket if %s exceeds the size limit', async (_name, path, name, roles, size) => {
   const socket = await dial(path, await holder(name, roles));
   await socket.send('x'.repeat(size)).catch(() => undefined);

@@ -8,7 +8,7 @@ import type { Target } from './targets.ts';
 export interface SpoiledRequest {
   readonly method: string;
   readonly bytes: Buffer;
-  /** What was changed, for the report. */
+  /** The mutations applied, for the report. */
   readonly changed: readonly string[];
   /** Whether the request may leave partial data on the connection. */
   readonly breaksFraming: boolean;

@@ -75,7 +75,9 @@ const unsupported = [
 ] as const;
 
 describe.for(images)('%s', (image) => {
-  test('is inspected, switches over, and leaves nothing of Skep in either copy', { timeout }, async () => {
+  test('can be inspected and switched over, and leaves no Skep files in either copy', {
+    timeout,
+  }, async () => {
     const pair = await startPair(image);
     for (const [change, undo, reason] of unsupported) {
       await pair.sql(change).then(() => pair.server.reload());

@@ -147,7 +147,7 @@ describe('rights', () => {
     const id = await runtime.create(containers.spec(['true'], { privileged: true }), { signal });
     const format = '{{.HostConfig.Privileged}} {{.HostConfig.CapDrop}} {{.HostConfig.SecurityOpt}}';
     expect(await docker('inspect', '--format', format, id)).toMatch(
-      // Podman lists what this machine itself lacks.
+      // Podman also lists the capabilities that this machine lacks.
       onPodman ? /^true (?!.*no-new-privileges)/ : /^true \[\] (?!.*no-new-privileges)/,
     );
   });
@@ -181,7 +181,7 @@ describe('a container', () => {
 
   test.each([
     ['a missing command', ['nosuchprogram'], {}, /executable file (?:\S+ )?not found/],
-    ['a command that is no program', ['/www/index.html'], {}, /permission denied|is not executable/i],
+    ['a command that is not executable', ['/www/index.html'], {}, /permission denied|is not executable/i],
     ['an unknown user', ['true'], { user: 'nosuchuser' }, /unable to find user nosuchuser/],
   ])('with %s is rejected with a clear error', async (_, args, changes, reason) => {
     await expect(containers.run(args, changes)).rejects.toMatchObject({
@@ -278,7 +278,7 @@ describe('images', () => {
       /manifest unknown|: not found/,
     ],
     ['that is private', (host: string) => `${host}/team/private:1`, 'ResourceNotFound', /./],
-    ['of a registry that is away', () => '127.0.0.1:1/team/app:1', 'Unavailable', /connection refused/],
+    ['from an unreachable registry', () => '127.0.0.1:1/team/app:1', 'Unavailable', /connection refused/],
     [
       'that is misspelt',
       () => 'Nginx:1',

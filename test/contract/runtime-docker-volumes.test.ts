@@ -1,4 +1,4 @@
-/** The volumes that the real engine makes for the `VOLUME`s of an image. */
+/** Tests the anonymous volumes that the real engine creates for an image's `VOLUME`s. */
 import { existsSync, mkdtempSync, readFileSync, rmSync, statSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';

@@ -66,7 +66,7 @@ afterAll(async () => {
   rmSync(home, { recursive: true, force: true });
 });
 
-/** Opens the UI against one agent and waits for the list it begins with. */
+/** Opens the UI against one agent and waits for the initial list. */
 async function openUi(
   agent: LocalAgent | undefined = cluster.agents[0],
   args: readonly string[] = [],

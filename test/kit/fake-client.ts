@@ -36,7 +36,7 @@ export interface FakeServer {
   readonly answer?: (route: string, input: unknown) => unknown;
   /** The initial messages of a watch. */
   readonly watched?: readonly WatchMessage[];
-  /** What a console and a log print as soon as they are open. */
+  /** The initial output of consoles and logs. */
   readonly output?: string;
 }
 

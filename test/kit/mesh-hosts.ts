@@ -74,7 +74,10 @@ function joiner(options: HostClusterOptions, cluster: HostCluster): MeshHosts['j
   };
 }
 
-/** The switch of the rig refuses what it cannot deliver, so only a refusal through the tunnel counts. */
+/**
+ * Checks connectivity through the tunnel. The rig's switch also rejects undeliverable packets, so only a rejection
+ * through the tunnel counts.
+ */
 export async function reachesInMesh(rig: Rig, from: string, address: string): Promise<boolean> {
   // With a socket as its input, bash would first run root's .bashrc, which can take longer than the time-out.
   const ask = `ip route get ${address} | grep -q 'dev skepwg' && timeout 5 bash --norc -c ': </dev/tcp/${address}/7454'`;

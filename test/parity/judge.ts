@@ -6,7 +6,7 @@ import type { UnderSkep } from './under-skep.ts';
 const shown = (value: string | undefined): string =>
   value === undefined ? 'nothing' : JSON.stringify(value);
 
-/** The facts that are not the same. */
+/** Returns the names of the facts that differ. */
 export const unequal = (one: Facts, other: Facts): string[] =>
   Object.keys({ ...one, ...other }).filter((fact) => one[fact] !== other[fact]);
 

@@ -37,7 +37,7 @@ export async function watch(side: Side, cases: readonly string[]): Promise<Map<s
 
 async function outputOf(engine: Docker): Promise<string> {
   const probes = (await engine.listContainers()).filter(({ Command }) => Command.includes('/probes/'));
-  // A container may be gone by now.
+  // A container may have been removed since it was listed.
   const logs = probes.map(({ Id }) =>
     engine
       .getContainer(Id)

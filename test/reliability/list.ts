@@ -1,4 +1,4 @@
-/** All rows, in execution order. */
+/** All scenarios, in execution order. */
 
 import { openApiRow } from './api/rows.ts';
 import { threeBareHosts } from './app-failover/cluster.ts';

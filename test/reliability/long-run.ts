@@ -1,4 +1,4 @@
-/** Row 80: the test files that have more cases or seeds in a long run (test/kit/long-run.ts). */
+/** Scenario 80: the test files that have more cases or seeds in a long run (test/kit/long-run.ts). */
 
 import { spawnSync } from 'node:child_process';
 import { globSync, readFileSync } from 'node:fs';

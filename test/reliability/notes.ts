@@ -1,4 +1,4 @@
-/** The measurements and progress output of a running row. */
+/** The measurements and progress output of a running scenario. */
 
 export interface Measurement {
   readonly what: string;

@@ -1,5 +1,5 @@
 /**
- * The context of a running row: fault injection, measurements and output. Every fault that can kill a container goes
+ * The context of a running scenario: fault injection, measurements and output. Every fault that can kill a container goes
  * through here, so that the checker knows about it.
  */
 
@@ -18,7 +18,7 @@ import { rig } from './hosts/rig.ts';
 import type { StoreWatch } from './hosts/store-watch.ts';
 import { Notes } from './notes.ts';
 
-/** State shared by the rows of a session. A row that creates a new store replaces the watch. */
+/** State shared by the scenarios of a session. A scenario that creates a new store replaces the watch. */
 export interface Lab {
   readonly cluster: Cluster;
   readonly engines: Engines;
@@ -28,7 +28,7 @@ export interface Lab {
 }
 
 export interface RowDefinition extends RowDescription {
-  /** Set to false to disable the background load, for rows that replace the store or count every change. */
+  /** Set to false to disable the background load, for scenarios that replace the store or count every change. */
   readonly hasLoad?: boolean;
   play(row: Row): Promise<void>;
 }
@@ -36,13 +36,13 @@ export interface RowDefinition extends RowDescription {
 export class Row extends Notes {
   readonly lab: Lab;
   readonly rng: Rng;
-  /** The prefix of every name that the row creates. */
+  /** The prefix of every name that the scenario creates. */
   readonly prefix: string;
   readonly losses: { -readonly [K in keyof Loss]: Loss[K] }[] = [];
   readonly kills: Kill[] = [];
-  /** LRPs whose instances the row replaces, so their container starts and exits are expected. */
+  /** LRPs whose instances the scenario replaces, so their container starts and exits are expected. */
   readonly replaced = new Set<string>();
-  /** Changes requested by the row itself. */
+  /** Changes requested by the scenario itself. */
   readonly writes: Write[] = [];
   load: Load | undefined;
 
@@ -213,7 +213,7 @@ export class Row extends Notes {
       .length;
   }
 
-  /** Counts the restarts of the row's `steady` instances since `from`. */
+  /** Counts the restarts of the scenario's `steady` instances since `from`. */
   restarts(from: number): number {
     const starts = this.lab.engines.events.filter(
       (event) => event.kind === 'lrp' && event.action === 'start' && event.guid.startsWith(this.prefix),

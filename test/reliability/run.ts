@@ -1,6 +1,6 @@
 /**
- * `npm run reliability` runs the rows in list.ts and writes their results to the manual. See README.md for flags. Exits
- * with 1 if a row failed, or 2 if rows could not run.
+ * `npm run reliability` runs the scenarios in list.ts and writes their results to the manual. See README.md for flags. Exits
+ * with 1 if a scenario failed, or 2 if scenarios could not run.
  */
 import { execFileSync } from 'node:child_process';
 import { appendFileSync, writeFileSync } from 'node:fs';
@@ -72,7 +72,7 @@ async function playAll(due: readonly ListedRow[], commit: string | undefined): P
 }
 
 async function run(wanted: readonly ListedRow[]): Promise<number> {
-  // Reused shared hosts may be running any commit. Other rows always get new hosts.
+  // Reused shared hosts may be running any commit. Other scenarios always get new hosts.
   const mayReuse = flags.keep && wanted.some(({ testbed }) => testbed.isShared === true);
   const commit = mayReuse ? undefined : currentCommit();
   if (commit === undefined)

@@ -1,5 +1,5 @@
 /**
- * Runs rows in sequence on one cluster. For each, waits until the cluster is healthy, starts the load, injects the
+ * Runs scenarios in sequence on one cluster. For each, waits until the cluster is healthy, starts the load, injects the
  * faults, waits for convergence and checks the invariants.
  */
 
@@ -21,7 +21,7 @@ import { call, type Lab, Row, type RowDefinition } from './row.ts';
 /** The time the cluster has to converge after the faults end. */
 const agreeWithinMs = 30_000;
 
-/** Opened by the first row in the process. */
+/** Opened by the first scenario in the process. */
 let sharedLab: Lab | undefined;
 
 export const withCluster = (definition: RowDefinition): Playable => ({
@@ -106,7 +106,7 @@ async function disagreement({ lab }: Row): Promise<string[]> {
   return found;
 }
 
-/** Removes the row's workloads through the API. */
+/** Removes the scenario's workloads through the API. */
 async function clean({ lab, prefix }: Row): Promise<void> {
   const client = lab.cluster.client((await lab.cluster.anyStatus()).server);
   await eventually('the LRPs of the row are gone', async () => {
@@ -118,7 +118,7 @@ async function clean({ lab, prefix }: Row): Promise<void> {
     }
     if (left.length > 0) throw new Error(`${left.length} are left`);
   });
-  // Failed tasks would show up as problems in later rows, and as alerts on a new channel.
+  // Failed tasks would show up as problems in later scenarios, and as alerts on a new channel.
   await eventually('its failed tasks are gone', async () => {
     const { rows } = await client.call('listTasks', { query: {} }, call());
     for (const { guid, failed } of rows)

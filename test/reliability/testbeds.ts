@@ -1,4 +1,4 @@
-/** The environments that rows run on. They take turns using the rig in hosts/rig.ts. */
+/** The environments that scenarios run on. They take turns using the rig in hosts/rig.ts. */
 import type { Rig } from '../kit/rig.ts';
 import type { Testbed } from './definition.ts';
 import { hosts } from './hosts/cluster.ts';
@@ -35,11 +35,11 @@ export const fiveBareHosts: Testbed = {
 
 export const fiveEmptyHosts: Testbed = { ...fiveBareHosts, name: 'five empty hosts', isShared: false };
 
-/** For rows that need a local Docker, which this machine may not be running. */
+/** For scenarios that need a local Docker, which this machine may not be running. */
 export const insideOneHost: Testbed = {
   name: 'inside one host',
   packages: usual,
-  // These rows check their own cluster before they stop it.
+  // These scenarios check their own cluster before they stop it.
   quietHosts: [],
   async enter() {
     await usualRig.run(['up', '1']);

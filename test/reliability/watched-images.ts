@@ -1,4 +1,4 @@
-/** Row 84: watched images, with Debian's docker-registry on loopback and one real agent. */
+/** Scenario 84: watched images, with Debian's docker-registry on loopback and one real agent. */
 
 import { once } from 'node:events';
 import { createServer, request } from 'node:http';

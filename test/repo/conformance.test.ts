@@ -19,7 +19,7 @@ test('only the port forwarding and file copy rows may be unimplemented', () => {
   expect(missing.filter((number) => number < 230 || number > 233)).toEqual([]);
 });
 
-test('docs/internals/diego.md has the counts of the table: npm run conformance -- --write', () => {
+test('the counts in docs/internals/diego.md are up to date (npm run conformance -- --write)', () => {
   const page = readFileSync(diegoPage, 'utf8');
   expect(withCounts(page, sections, markers)).toBe(page);
   const wrong = page.replace(/\d+ are the same/, '1 are the same');
@@ -75,14 +75,14 @@ describe('the table', () => {
 
   test('is accepted when complete', () => expect(faults({ 7: { does: 'x' } })).toEqual([]));
   test.each([
-    ['a number missing', { 3: undefined }],
-    ['a number too many', { 367: { does: 'x', differs: 'y' } }],
-    ['nothing known', { 3: { does: 'x' } }],
-    ['a test of what is not yet there', { 7: { does: 'x', notYet: 'y' } }],
-    ['in part, and no test', { 3: { does: 'x', partly: 'y' } }],
+    ['a missing row', { 3: undefined }],
+    ['an extra row', { 367: { does: 'x', differs: 'y' } }],
+    ['no test and no verdict', { 3: { does: 'x' } }],
+    ['a test for a row marked as not implemented', { 7: { does: 'x', notYet: 'y' } }],
+    ['a partial implementation without a test', { 3: { does: 'x', partly: 'y' } }],
     ['two verdicts', { 7: { does: 'x', differs: 'y', partly: 'y' } }],
     ['no reason', { 3: { does: 'x', differs: ' ' } }],
-    ['too long', { 3: { does: 'x'.repeat(121), differs: 'y' } }],
+    ['an overlong description', { 3: { does: 'x'.repeat(121), differs: 'y' } }],
   ])('is rejected with %s', (_name, change) => expect(faults(change)).toHaveLength(1));
 
   test('is printed with the status, the reason, the test and the totals', () => {

@@ -6,7 +6,7 @@ import { readdirSync, readFileSync } from 'node:fs';
 import { expect, test } from 'vitest';
 import { isTest, root, sources, withoutComments } from './sources.ts';
 
-/** File → the calls that it may make, and why a power cut does no harm there. */
+/** Maps each file to its permitted calls, and the reason why they are safe in a power cut. */
 const exceptions: Readonly<Record<string, readonly [calls: string, reason: string]>> = {
   'src/server/routes/acme/lego.ts': ['writeFile', 'the input of one run of lego'],
   'src/server/gitops/git/session.ts': ['writeFile', 'the input of one run of git'],

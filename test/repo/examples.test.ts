@@ -75,8 +75,8 @@ const composeFilesIn = (text: string): string[] =>
     .map(({ body }) => body);
 
 /**
- * What `skep up --check` would warn of or refuse, where every variable is set and every mounted file exists. An example
- * with volumes alone gets a service that mounts them.
+ * Returns the warnings and errors from `skep up --check`, assuming that all variables and mounted files exist. An
+ * example with only volumes gets a service that mounts them.
  */
 function findingsOf(file: string): string[] {
   const { services, volumes = {} } = parse(file) as { services?: object; volumes?: object };

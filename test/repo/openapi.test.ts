@@ -45,7 +45,7 @@ test('the OpenAPI document includes every field of every request', () => {
   expect(found).toEqual(names.map((name) => ({ name, ...requestFields(name) })));
 });
 
-/** The objects that a value may be, or that it holds as a list or a map. */
+/** Returns a shape's object types, including those inside lists and maps. */
 function objectsIn(shape: Shape): Shape[] {
   const { oneOf = [], anyOf = [], allOf = [], items, additionalProperties } = resolve(shape);
   const inner = [...oneOf, ...anyOf, ...allOf, items, additionalProperties];

@@ -64,7 +64,7 @@ export function formatOfField(field: string, format = formatOf): number {
   const [kind = '', path = '', value = sampleValues[path] ?? [{}]] = field.split(/[ =]/);
   if (kind in plainRecords) return 1;
   const [first = '', ...rest] = path.split('.');
-  // A path does not say where the lists are, so each level is both a list and an object.
+  // A path does not show which levels are lists, so make each level both a list and an object.
   const inner = rest.reduceRight<unknown>(
     (one, name) => Object.assign([{ [name]: one }], { [name]: one }),
     value,

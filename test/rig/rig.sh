@@ -1,45 +1,45 @@
 #!/bin/bash
-# Several hosts on one machine, each with its own address, disk, PID 1 and Docker daemon, and the faults that hosts
-# have. For tests by hand and benchmarks that need more than one kernel's worth of Docker; README.md beside this file.
+# Runs several hosts on one machine, each with its own address, disk, PID 1 and Docker daemon, and injects faults.
+# Used by tests and benchmarks that need more than one host. See README.md.
 #
-#   rig.sh check                     can it run here? says what is missing
+#   rig.sh check                     report missing requirements
 #   rig.sh up [N]                    hosts h1..hN (3) and "client", which has no Docker
 #   rig.sh up 4 --internet           h1 and h2 are public; h3 and h4 are 60 ms away, each behind a random-nat
 #   rig.sh base                      build the root file systems of bare hosts ahead of the first "up"
 #   rig.sh down                      remove everything
-#   rig.sh leftovers                 what of this rig still exists; status 1 if something does
-#   rig.sh status                    one line a host
-#   rig.sh exec HOST COMMAND...      in the host
-#   rig.sh net HOST COMMAND...       with only the network of the host: this machine's files, pids and folder
-#   rig.sh spawn HOST NAME COMMAND.. in the background of the host: /var/log/NAME.log, /run/NAME.pid
+#   rig.sh leftovers                 list the rig's remaining resources, and exit with 1 if there are any
+#   rig.sh status                    print one line per host
+#   rig.sh exec HOST COMMAND...      run a command in the host
+#   rig.sh net HOST COMMAND...       run a command on this machine, in the host's network namespace
+#   rig.sh spawn HOST NAME COMMAND.. run a background process in the host: /var/log/NAME.log, /run/NAME.pid
 #   rig.sh put HOST FILE PATH        copy a file into the host, with its mode
 #   rig.sh load FILE.tar [HOST...]   docker load, on all hosts unless named
 #   rig.sh ip|pid|sock|root HOST     address; PID 1; DOCKER_HOST and the root folder, seen from this machine
-#   rig.sh hosts                     the names of those with Docker
-#   rig.sh weigh N                   on a busy machine, all hosts together count as N processes and not as one
+#   rig.sh hosts                     list the hosts that have Docker
+#   rig.sh weigh N                   on a busy machine, give the whole rig the CPU share of N processes
 #   rig.sh weigh N HOST              that host gets the CPU share of N hosts
 #
-#   rig.sh kill HOST                 power loss: silence on the wire, everything dead, the disk stays
+#   rig.sh kill HOST                 cut the power: kill all processes without notifying peers, and keep the disk
 #   rig.sh kill HOST --drop-writes   the same, and the disk loses every write that was not synced
 #   rig.sh start HOST                power on: same disk, same address
-#   rig.sh shutdown HOST             in order
+#   rig.sh shutdown HOST             shut down cleanly
 #   rig.sh reboot HOST [--hard]
 #   rig.sh renumber HOST ADDRESS     reboot with a new IP address
-#   rig.sh partition HOST [--link]   cut off: frames vanish (--link: and the host sees that its cable is out)
+#   rig.sh partition HOST [--link]   drop all of the host's traffic (--link: also take its link down)
 #   rig.sh partition A B [--oneway]  only between these two (--oneway: only what A sends to B)
-#   rig.sh heal [HOST [HOST]]        undo; without a name all of it
-#   rig.sh loss HOST PERCENT         of incoming packets; 0: none
-#   rig.sh rate HOST RATE            of outgoing bytes, such as 1mbit; none: no limit
-#   rig.sh line HOST KIND            a line of its own; reboots the host. KIND: public, nat (keeps ports), random-nat,
+#   rig.sh heal [HOST [HOST]]        remove these partitions, or all of them
+#   rig.sh loss HOST PERCENT         drop this share of incoming packets
+#   rig.sh rate HOST RATE            limit outgoing bandwidth, such as 1mbit, or none
+#   rig.sh line HOST KIND            reboot with a dedicated uplink. KIND: public, nat (keeps ports), random-nat,
 #                                    cloud (1:1 NAT), or cloud-private (such hosts also reach each other's inner address)
-#   rig.sh delay HOST MS             what that line adds to a round trip
-#   rig.sh mtu HOST BYTES            that line drops larger packets, and tells nobody
+#   rig.sh delay HOST MS             add round-trip latency to that uplink
+#   rig.sh mtu HOST BYTES            silently drop larger packets on that uplink
 #   rig.sh block HOST PORT[/tcp]     a firewall drops UDP or TCP to that port (or 20:30) of the host, until "heal" alone
 #   rig.sh capture [FILTER...]       everything that crosses the switch, as pcap on stdout, until it is killed
 #   rig.sh freeze|thaw HOST          every process hangs; the kernel still answers pings and TCP SYNs
 #   rig.sh stop-docker|kill-docker|start-docker|restart-docker HOST
 #
-# What is executable in a host's /etc/rig-boot.d is started at every boot: the place for an agent. Environment: RIG
+# Executables in a host's /etc/rig-boot.d, such as an agent, start at every boot. Environment: RIG
 # (name), RIG_NET (10.77.0), RIG_DIR, RIG_DISK, RIG_LIVE_RESTORE, RIG_SHARE, RIG_INIT, RIG_DEBIAN, RIG_ENGINE; see host.sh.
 # Two rigs at once need different names; their addresses may be the same.
 set -uo pipefail

@@ -28,7 +28,7 @@ interface Counted {
   isForsaken: boolean;
 }
 
-/** What the operator was told before activating a data set. */
+/** The guarantee shown to the operator before a data set is activated. */
 export interface Stated {
   /** The set has all writes before this time. If unset, it has the writes that were made to it. */
   readonly at?: number | undefined;

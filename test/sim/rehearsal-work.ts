@@ -1,4 +1,4 @@
-/** The application `lab` and its rehearsals, and what must be true when they have ended. */
+/** The `lab` application, its rehearsals, and the checks that run after them. */
 import { routes } from '../../src/api/endpoints.ts';
 import type { Rehearsal } from '../../src/model/rehearsal.ts';
 import type { Volume } from '../../src/model/volume.ts';

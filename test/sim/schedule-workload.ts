@@ -32,7 +32,8 @@ const plans = {
   like: { ...everyMinute, timeLimitMs: 20_000, job: { kind: 'like', service: runner, change: {} } },
   inside: { ...everyMinute, timeLimitMs: 20_000, job: { kind: 'in', service: runner, args: ['job'] } },
   hasty: { ...everyMinute, startWithinMs: 10_000, job: ofImage('long-job') },
-  // Spring has no 02:30, so it runs when the clocks change. Autumn has two, and only the first one counts.
+  // 02:30 is skipped in spring, so the job runs at the DST change. It occurs twice in autumn, and only the first
+  // counts.
   half: {
     cron: '30 2 * * *',
     isSlot: (at: number) => at === spring || at === autumn - 30 * minuteMs,
@@ -61,7 +62,7 @@ function slotsOf(name: Name, after: number, until: number): number[] {
 const hasCaughtUp = (cluster: Cluster, name: Name, { doneUntil }: Schedule): boolean =>
   slotsOf(name, doneUntil, cluster.calmSince).length === 0;
 
-/** What the loop must have finished some time after the last fault. */
+/** Lists the schedule work that is still unfinished after the last fault. */
 export function scheduleProblems(cluster: Cluster): string[] {
   return names.flatMap((name) => {
     const schedule = stored(cluster, name);

@@ -18,7 +18,7 @@ const unused = (): never => {
 };
 
 export class SimSteps {
-  /** What has happened, in order. */
+  /** The actions performed, in order. */
   readonly done: { readonly guid: string; readonly containerId: string; readonly what: string }[] = [];
   readonly #engine: FakeRuntime;
   readonly #clock: Clock;

@@ -154,7 +154,7 @@ describe('a server with a stale replica', () => {
 
   test.each<[string, (scenario: Scenario) => Promise<Work>]>([
     [
-      'removes no volume that has got a user',
+      'does not remove a volume that is now in use',
       async (scenario) => {
         scenario.lag();
         await scenario.run();
@@ -162,11 +162,11 @@ describe('a server with a stale replica', () => {
       },
     ],
     [
-      'gives up no volume whose home is back',
+      'does not abandon a volume whose home has returned',
       (scenario) => homeReturns(scenario).then(() => removal({ lost: true })),
     ],
     [
-      'takes nothing from a home that is back',
+      'does not take over from a home that has returned',
       (scenario) => homeReturns(scenario).then(() => scenario.takeOver),
     ],
     [
@@ -290,20 +290,24 @@ test('rejects switching to a copy that another operator has just removed', async
 
 describe('the ledger notices', () => {
   test.each<[string, (scenario: Scenario) => unknown, string]>([
-    ['a set that is deleted', ({ home }) => home.disk?.folders.sets.clear(), 'deleted without an operator'],
     [
-      'a set that is emptied',
+      'detects a deleted data set',
+      ({ home }) => home.disk?.folders.sets.clear(),
+      'deleted without an operator',
+    ],
+    [
+      'detects an emptied data set',
       ({ home, setOn, volume }) => setOn(home, volume().data).files.clear(),
       'is overwritten',
     ],
     [
-      'a switch to an old copy',
+      'detects a switch to an old copy',
       ({ put, volume, second, copyId }) =>
         put({ ...volume(), home: second.cellId, data: copyId(), epoch: 2 }),
       'lacks the rows',
     ],
     [
-      'a container that stays paused',
+      'detects a container that stays paused',
       ({ home: { engine } }) => engine.setPaused(engine.running()[0]?.id ?? '', true),
       'stays paused',
     ],

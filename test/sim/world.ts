@@ -1,4 +1,4 @@
-/** What every part of a simulation shares. */
+/** The state shared by all parts of a simulation. */
 import type { Clock } from '../../src/base/clock.ts';
 import type { Rng } from '../../src/base/core/rng.ts';
 import type { MemoryTarget } from '../kit/volumes/memory-target.ts';
@@ -13,6 +13,6 @@ export interface World {
   readonly log: EventLog;
   readonly network: Network;
   readonly images: Images;
-  /** Where backups go. */
+  /** The backup target. */
   readonly target: MemoryTarget;
 }

@@ -178,7 +178,7 @@ describe('dialogs', () => {
 });
 
 describe('read-only mode', () => {
-  test('refuses keys, commands and calls that change something', () => {
+  test('rejects keys, commands and API calls that make changes', () => {
     const app = open({ settings: { readOnly: true } });
     app.press('s');
     expect(app.model.dialogs).toEqual([]);

@@ -128,8 +128,8 @@ describe('a pane', () => {
   test.each([
     ['a failed command', {}, { code: 1 }],
     ['a container that stopped', {}, { code: 0, reason: 'the instance stopped' }],
-    ['a command of its own', { args: ['ls'] }, { code: 0 }],
-    ['what was only looked at', { watch: true, session: 'cell-1.a' }, { code: 0 }],
+    ['an explicit command exits', { args: ['ls'] }, { code: 0 }],
+    ['a watched session ends', { watch: true, session: 'cell-1.a' }, { code: 0 }],
   ])('stays open after %s', async (_, request, end) => {
     const world = new PaneWorld();
     const cell = await world.open(request);

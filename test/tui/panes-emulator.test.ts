@@ -174,17 +174,17 @@ test('keeps the scrollback position during output, and finds text', async () => 
 
 const hostile: readonly (readonly [string, () => string])[] = [
   ['the clipboard', () => '\x1b]52;c;aGVsbG8=\x07'.repeat(1_000)],
-  ['titles of megabytes', () => `\x1b]0;${'A'.repeat(5_000_000)}\x07`],
+  ['multi-megabyte titles', () => `\x1b]0;${'A'.repeat(5_000_000)}\x07`],
   ['a title that never ends', () => `\x1b]0;${'A'.repeat(5_000_000)}\x18`],
   ['device control strings', () => `\x1bP$q${'A'.repeat(5_000_000)}\x1b\\`],
   ['10 MB without a newline', () => 'A'.repeat(10_000_000)],
   [
-    'lines inserted without end',
+    'a flood of inserted lines',
     () => '\x1b[2147483647L\x1b[2147483647M\x1b[2147483647S\x1b[2147483647T'.repeat(500),
   ],
-  ['tabs and repeats without end', () => 'a\x1b[2147483647b\x1b[2147483647I\x1b[2147483647Z'.repeat(500)],
-  ['accents without end', () => `a${'\u0301'.repeat(1_000_000)}`],
-  ['questions without end', () => '\x1b[c\x1b[6n\x1b[21t'.repeat(20_000)],
+  ['a flood of tabs and repeats', () => 'a\x1b[2147483647b\x1b[2147483647I\x1b[2147483647Z'.repeat(500)],
+  ['a million combining accents', () => `a${'\u0301'.repeat(1_000_000)}`],
+  ['a flood of terminal queries', () => '\x1b[c\x1b[6n\x1b[21t'.repeat(20_000)],
 ];
 
 test.each(hostile)('safely handles %s', async (_name, make) => {

@@ -134,7 +134,7 @@ describe('one frame', () => {
   });
 });
 
-test('a cell of an emulator that blessed would draw at another width does not shift its row', async () => {
+test("keeps a row aligned when blessed and the emulator disagree on a character's width", async () => {
   const frame = createFrame(12, 1);
   const canvas = canvasOf(frame);
   const cells = [

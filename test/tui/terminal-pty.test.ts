@@ -59,10 +59,10 @@ const lastMatch = (output: string, mode: string): string =>
 
 describe('restores the terminal however the program ends', () => {
   test.each([
-    ['q, an orderly end', 'q', 0],
-    ['x, an exit from anywhere', 'x', 5],
-    ['t, an error that nobody caught', 't', 70],
-    ['p, a rejection that nobody caught', 'p', 70],
+    ['a normal quit (q)', 'q', 0],
+    ['a direct process exit (x)', 'x', 5],
+    ['an uncaught exception (t)', 't', 70],
+    ['an unhandled rejection (p)', 'p', 70],
   ])('%s', async (_, key, exit) => {
     const folder = mkdtempSync(join(tmpdir(), 'skep-terminal-'));
     const terminal = await shell({ XDG_STATE_HOME: folder });

@@ -35,7 +35,7 @@ export interface ConsolesOptions {
   readonly runtime: Runtime;
   readonly pauses: Pick<Pauses, 'startWhenResumed'>;
   readonly createEmulator: CreateEmulator;
-  /** Absent unless the settings of this cell allow shells on its host. */
+  /** Unset unless the cell's settings allow host shells. */
   readonly hostShell?: OpenHostShell | undefined;
   readonly events: ConsoleEvents;
   readonly clock: Clock;

@@ -1,6 +1,6 @@
 /**
- * Sends events about consoles to the event log, and keeps them until a server has taken them. A console opens even when
- * the event log cannot be written, because people need consoles most when the cluster has a problem.
+ * Queues console events until a server accepts them. Consoles open even if the event log is not writable, because they
+ * are needed most when the cluster is unhealthy.
  */
 import type { CellRequestParams } from '../../api/cells/cell-protocol.ts';
 import { messageOf, SkepError } from '../../base/core/errors.ts';

@@ -1,7 +1,4 @@
-/**
- * Where the program of a console runs: in a container, or on the host itself. This is the only place that knows the
- * difference.
- */
+/** Abstracts where a console's process runs: in a container or on the host. */
 import type { Clock } from '../../base/clock.ts';
 import { SkepError } from '../../base/core/errors.ts';
 import { instanceName } from '../../model/instance-name.ts';
@@ -12,7 +9,7 @@ import type { ProcessStream, Runtime, TerminalSize } from '../runtime.ts';
 import { type Program, startProgram, whyItEnded } from './program.ts';
 
 export interface ConsolePlace {
-  /** `web/0`, the name of a task, or the cell. */
+  /** The instance (`web/0`), task or cell name. */
   readonly target: string;
   /** Empty for a console on the host itself. */
   readonly instanceGuid: string;
@@ -23,7 +20,7 @@ export interface ConsolePlace {
   start(options: StartOptions): Promise<Program>;
   /** Returns undefined if the program exited on its own. */
   whyEnded(code: number | undefined): Promise<string | undefined>;
-  /** Turns an error of the program into one that helps the user. */
+  /** Converts a process error into an actionable one. */
   explain(error: SkepError): SkepError;
 }
 

@@ -1,4 +1,4 @@
-/** Starts and ends the program of a console. */
+/** Starts and stops a console's process. */
 import type { Clock } from '../../base/clock.ts';
 import { messageOf, SkepError } from '../../base/core/errors.ts';
 import type { Log } from '../../base/log.ts';
@@ -73,7 +73,7 @@ export async function startProgram(options: ProgramOptions): Promise<Program> {
 const hangUpGraceMs = 2_000;
 /** How long to wait after SIGKILL. The engine normally closes the process's streams immediately. */
 const killDeadlineMs = 5_000;
-/** The engine reports the end of a container a moment after that of its processes. */
+/** The engine reports a container's exit shortly after its processes have exited. */
 const inspectForMs = 1_000;
 const inspectPollMs = 50;
 /** Exit statuses of programs that were ended from outside. */

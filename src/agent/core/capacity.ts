@@ -1,4 +1,4 @@
-/** How much workloads may use of a host: everything, less a reserve for the host itself. */
+/** Computes the capacity available to workloads: the host's total minus a system reserve. */
 import type { Resources } from '../../model/resources.ts';
 
 export interface CapacitySettings {

@@ -21,9 +21,9 @@ export interface ContainerIdentity {
   readonly sidecar?: string | undefined;
   /** A sidecar's position in the start order. The main container is 0. */
   readonly turn?: number | undefined;
-  /** The definition of its LRP when it was created. Absent for tasks, and for containers of older agents. */
+  /** The LRP definition that the container was created from. Unset for tasks, and by older agents. */
   readonly definition?: string | undefined;
-  /** How long an instance gets to stop. Absent for containers of older agents. */
+  /** The stop grace period. Older agents do not set it. */
   readonly stopGraceMs?: number | undefined;
   /** When the host shuts down, containers with a higher number stop first. Only the shutdown script reads it. */
   readonly dependencyDepth?: number | undefined;
@@ -87,7 +87,7 @@ export interface ContainerPlace {
   readonly address: string;
   /** If set, the kernel lets the container send only from this MAC address and `address`. */
   readonly mac?: string | undefined;
-  /** The file of this host that becomes its `/etc/resolv.conf`. */
+  /** The host file to mount as the container's `/etc/resolv.conf`. */
   readonly resolvConf: string;
   /** The upstream servers for the engine's embedded DNS. Absent with host networking. */
   readonly nameServers?: readonly string[] | undefined;
@@ -123,7 +123,7 @@ export interface ContainerSpec {
   readonly entrypoint?: readonly string[] | undefined;
   readonly args: readonly string[];
   readonly env: readonly EnvVar[];
-  /** Files of the host that the container may read. */
+  /** Host files to mount read-only. */
   readonly files?: readonly { readonly source: string; readonly target: string }[] | undefined;
   /** Volumes and directories of the host. */
   readonly mounts?: readonly ContainerMount[] | undefined;

@@ -1,4 +1,4 @@
-/** The devices of this host, and which of them a new container gets. */
+/** Tracks the host's devices and allocates them to new containers. */
 import type { CellPresence } from '../../model/cell.ts';
 import { type DeviceCounts, gpu } from '../../model/devices.ts';
 import { isPodmanBefore } from '../../model/engine-name.ts';
@@ -23,7 +23,7 @@ export interface Device {
 
 export interface HostDevices {
   readonly found: readonly Device[];
-  /** Devices that should be there, and why they cannot be used. */
+  /** Expected devices that are unusable, with the reason. */
   readonly problems: readonly { readonly name: string; readonly problem: string }[];
 }
 

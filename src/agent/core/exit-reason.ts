@@ -1,4 +1,4 @@
-/** Why a container ended, as a sentence and as data. The sentence is Diego's, with the last output added. */
+/** Describes why a container exited, as text and as structured data. The text is Diego's, plus the last output. */
 
 import { plainText } from '../../base/core/log-text.ts';
 import type { KnownCause } from '../../model/crash-cause.ts';

@@ -36,13 +36,13 @@ export interface ProbeState {
   readonly inFlight: boolean;
   /** How many times it failed in a row. */
   readonly failures: number;
-  /** It has passed at least once. */
+  /** Whether the check has ever passed. */
   readonly everPassed: boolean;
   /** The last conclusive result. */
   readonly passed: boolean;
   /** The output of the last failure. Undefined while the check passes. */
   readonly output: string | undefined;
-  /** It has never passed, and Docker would have marked the container unhealthy by now. */
+  /** Set if the check has never passed and Docker would already have marked the container unhealthy. */
   readonly isUnhealthy?: boolean;
 }
 
@@ -206,7 +206,7 @@ function pauseAfterFailureMs(
   return everPassed ? defaults.checkUnhealthyIntervalMs : Math.min(soonMs, defaults.checkUnhealthyIntervalMs);
 }
 
-/** Fails an instance that takes too long to start. Call it when the time of `nextHealthAt` has come. */
+/** Fails an instance that takes too long to start. Call it at the time returned by `nextHealthAt`. */
 export function checkStartDeadline(health: Health, now: number): Health {
   const late = health.startDeadlineAt !== undefined && now >= health.startDeadlineAt;
   if (health.phase !== 'starting' || !late) return health;

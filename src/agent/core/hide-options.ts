@@ -12,7 +12,7 @@ export interface WithOptions extends Pick<ContainerOptions, 'logging'>, Work {
   readonly sidecars?: readonly WithOptions[] | undefined;
 }
 
-/** The engine may quote one piece of `a=1,b=2`, only its value, or only a word of that. */
+/** An engine error may quote one option from `a=1,b=2`, just its value, or a single word of the value. */
 const partsOf = (option: string): string[] => [
   option,
   ...option.split(',').flatMap((piece) => {

@@ -13,7 +13,7 @@ export interface DiskLook {
         readonly files: number;
       }
     | undefined;
-  /** The error code of a small write, such as `ENOSPC`. '' when it worked or was not tried. */
+  /** The error code from a small test write, such as `ENOSPC`. Empty if it succeeded or was skipped. */
   readonly error: string;
   /** How long the write took, or has taken so far. */
   readonly writeMs: number;

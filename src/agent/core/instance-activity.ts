@@ -13,7 +13,7 @@ import type { Health } from './health.ts';
 import { graceOf, type InstanceView, localRestartAt, whyUnwanted } from './instance-step.ts';
 import { type PullProgress, pullText } from './pull-progress.ts';
 
-/** What the worker of an instance is doing, and since when. */
+/** The instance worker's current step and its start time. */
 export interface WorkerStep {
   readonly kind:
     | 'image'

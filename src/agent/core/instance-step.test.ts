@@ -32,100 +32,116 @@ const retired = assigned('RUNNING', { retire: { reason: 'scaled down', since: 0 
 const crash = { reason: 'why', at: now - 1_000, count: 1 };
 
 test.each<[string, Partial<InstanceView>, object]>([
-  ['a fresh claim is launched', { assigned: claimed }, { kind: 'launch' }],
+  ['launches a newly claimed instance', { assigned: claimed }, { kind: 'launch' }],
   [
-    'one recorded as running must be looked for first',
+    'first looks for the container of an instance recorded as running',
     { assigned: recorded, looked: false },
     { kind: 'discover' },
   ],
   [
-    'recorded as running without a container has vanished',
+    'treats a running instance without a container as vanished',
     { assigned: recorded },
     { reason: 'container vanished' },
   ],
   [
-    'a container of this process that is gone has vanished',
+    'treats a missing container that this agent created as vanished',
     { assigned: claimed, hadContainer: true },
     { kind: 'crash' },
   ],
-  ['created is started', { assigned: claimed, container: container('created') }, { kind: 'start' }],
-  ['running is watched', { assigned: claimed, container: container('running') }, { kind: 'watch' }],
+  ['starts a created container', { assigned: claimed, container: container('created') }, { kind: 'start' }],
+  ['monitors a running container', { assigned: claimed, container: container('running') }, { kind: 'watch' }],
   [
-    'running and watched needs nothing',
+    'leaves a monitored container alone',
     { assigned: recorded, container: container('running'), health: healthy },
     { kind: 'none' },
   ],
   [
-    'exited is a crash',
+    'treats an exit as a crash',
     { assigned: recorded, container: container('exited', 3) },
     { reason: 'Exited with status 3' },
   ],
   [
-    'a verdict stops it',
+    'stops an unhealthy container',
     { assigned: recorded, container: container('running'), health: { ...healthy, verdict: 'sick' } },
     { kind: 'stop', graceMs: 4_000, because: 'sick' },
   ],
   [
-    'and is its reason afterwards',
+    'uses the failed health check as the crash reason',
     { assigned: recorded, container: container('exited', 137), health: { ...healthy, verdict: 'sick' } },
     { kind: 'crash', reason: 'sick' },
   ],
   [
-    'a crash waits for its answer',
+    'waits for the server to acknowledge a crash',
     { assigned: recorded, container: container('exited'), crash },
     { kind: 'none', waitMs: 4_000 },
   ],
   [
-    'without one it restarts here: the old container goes',
+    'removes the old container for a local restart if no server responds',
     { assigned: recorded, container: container('exited'), crash: { ...crash, at: now - 5_000 } },
     { kind: 'remove', keep: false },
   ],
-  ['and a new one comes', { assigned: recorded, crash: { ...crash, at: now - 5_000 } }, { kind: 'launch' }],
   [
-    'the third crash waits 30 s',
+    'creates a new container for a local restart',
+    { assigned: recorded, crash: { ...crash, at: now - 5_000 } },
+    { kind: 'launch' },
+  ],
+  [
+    'waits 30 s after the third crash',
     { assigned: recorded, crash: { ...crash, at: now, count: 3 } },
     { waitMs: 30_000 },
   ],
   [
-    'after 200 it waits for the servers',
+    'waits for the servers after 200 crashes',
     { assigned: recorded, crash: { ...crash, count: 200 } },
     { kind: 'none' },
   ],
   [
-    'a recorded crash leaves its container for its log',
+    'keeps a crashed container for its logs',
     { assigned: recorded, ended: true, crash, container: container('exited') },
     { kind: 'remove', keep: true },
   ],
   [
-    'retired and running is stopped',
+    'stops a retired instance',
     { assigned: retired, container: container('running') },
     { kind: 'stop', graceMs: 4_000, because: 'scaled down' },
   ],
   [
-    'retired and ended is removed',
+    'removes a retired instance that has exited',
     { assigned: retired, container: container('exited') },
     { kind: 'remove', keep: false },
   ],
-  ['retired and never created needs nothing', { assigned: retired }, { kind: 'none' }],
+  ['does nothing for a retired instance without a container', { assigned: retired }, { kind: 'none' }],
   [
-    'refused and running is stopped',
+    'stops an instance that the server rejected',
     { assigned: claimed, refused: 'no', container: container('running') },
     { kind: 'stop', because: 'no' },
   ],
-  ['unclaimed and running is asked about', { container: container('running') }, { kind: 'confirm' }],
-  ['unclaimed and created is asked about', { container: container('created') }, { kind: 'confirm' }],
   [
-    'unclaimed and dead is kept for its log',
+    'asks the server about an unclaimed running container',
+    { container: container('running') },
+    { kind: 'confirm' },
+  ],
+  [
+    'asks the server about an unclaimed created container',
+    { container: container('created') },
+    { kind: 'confirm' },
+  ],
+  [
+    'keeps an unclaimed exited container for its logs',
     { container: container('exited') },
     { kind: 'remove', keep: true },
   ],
-  ['not ours by a quorum is stopped', { container: container('running'), foreign: true }, { kind: 'stop' }],
   [
-    'claimed again meanwhile is not',
+    'stops a container that a quorum confirms is unassigned',
+    { container: container('running'), foreign: true },
+    { kind: 'stop' },
+  ],
+  [
+    'keeps an unassigned container that has since been claimed again',
     { assigned: recorded, container: container('running'), health: healthy, foreign: true },
     { kind: 'none' },
   ],
-  ['neither claimed nor there is forgotten', {}, { kind: 'forget' }],
+  ['forgets an instance with no claim and no container', {}, { kind: 'forget' }],
 ])('[diego 227] %s', (_, change, step) => {
   expect(nextInstanceStep(instanceView(change), now)).toMatchObject(step);
 });
@@ -135,7 +151,7 @@ const running = { container: container('running'), health: healthy };
 test.each<[string, Partial<InstanceView>, string | undefined]>([
   ['a healthy instance that is CLAIMED', { assigned: claimed, ...running }, 'started'],
   [
-    'one that is recorded already',
+    'an instance already recorded as running',
     {
       assigned: assigned('RUNNING', {
         containerId: 'c1',
@@ -146,22 +162,26 @@ test.each<[string, Partial<InstanceView>, string | undefined]>([
     undefined,
   ],
   [
-    'one whose routes changed',
+    'an instance whose routes changed',
     { assigned: assigned('RUNNING', { containerId: 'c1', routable: false }), ...running },
     'started',
   ],
   [
-    'one that starts',
+    'a starting instance',
     { assigned: claimed, container: container('running'), health: { ...healthy, phase: 'starting' } },
     undefined,
   ],
   ['a crash', { assigned: recorded, crash }, 'crashed'],
-  ['a crash that is recorded', { assigned: recorded, crash, ended: true }, undefined],
-  ['a retired one that still runs', { assigned: retired, ...running }, undefined],
-  ['a retired one that is gone', { assigned: retired }, 'stopped'],
-  ['a retired one nobody looked for', { assigned: retired, looked: false }, undefined],
-  ['a refused one', { assigned: claimed, ...running, refused: 'no' }, undefined],
-  ['an unclaimed one', { ...running }, undefined],
+  ['a recorded crash', { assigned: recorded, crash, ended: true }, undefined],
+  ['a retired instance that is still running', { assigned: retired, ...running }, undefined],
+  ['a retired instance whose container is gone', { assigned: retired }, 'stopped'],
+  [
+    'a retired instance whose container has not been looked up',
+    { assigned: retired, looked: false },
+    undefined,
+  ],
+  ['a rejected instance', { assigned: claimed, ...running, refused: 'no' }, undefined],
+  ['an unclaimed instance', { ...running }, undefined],
 ])('chooses the report for %s', (_, change, method) => {
   expect(dueInstanceReport(instanceView(change), { address: 'h' })?.method).toBe(method);
 });

@@ -24,13 +24,13 @@ export interface Crash {
   readonly cause?: CrashCause | undefined;
   /** When the crash happened, on the monotonic clock. */
   readonly at: number;
-  /** The crash count by Diego's rules. The cell needs it when no server answers. */
+  /** The crash count under Diego's rules, for local restarts while no server is reachable. */
   readonly count: number;
-  /** It was a one-shot instance, so the cell does not start it again. */
+  /** Set for a one-shot instance, which the cell does not restart. */
   readonly isLast?: boolean;
 }
 
-/** What the cell knows about one instance. */
+/** The cell's view of one instance. */
 export interface InstanceView extends Parts {
   readonly instanceGuid: string;
   readonly guid: string;
@@ -39,7 +39,7 @@ export interface InstanceView extends Parts {
   readonly assigned: AssignedLrp | undefined;
   /** The last known definition. Undefined for a container discovered without an assignment. */
   readonly desired: DesiredLrp | undefined;
-  /** The engine has listed its containers since the cell first heard of this instance. */
+  /** Whether the engine's containers have been listed since the cell learned of this instance. */
   readonly looked: boolean;
   /** Set while this agent runs the container's steps. Health checks start once the steps are ready. */
   readonly steps?:

@@ -7,8 +7,9 @@ import { type HostReading, hostSample } from './stats-rates.ts';
 import type { ContainerNow } from './usage-history.ts';
 
 /**
- * The metrics of an instance include its sidecars. Its share of the memory limit is that of its fullest container.
- * @param isAll these are all containers of the cell
+ * Builds the metrics report. An instance includes its sidecars, and reports the highest memory percentage among its
+ * containers.
+ * @param isAll whether `containers` covers the whole cell
  */
 export function metricsMessage(
   containers: readonly ContainerNow[],

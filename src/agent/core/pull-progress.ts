@@ -14,7 +14,7 @@ export const pullBegun: PullProgress = { layers: 0, layersDone: 0, bytes: 0, byt
 export interface PullMeter {
   /** Processes one line, which may be malformed. */
   take(line: unknown): PullProgress;
-  /** Everything is downloaded, and only has to be unpacked. */
+  /** Whether all layers are downloaded and only extraction remains. */
   readonly isDownloaded: boolean;
   /** Whether any layer is partly downloaded. */
   readonly isReceiving: boolean;

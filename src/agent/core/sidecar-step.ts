@@ -1,6 +1,6 @@
 /**
- * Decides the next step and the next report of an instance with sidecars. instance-step.ts decides for one container, and
- * this chooses the container. When one of them crashes, the instance has crashed.
+ * Decides the next step and report for an instance with sidecars, by choosing the container that instance-step.ts
+ * evaluates. A crash of any container crashes the instance.
  */
 import type { ImageDirectories } from '../../model/image-data.ts';
 import type { Sidecar } from '../../model/sidecar.ts';
@@ -91,7 +91,7 @@ function nextWanted(members: readonly Member[], now: number): PartStep {
     if (isDone) return { kind: 'none' };
     const isMissed = members.slice(at + 1).some((later) => later.view.container !== undefined);
     const step = nextInstanceStep({ ...view, hadContainer: view.hadContainer || isMissed }, now);
-    // A container whose check has failed must wait for its turn to stop.
+    // An unhealthy container still has to follow the instance's stop order.
     if (step.kind === 'stop')
       return { kind: 'crash', container: view.container, reason: step.because, sidecar: sidecar?.name };
     const mayStart = members

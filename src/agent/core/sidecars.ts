@@ -9,7 +9,7 @@ import { withoutSidecars } from '../../model/sidecar-use.ts';
 import type { Container, ContainerSpec } from './container.ts';
 import type { Health } from './health.ts';
 
-/** What the cell knows about one container of an instance. */
+/** The cell's view of one of an instance's containers. */
 export interface PartView {
   readonly container: Container | undefined;
   /** A container existed at some point. If it is missing now, it was removed. */
@@ -44,7 +44,7 @@ export function containersIn(parts: Parts): Container[] {
     .sort(byTurn);
 }
 
-/** The container that has the address and the ports of the instance. */
+/** Returns the container that owns the instance's address and ports. */
 export const networkOwner = (parts: Parts): Container | undefined =>
   parts.sidecars?.size ? containersIn(parts)[0] : parts.container;
 
@@ -63,7 +63,7 @@ export function asSidecar(spec: ContainerSpec, lrp: DesiredLrp, sidecar: string 
   return { ...spec, identity: { ...spec.identity, sidecar, turn } };
 }
 
-/** Engines refuse ports, a host name and name servers for a container that joins the network of another. */
+/** Engines reject ports, a hostname and DNS servers for a container that joins another's network. */
 export function joining(spec: ContainerSpec, owner: Container): ContainerSpec {
   const { application, mac } = owner.identity;
   const { hostname: _hostname, domainname: _domainname, ...options } = spec.options ?? {};

@@ -14,7 +14,7 @@ export interface SeenProcess {
   readonly listens: readonly string[];
 }
 
-/** `gone`: the host has no such process. Undefined: the process cannot be seen from here. */
+/** `gone` if the process does not exist, or undefined if the agent cannot see it. */
 export type ProcessLookup = SeenProcess | 'gone' | undefined;
 
 const doing: Readonly<Record<string, string>> = {
@@ -51,7 +51,7 @@ export function parseListening(...tables: readonly string[]): string[] {
 }
 
 const listening = '0A';
-/** Docker itself listens at 127.0.0.11 in every container on a network of an application. */
+/** Docker's embedded DNS server listens on 127.0.0.11 in every container on an application network. */
 const dockerResolver = '0B00007F';
 /** Loopback addresses in host byte order, which is little-endian wherever Skep runs. */
 const loopbacks: Readonly<Record<string, string>> = {

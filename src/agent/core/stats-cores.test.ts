@@ -62,9 +62,9 @@ describe('cgroupDirectories', () => {
     expect(folders(part, `5:memory:/docker/${id}\n`)?.memory).toBe(`/sys/fs/my cgroups/${id}`);
   });
   test.each([
-    ['nothing is mounted', '', `0::/docker/${id}`],
-    ['it lies outside of what we see', mountsV2, '0::/../other'],
-    ['the process is in none', mountsV2, ''],
+    ['no cgroup filesystem is mounted', '', `0::/docker/${id}`],
+    ['the cgroup is outside the visible hierarchy', mountsV2, '0::/../other'],
+    ['the process has no cgroup', mountsV2, ''],
   ])('%s', (_why, mounts, paths) => {
     expect(folders(mounts, paths)).toBeUndefined();
   });

@@ -14,7 +14,7 @@ export interface ContainerReading {
   readonly readBytes: number;
   readonly writtenBytes: number;
   readonly pids: number;
-  /** What could not be read, and why. '' when nothing is missing. */
+  /** Describes any statistics that could not be read. Empty if all were. */
   readonly problem: string;
 }
 

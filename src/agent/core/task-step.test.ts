@@ -46,73 +46,81 @@ function view(change: Partial<TaskView>): TaskView {
 const gone = { assigned: undefined };
 
 test.each<[string, Partial<TaskView>, object]>([
-  ['an attempt that is not granted waits', {}, { kind: 'none' }],
-  ['a granted one is launched', { granted: true }, { kind: 'launch' }],
+  ['waits until an attempt is granted', {}, { kind: 'none' }],
+  ['launches a granted attempt', { granted: true }, { kind: 'launch' }],
   [
-    'a launched one is never launched again',
+    'never launches an attempt twice',
     { granted: true, launched: true, started: true },
     { kind: 'fail', reason: 'task container does not exist' },
   ],
-  ['one that never started may be tried elsewhere', { granted: true, launched: true }, { kind: 'reject' }],
-  ['one of an earlier agent is looked for', { own: false, looked: false }, { kind: 'discover' }],
   [
-    'and fails without a container',
+    'lets a task that never started be retried elsewhere',
+    { granted: true, launched: true },
+    { kind: 'reject' },
+  ],
+  ["looks for the container of a previous agent's task", { own: false, looked: false }, { kind: 'discover' }],
+  [
+    "fails a previous agent's task that has no container",
     { own: false },
     { kind: 'fail', reason: 'task container does not exist' },
   ],
   [
-    'a container an earlier agent created is not started',
+    'does not start a container created by a previous agent',
     { own: false, container: container('created') },
     { kind: 'fail', reason: 'agent restarted before the task started' },
   ],
-  ['a running one is watched', { own: false, container: container('running') }, { kind: 'none' }],
-  ['an ended one is finished', { own: false, container: container('exited') }, { kind: 'finish' }],
+  ['monitors a running task', { own: false, container: container('running') }, { kind: 'none' }],
+  ['finishes a task that has exited', { own: false, container: container('exited') }, { kind: 'finish' }],
   [
-    'an outcome waits to be recorded',
+    'waits for the outcome to be recorded',
     { outcome: { failed: false }, container: container('exited') },
     { kind: 'none' },
   ],
   [
-    'a recorded one keeps its log for a while',
+    "keeps a finished task's logs for a while",
     { ...gone, recorded: true, container: container('exited', now - 1_000) },
     { kind: 'none', waitMs: 119_000 },
   ],
   [
-    'and then goes',
+    'removes a finished task after log retention ends',
     { ...gone, recorded: true, container: container('exited', now - 120_000) },
     { kind: 'remove' },
   ],
   [
-    'an ended one that nobody claims is asked about',
+    'asks the server about an unclaimed exited task',
     { ...gone, container: container('exited', 0) },
     { kind: 'confirm' },
   ],
-  ['so is a running one', { ...gone, container: container('running') }, { kind: 'confirm' }],
   [
-    'not ours by a quorum is stopped',
+    'asks the server about an unclaimed running task',
+    { ...gone, container: container('running') },
+    { kind: 'confirm' },
+  ],
+  [
+    'stops a task that a quorum confirms is unassigned',
     { ...gone, foreign: true, container: container('running') },
     { kind: 'stop' },
   ],
   [
-    'a rejected one loses its container',
+    "removes a rejected task's container",
     { recorded: true, rejection: 'x', container: container('created') },
     { kind: 'remove' },
   ],
-  ['a refused one never gets a container', { refused: true }, { kind: 'none' }],
-  ['without record and container it is forgotten', gone, { kind: 'forget' }],
+  ['creates no container for a refused attempt', { refused: true }, { kind: 'none' }],
+  ['forgets a task with no record and no container', gone, { kind: 'forget' }],
 ])('%s', (_, change, step) => {
   expect(nextTaskStep(view(change), now)).toMatchObject(step);
 });
 
 test.each<[string, Partial<TaskView>, string | undefined]>([
-  ['a fresh attempt', {}, 'startTask'],
-  ['a granted one', { granted: true }, undefined],
-  ['one of an earlier agent', { own: false }, undefined],
+  ['a new attempt', {}, 'startTask'],
+  ['a granted attempt', { granted: true }, undefined],
+  ["a previous agent's attempt", { own: false }, undefined],
   ['a rejection', { granted: true, rejection: 'no space' }, 'rejectTask'],
   ['an outcome', { granted: true, outcome: { failed: false } }, 'completeTask'],
   ['a recorded outcome', { granted: true, outcome: { failed: false }, recorded: true }, undefined],
-  ['a refused one', { refused: true }, undefined],
-  ['one that is gone', gone, undefined],
+  ['a refused attempt', { refused: true }, undefined],
+  ['a task that no longer exists', gone, undefined],
 ])('chooses the report for %s', (_, change, method) => {
   expect(dueTaskReport(view(change))?.method).toBe(method);
 });

@@ -14,7 +14,7 @@ import type { Task, TaskOutcome } from '../../model/task.ts';
 import type { Container } from './container.ts';
 import { restartedText, wasRestarted } from './restarted.ts';
 
-/** What the cell knows about one attempt. */
+/** The cell's view of one task attempt. */
 export interface TaskView {
   readonly guid: string;
   readonly attempt: string;
@@ -29,14 +29,14 @@ export interface TaskView {
   readonly container: Container | undefined;
   /** The engine has listed its containers since the cell first heard of this attempt. */
   readonly looked: boolean;
-  /** This process has begun to create the container. It never does so twice. */
+  /** Set once this agent starts creating the container, so that it never does so twice. */
   readonly launched: boolean;
   /** The engine was asked to start the container. From then on the task may have run. */
   readonly started: boolean;
   /** The engine's error, if it did not confirm the start. */
   readonly startError?: string | undefined;
   readonly outcome: TaskOutcome | undefined;
-  /** Why it failed before its process started. Another cell may try it. */
+  /** Why the task failed before its process started. It can then be retried on another cell. */
   readonly rejection: string | undefined;
   /** The structured form of `rejection`. */
   readonly crashCause?: CrashCause | undefined;
@@ -56,7 +56,7 @@ export type TaskStep =
   | { readonly kind: 'discover' }
   | { readonly kind: 'launch' }
   | { readonly kind: 'fail'; readonly reason: string }
-  /** The process did not start here and never will. Another cell may try it. */
+  /** The process never started here, so the task can be retried on another cell. */
   | { readonly kind: 'reject'; readonly reason: string }
   /** Begin or continue the tree of steps. */
   | { readonly kind: 'follow'; readonly container: Container; readonly task: Task }
@@ -120,10 +120,7 @@ function nextWithoutContainer(seen: TaskView): TaskStep {
   return { kind: 'fail', reason: 'task container does not exist' };
 }
 
-/**
- * The task was cancelled, failed elsewhere or has ended. Its container stays for a while, so that people can read the
- * log.
- */
+/** Handles a task that was cancelled, failed elsewhere or finished. Its container is kept for a while for its logs. */
 function nextUnassigned(seen: TaskView, now: Millis): TaskStep {
   const { container } = seen;
   if (container === undefined) return seen.assigned === undefined ? { kind: 'forget' } : none;

@@ -63,7 +63,7 @@ export class UsageHistory {
   #round = 0;
   #at: number | undefined;
 
-  /** Adds one value for each container that runs now. */
+  /** Records a sample for each running container. */
   add(at: number, measured: readonly Measured[]): void {
     this.#nextRound(at);
     const running = new Set(measured.map(({ instanceGuid }) => instanceGuid));
@@ -79,7 +79,7 @@ export class UsageHistory {
     this.#forget(running);
   }
 
-  /** What these containers use now. Call it before `add`. */
+  /** Returns the containers' current usage. Call it before `add`. */
   look(measured: readonly Measured[]): ContainerNow[] {
     return measured.map((one) => {
       const { instanceGuid, reading } = one;
@@ -123,7 +123,7 @@ export class UsageHistory {
     this.#at = at;
   }
 
-  /** After a crash, the new container continues with the values of the old one: they show what led to the crash. */
+  /** After a crash, the new container inherits the old one's samples, which show what led to the crash. */
   #begin(one: Measured, running: ReadonlySet<string>): Track {
     const { name, instanceGuid, reading } = one;
     let before: Track | undefined;

@@ -58,7 +58,7 @@ for (const shell of ['dash', 'bash', 'busybox sh']) {
       'while :; do %; /bin/mkdir next; done',
       'trap : EXIT; % | cat; /bin/mkdir next',
       '/usr/bin/timeout 900 %; /bin/mkdir next',
-    ])('%s leaves no orphan and starts nothing more', async (script) => {
+    ])('%s leaves no orphaned processes and starts no new ones', async (script) => {
       const [asked, killed] = await Promise.all([start(shell, script), start(shell, script)]);
       asked.processes.askToEnd('SIGTERM');
       await killed.processes.kill();

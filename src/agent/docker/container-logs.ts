@@ -23,11 +23,11 @@ export async function* readLogs(
   info: () => Promise<EngineInfo>,
 ): AsyncGenerator<LogLine> {
   const { tail, follow, since = 0 } = options;
-  // Engines take 0 as "all". Without `follow`, no lines means that there is nothing to do.
+  // Engines treat a tail of 0 as "all", so return early if no lines are wanted.
   if (tail === 0 && !follow) return;
   const last =
     tail === undefined || tail === 0 ? undefined : await lastMessages(engine, id, { ...options, tail });
-  // At least as many as were asked for, because a short log may have grown in the meantime.
+  // Request at least `tail` lines, because a short log may have grown in the meantime.
   const count = last === undefined || tail === undefined ? tail : Math.max(last.length, tail);
   // Podman's `tail` counts whole lines rather than messages.
   const isInLines = follow && count !== tail && isPodman((await info()).name);
@@ -123,7 +123,7 @@ async function* readMessages(
   }
 }
 
-/** Undefined when the signal aborts first. Podman answers only when a followed container writes something. */
+/** Returns undefined if aborted first. When following, Podman does not respond until the container writes something. */
 async function openLog(
   engine: Engine,
   id: string,

@@ -5,8 +5,8 @@ import type { ContainerSpec } from '../runtime.ts';
 const target = '/etc/resolv.conf';
 
 /**
- * resolv.conf is mounted, because the engine's own name server would not answer while the engine restarts. As under
- * Docker, the container may write to it, and a mount of its own wins. `z` is for hosts with SELinux.
+ * Bind-mounts resolv.conf, because the embedded DNS server is down while the engine restarts. As with Docker, the file
+ * is writable and the user's own mount takes precedence. `z` is for SELinux.
  */
 export function resolvConfBinds(spec: ContainerSpec, source = spec.place?.resolvConf): string[] {
   const { options, files = [], mounts = [] } = spec;

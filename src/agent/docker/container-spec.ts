@@ -116,7 +116,7 @@ function memoryLimits({ memoryMb, options: { dockerDefaults } = {} }: ContainerS
   return { Memory: memoryMb * bytesPerMb, MemorySwap: swapMb < 0 ? -1 : (memoryMb + swapMb) * bytesPerMb };
 }
 
-/** A limit above the number of CPUs limits nothing, and the engine would refuse it. */
+/** Caps the limit at the number of CPUs, since the engine rejects anything higher. */
 function nanoCpus(cpuMilli: number, cpus: number): number {
   return Math.min(Math.max(cpuMilli, minCpuMilli), cpus * 1_000) * 1_000_000;
 }

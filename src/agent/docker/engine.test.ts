@@ -64,7 +64,7 @@ describe('engine address', () => {
   describe('without an address', () => {
     test.each([
       ['both engines', ['/var/run/docker.sock', '/run/podman/podman.sock'], '/var/run/docker.sock'],
-      ['Podman alone', ['/run/podman/podman.sock'], '/run/podman/podman.sock'],
+      ['only Podman', ['/run/podman/podman.sock'], '/run/podman/podman.sock'],
       ['none', [], '/var/run/docker.sock'],
     ])('picks the socket on a host with %s', (_, there, path) => {
       const surroundings = { environment: {}, exists: (candidate: string) => there.includes(candidate) };

@@ -100,10 +100,10 @@ describe('gaps', () => {
   });
 
   test.each<[string, number[], (boolean | undefined)[]]>([
-    ['was still to come', [2, 3, 4], [undefined, undefined]],
-    ['is only in part there by now', [300, 301], [true, undefined]],
-    ['begins with the file after that of the last line', [3, 4], [undefined, undefined]],
-    ['has all come', [2], []],
+    ['had not arrived yet', [2, 3, 4], [undefined, undefined]],
+    ['has been partly rotated away', [300, 301], [true, undefined]],
+    ['starts in the next log file', [3, 4], [undefined, undefined]],
+    ['has fully arrived', [2], []],
   ])("marks gaps correctly when a container's final output %s", async (_, rest, marks) => {
     const following = { since: 0, monotonic: () => 0, hasBetween: async () => false };
     const found: (boolean | undefined)[] = [];
@@ -114,10 +114,15 @@ describe('gaps', () => {
 
   const part = message(7, { isEnd: false });
   test.each<[string, Message[], Message[], number[]]>([
-    ['a line whose time is a whole microsecond', [message(3_000)], [message(3_000)], [3_000]],
+    ['a line timestamped on a whole microsecond', [message(3_000)], [message(3_000)], [3_000]],
     ['a last line without a newline', [part], [part], [7]],
     ['the beginning of a long line', [part, part], [part, part, message(7)], [7, 7, 7]],
-    ['a tail after other lines of its millisecond', [message(5)], [4, 5, 6].map((ns) => message(ns)), [5, 6]],
+    [
+      'a tail that shares a millisecond with earlier lines',
+      [message(5)],
+      [4, 5, 6].map((ns) => message(ns)),
+      [5, 6],
+    ],
   ])('the second read does not repeat %s', async (_, first, again, stamps) => {
     const following = { since: 0, monotonic: () => 0, hasBetween: async () => false };
     const found: number[] = [];
@@ -127,11 +132,11 @@ describe('gaps', () => {
   });
 
   test.each<[string, number[], boolean]>([
-    ['there is nothing between them', [1, 2, 9], false],
-    ['there is something', [1, 2, 5, 9], true],
-    ['the log begins later by now', [5, 9], true],
-    ['the log begins with the second by now', [9], false],
-    ['the log has neither by now', [12], false],
+    ['no messages in between', [1, 2, 9], false],
+    ['messages in between', [1, 2, 5, 9], true],
+    ['the log now starts later', [5, 9], true],
+    ['the log now starts with the second message', [9], false],
+    ['both have been rotated away', [12], false],
   ])('rereads the log to check for a gap between two messages: %s', async (_, log, expected) => {
     expect(await hasBetween(given(...log.map((ms) => at(ms))), at(2), at(9))).toBe(expected);
   });

@@ -88,7 +88,10 @@ export class Jumps {
     this.#unchecked += body.length;
   }
 
-  /** A real gap says nothing about the pauses of the workload, so the next jump is checked however short it is. */
+  /**
+   * Confirms a real gap. It does not reflect the workload's idle periods, so the next jump is checked however short it
+   * is.
+   */
   confirm(): void {
     this.#checkedMs = 0;
   }

@@ -85,7 +85,7 @@ describe('jsonLines', () => {
 
   test.each([
     ['invalid JSON', '<html>\n'],
-    ['a line without end', 'x'.repeat(1_048_577)],
+    ['an unterminated line', 'x'.repeat(1_048_577)],
   ])('rejects %s', async (_, text) => {
     await expect(all(jsonLines(inPieces(Buffer.from(text), [65_536])))).rejects.toMatchObject({
       code: 'Internal',

@@ -33,10 +33,10 @@ test('returns the cached container while its list entry and process are unchange
 
 test.each([
   ['it was restarted', listed(), 'second'],
-  ['its process has ended, and the engine has not noticed', listed(), undefined],
+  ['its process has exited, but the engine has not noticed', listed(), undefined],
   ['it was paused', listed('paused'), 'first'],
-  ['it has ended', listed('exited'), 'first'],
-  ['it has another address', listed('running', '172.17.0.3'), 'first'],
+  ['it has exited', listed('exited'), 'first'],
+  ['its address has changed', listed('running', '172.17.0.3'), 'first'],
 ])('a cached container is invalidated when %s', (_, now, process) => {
   const it = bench();
   it.known.learn(listed(), container);
@@ -45,8 +45,12 @@ test.each([
 });
 
 test.each([
-  ['has ended since the list', { ...container, state: 'exited', pid: 0 } as Container, '0::/docker/f00'],
-  ['was paused since the list', { ...container, isPaused: true }, '0::/docker/f00'],
+  [
+    'has exited since it was listed',
+    { ...container, state: 'exited', pid: 0 } as Container,
+    '0::/docker/f00',
+  ],
+  ['was paused since it was listed', { ...container, isPaused: true }, '0::/docker/f00'],
   ['runs on another host', container, '0::/system.slice/cron.service'],
 ])('does not cache a container that %s', (_, answer, cgroup) => {
   const it = bench();

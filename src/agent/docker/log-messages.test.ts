@@ -72,10 +72,10 @@ const message = (stamp: number, isEnd = true): Message => ({
 test.each<[string, boolean[], number, boolean, number | undefined]>([
   ['short lines', [true, true, true], 2, false, 1],
   ['a long line', [true, false, false, true], 1, false, 1],
-  ['a line whose beginning is not there', [false, true], 1, false, undefined],
-  ['a line that begins the log', [false, true], 1, true, 0],
-  ['fewer lines than asked for', [true, true], 5, true, 0],
-  ['a line without its end yet', [true, true, false], 1, false, 2],
+  ['a line whose start is missing', [false, true], 1, false, undefined],
+  ['the first line of the log', [false, true], 1, true, 0],
+  ['fewer lines than requested', [true, true], 5, true, 0],
+  ['an unfinished line', [true, true, false], 1, false, 2],
   ['an empty log', [], 3, true, 0],
 ])('finds the start of the tail: %s', (_, ends, lines, isWhole, start) => {
   const messages = ends.map((isEnd, at) => message(at + 1, isEnd));

@@ -24,16 +24,12 @@ function gateWith(command: (ms: number) => object | undefined) {
 }
 
 test.each<[string, (ms: number) => object | undefined, string]>([
-  ['has its process', () => ({ Running: true, Pid: 7, ExitCode: null }), 'pause 0'],
-  ['is gone', () => undefined, 'pause 0'],
+  ['is running', () => ({ Running: true, Pid: 7, ExitCode: null }), 'pause 0'],
+  ['no longer exists', () => undefined, 'pause 0'],
   ['could not start', () => ({ Running: false, Pid: 0, ExitCode: 126 }), 'pause 0'],
-  [
-    'gets its process late',
-    (ms) => ({ Running: true, Pid: ms < 2_000 ? 0 : 7, ExitCode: null }),
-    'pause 2000',
-  ],
+  ['starts late', (ms) => ({ Running: true, Pid: ms < 2_000 ? 0 : 7, ExitCode: null }), 'pause 2000'],
   ['is never started', () => ({ Running: false, Pid: 0, ExitCode: null }), 'pause 500'],
-  ['hangs in its start', () => ({ Running: true, Pid: 0, ExitCode: null }), 'Busy'],
+  ['hangs while starting', () => ({ Running: true, Pid: 0, ExitCode: null }), 'Busy'],
 ])('handles a pause while a command %s', async (_what, command, expected) => {
   const { clock, gate, done, takes } = gateWith(command);
   void gate.pause('c', signal, takes('pause', 0)).catch((error: SkepError) => done.push(error.code));

@@ -2,7 +2,7 @@
 import type { Runtime } from '../runtime.ts';
 import type { Engine } from './engine.ts';
 
-/** How long Docker gets before containerd is asked as well. */
+/** How long to wait for Docker before also trying containerd. */
 const headStartMs = 500;
 
 interface Ways {

@@ -1,4 +1,4 @@
-/** What automatic failover needs from the host, and what it saves there. */
+/** The host interfaces and local state that automatic failover uses. */
 import { z } from 'zod';
 import { failoverPairSchema } from '../../model/volume-failover.ts';
 
@@ -61,7 +61,7 @@ export interface FailoverPorts {
   /** Resolves once the state is durable. */
   save(state: SavedFailover): Promise<void>;
   createKeys(): SavedFailover['keys'];
-  /** Both hosts of a pair compute the same signature, and nobody else can. */
+  /** Computes a signature that only the two hosts of a pair can produce. */
   sign(text: string, privateKey: string, peerKey: string): string;
   /** Opens the datagram socket, unless it is already open. */
   listen(receive: (datagram: string) => void): void;

@@ -121,7 +121,7 @@ export class StandbyRole {
     return verdicts.find((verdict) => verdict !== 'ready') ?? 'ready';
   }
 
-  /** Refuses these pairs' homes from now on. */
+  /** Records consent to a failover, after which these pairs' homes are refused. */
   recordConsent(pairIds: readonly string[]): void {
     for (const entry of pairIds.flatMap((id) => this.#pairs.get(id) ?? []))
       entry.watch = { ...entry.watch, hasConsented: true };

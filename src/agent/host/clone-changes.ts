@@ -74,7 +74,7 @@ function splitNames(files: Listing, source: Listing) {
   const linked = new Map<string, string>();
   for (const directory of files.values())
     for (const { path, inode, links, ctime } of filesOf(directory)) {
-      // A live listing may have a name twice: as a link, and as the directory that has replaced it.
+      // A listing of a changing tree may contain a path twice: as a link, and as the directory that replaced it.
       if (source.has(path)) continue;
       // Inode numbers repeat across btrfs subvolumes.
       const first = linked.get(`${inode} ${ctime}`);

@@ -52,7 +52,7 @@ export class DiskCopy implements LocalCopy {
       if (this.#clock.monotonic() - begunAt < shortPassMs) break;
       if (passes > 1 && totalsOf(files).entries < fewEntries) break;
     }
-    // Otherwise the pause would wait for the disk: a clone writes the dirty pages of its file first.
+    // Flush now, since cloning a file first writes its dirty pages, which would lengthen the pause.
     await this.#copier.flush(this.#to, signal);
   }
 

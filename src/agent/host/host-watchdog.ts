@@ -21,7 +21,10 @@ flock 0
 
 const noteName = 'duty.json';
 const systemdDeadlineMs = 10_000;
-/** A duty may wait for the engine and then run a command for an hour, and an earlier watchdog may try it first. */
+/**
+ * Generous, because a watchdog job may wait for the engine, run a command for an hour, and follow a previous watchdog's
+ * attempt.
+ */
 const dutyDeadlineMs = 3 * 3_600_000;
 
 interface Options {

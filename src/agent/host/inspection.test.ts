@@ -70,5 +70,5 @@ test('reports the mount point of the fullest disk, and whether it stores the ima
 
   // /proc stands in for a separate, empty disk.
   expect(await fullest('/proc')).toEqual({ mountPoint: '/', hasImages: false });
-  expect(await fullest('/etc')).toEqual({ mountPoint: '/', hasImages: true });
+  expect(await fullest('/')).toEqual({ mountPoint: '/', hasImages: true });
 });

@@ -80,7 +80,7 @@ export class SshConnection {
       // Some servers end a session without an exit status.
       if (status !== 255 || existsSync(this.socket)) break;
 
-      // A wrong port is refused too, and should not take long to report.
+      // A refused connection can also mean a wrong port, which should be reported quickly.
       const isLimit =
         /Connection (reset|closed)|too many/i.test(reason) ||
         (/Connection refused/.test(reason) && (this.#hasConnected || attempt === 0));

@@ -56,7 +56,7 @@ test('removes only images that Skep pulled, even after an agent restart', async 
 
 test.each([
   ['the cluster needs it', () => ['ours:1']],
-  ['the servers cannot tell', () => undefined],
+  ['the servers cannot determine whether it is needed', () => undefined],
   [
     'no server is reachable',
     () => {

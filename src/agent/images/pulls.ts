@@ -1,4 +1,4 @@
-/** Pulls each image only once, however many instances wait for it. A pull stops when nobody waits for it any more. */
+/** Deduplicates concurrent pulls of an image, and cancels a pull once no instance is waiting for it. */
 import type { Clock } from '../../base/clock.ts';
 import type { CellPresence } from '../../model/cell.ts';
 import { defaults } from '../../model/defaults.ts';

@@ -70,7 +70,7 @@ function cell() {
   return { engine, loads, begin, folder, fileOf, untilTaken };
 }
 
-test('the engine gets the first pieces before the last one is sent', async () => {
+test('streams chunks to the engine before the transfer finishes', async () => {
   const { engine, begin, folder, untilTaken } = cell();
   const { send, end } = begin();
   await send(pieces.slice(0, 3));
@@ -82,8 +82,8 @@ test('the engine gets the first pieces before the last one is sent', async () =>
 });
 
 test.each([
-  ['at the next piece', 0, pieceBytes],
-  ['before a piece that is only partly on the disk', 1, 0],
+  ['at the next chunk', 0, pieceBytes],
+  ['at the start of a partly written chunk', 1, 0],
 ])('an interrupted transfer loads nothing, and the next one resumes %s', async (_, lostBytes, from) => {
   const { engine, begin, fileOf, untilTaken } = cell();
   const first = begin();

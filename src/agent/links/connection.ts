@@ -20,10 +20,7 @@ export interface RequestOptions {
 }
 
 export interface Connection {
-  /**
-   * Throws the error of the server, `Timeout` when it does not answer in time, and `Unavailable` when the connection
-   * ended.
-   */
+  /** Throws the server's error, `Timeout` if it does not respond in time, or `Unavailable` if the connection closed. */
   request<N extends CellRequestName>(
     method: N,
     params: CellRequestParams<N>,

@@ -24,7 +24,7 @@ export interface Link {
   knowsSinks: boolean;
   /** True while a metrics message is being sent. */
   isTelling: boolean;
-  /** The containers whose names the server knows, on this connection. */
+  /** The containers whose names have been sent on this connection. */
   named: string | undefined;
   /** Sends a one-way message. Undefined for an older server, which would disconnect. */
   tell: ((text: string, kind: string) => void) | undefined;

@@ -90,7 +90,7 @@ test('waits for a busy server instead of queuing the report on another', async (
   await world.stopAgent();
 });
 
-test('a cell keeps its link with a server that answers pings, however late its heartbeats are', async () => {
+test('stays connected to a server that answers pings, even if heartbeats are slow', async () => {
   const world = await cellWorld();
   await world.clock.advance(10_000);
   const before = world.servers.count('heartbeat');

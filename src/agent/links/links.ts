@@ -32,7 +32,7 @@ import { newestOnly } from './newest-only.ts';
 
 /** Much shorter than the presence lease: cells must reconnect before a newly started server declares them lost. */
 const reconnect = { firstMs: 100, maxMs: 1_000 } as const;
-/** A busy server still answers a ping. A server without power answers nothing. */
+/** Pings distinguish a busy server, which still responds, from one that has lost power. */
 const silenceMs = 1_500;
 const pingAfterMs = 500;
 /** These requests can safely go to two servers. The store compares records, so only one of them is written. */

@@ -1,4 +1,4 @@
-/** The interface to the target of a sink, and what its two protocols share. */
+/** The interface for sending to a log sink, and code shared by its two protocols. */
 import type { LogEntry } from '../logs/core/log-entry.ts';
 import type { LogSource } from '../logs/core/stored-log.ts';
 

@@ -115,7 +115,7 @@ test('deletes lines after 14 days, and does not collect them again from a runnin
   expect((await world.read('quiet')).entries.map(textOf)).toEqual(['[gap deleted]', 'line 2']);
 });
 
-test('a clock that jumps a year ahead and back deletes nothing, and a search by time finds each line', async () => {
+test('a one-year clock jump and back deletes no logs and does not break searches by time', async () => {
   const world = new LogWorld();
   const [old, web] = [world.run('old'), world.run('a')];
   old.write(['too old\n'], 'stdout', world.now() - 15 * dayMs);
@@ -239,7 +239,7 @@ test('a writer splits bytes into lines and masks secrets across writes, and a se
   expect(await world.texts('a')).toEqual(['is [secret db]', 'open', 'again', '[gap restart]']);
 });
 
-test('a sidecar has a log of its own', async () => {
+test("stores a sidecar's log separately", async () => {
   const world = new LogWorld();
   world.run('a', {}, { sidecar: 'proxy' }).write(['hello\n']);
   await world.observe();

@@ -266,7 +266,7 @@ test('[diego 335] a rate limit drops the rest of each second and reports it once
 });
 
 test.each([
-  ['cut off', (file: Buffer, at: number) => file.subarray(0, at)],
+  ['truncated', (file: Buffer, at: number) => file.subarray(0, at)],
   ['zeroed', (file: Buffer, at: number) => file.fill(0, at, Math.min(file.length, at + 90))],
   ['flipped', (file: Buffer, at: number) => file.fill((file[at] ?? 0) ^ 4, at, at + 1)],
 ])('restores the lines of a file left %s by a power failure, at the same positions', async (_, tear) => {

@@ -130,7 +130,7 @@ export class FileReader {
     const before = lookAt(path);
     const { files, rotated, hasNewest } = await openFiles(path, known);
     const isJoined = known === undefined ? rotated + 1 < maxFiles : files[0]?.name === known;
-    // The newest file may have had no whole line yet. Then it has to be opened later.
+    // If the newest file had no complete line yet, open it later.
     this.#opened = hasNewest ? before : unseen;
     if (isJoined && last !== undefined) await files.shift()?.close();
     this.#queue.push(...files.map((file, at) => ({ file, isAfterGap: at === 0 && !isJoined })));

@@ -61,7 +61,7 @@ test('either matches JSON.parse or returns undefined for a corrupted chunk', () 
 });
 
 test.each([
-  ['a part of a line', recordOf('part', 'stdout', '2027-01-01T00:00:00Z')],
+  ['a partial line', recordOf('part', 'stdout', '2027-01-01T00:00:00Z')],
   ['two lines', recordOf('one\ntwo\n', 'stdout', '2027-01-01T00:00:00Z')],
   ['an escaped newline', recordOf('one<two\n', 'stdout', '2027-01-01T00:00:00Z').replace('003c', '000a')],
   ['a clock that was never set', recordOf('old\n', 'stdout', '1970-01-01T00:00:09Z')],

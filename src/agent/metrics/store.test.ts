@@ -126,7 +126,7 @@ function filesOf(days: number) {
 }
 
 test.each([
-  { what: 'days older than 30 go', days: 33, today: 33, first: 3 },
+  { what: 'deletes metrics older than 30 days', days: 33, today: 33, first: 3 },
   { what: 'a clock that jumps forward deletes nothing', days: 30, today: 4_000, first: 0 },
   { what: 'a clock that jumps back deletes nothing', days: 33, today: -4_000, first: 0 },
 ])('$what', async ({ days, today, first }) => {
@@ -194,7 +194,7 @@ test('names with odd characters get files of their own, inside the directory', a
   ]);
 });
 
-test('a sidecar has a series of its own, and the runs of a schedule have a common name', async () => {
+test("stores a separate series per sidecar, and names a schedule's runs alike", async () => {
   const store = storeOn(fakeMetricFiles());
   const names = ['web/0', 'web/0:proxy', 'web-20261101-000000', 'web-2/0'];
   await store.write(

@@ -33,7 +33,10 @@ const trimmedFile = 'trimmed';
 
 const fileOf = ({ kind, name, point }: Row): string => `${dayOf(point.at)} ${pathOf(kind, name)}`;
 
-/** `web/0` is a part of `web`, and its sidecar `web/0:proxy` of both. The runs of the schedule `dump` are parts of `dump-*`. */
+/**
+ * Whether a series belongs to `whole`: `web/0` belongs to `web`, `web/0:proxy` to both, and runs of the schedule `dump`
+ * to `dump-*`.
+ */
 const isPartOf = (name: string, whole: string): boolean =>
   name.startsWith(`${whole}/`) ||
   name.startsWith(`${whole}:`) ||

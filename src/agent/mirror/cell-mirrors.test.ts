@@ -164,7 +164,7 @@ test('without its follower, it keeps waiting until a quorum responds, whatever i
   expect(await after(1_000)).toEqual({ isBlocked: false, waits: false });
 });
 
-test('a server that was replaced is killed behind the gate', async () => {
+test('kills a replaced PostgreSQL server while its gate is closed', async () => {
   const { scene, record, after } = await startPrimary();
   await after(4_000);
   Object.assign(record, { epoch: 2, data: 'f', home: 'b' });

@@ -45,8 +45,8 @@ export class PrimaryHistory {
   }
 
   /**
-   * Begins a run of the server, and returns the followers that must not connect to it.
-   * @param flushed the end of its log, once it has started
+   * Records a server start, and returns the followers that must not connect to it.
+   * @param flushed the server's WAL position, once it has started
    */
   async beginRun(record: AssignedVolume, flushed = Infinity): Promise<Exclusion[]> {
     this.#directory = undefined;
@@ -75,7 +75,7 @@ export class PrimaryHistory {
     return false;
   }
 
-  /** Moves the marks of these followers up to what they have replayed, and forgets those that the record has dropped. */
+  /** Advances each follower's mark to its replay position, and drops followers that are no longer in the record. */
   async advance(
     record: AssignedVolume,
     followers: readonly MirrorFollower[],

@@ -40,7 +40,7 @@ export class DatabaseInspector {
   ): Promise<PrimaryStatus> {
     const { ports, volumes, clock } = this.#host;
     const root = await volumes.dataPath({ ...record, id: record.volumeId });
-    // A database that has vanished from its primary must not take its mirror with it.
+    // Keep the mirror even if the database has disappeared from the primary.
     const isKnown =
       instance?.container.identity.mirrored === record.volumeId || outdatedFollower(record.mirror);
     if (!isKnown && !(await ports.databaseFiles.hasDatabase(root))) return { state: 'absent' };

@@ -1,4 +1,4 @@
-/** What mirrors need from the host. */
+/** The host interfaces that mirrors use. */
 import { z } from 'zod';
 import { exclusionSchema } from '../../api/mirror/protocol.ts';
 import type { Clock } from '../../base/clock.ts';
@@ -57,7 +57,7 @@ export interface TunnelRoutes {
 export interface MirrorTunnel {
   certificate(): Promise<string>;
   apply(routes: TunnelRoutes): Promise<void>;
-  /** The directory with the socket that leads to a follower's primary. */
+  /** The directory of the socket through which a follower connects to its primary. */
   socketDirectory(follower: string): string;
   /** Whether the primary server responds through the tunnel. */
   probe(follower: string): Promise<boolean>;

@@ -32,7 +32,7 @@ export class PrimarySettings {
     this.#key = key;
   }
 
-  /** Forgets what an earlier run of the server had loaded. */
+  /** Clears the settings state from before the server restarted. */
   reset(): void {
     this.status = {};
     this.#reload = this.#substitute = undefined;

@@ -61,7 +61,7 @@ test('provides secrets as files and variables, and deletes them with the contain
   await world.until(() => world.folder.owners().length === 0);
 });
 
-test('after a restart of the agent, a crashed instance restarts while no server answers', async () => {
+test('restarts a crashed instance after an agent restart, with no server reachable', async () => {
   const world = await fixture();
   await world.run();
   await world.restartAgent();

@@ -71,7 +71,7 @@ export class CellSecrets {
     const uses = usesOf(work);
     if (held.has(uses)) return;
     const [instances] = this.#options.units();
-    // A container that has ended has no assignment of its own.
+    // An exited container no longer has an assignment.
     const { secretsStamp: stamp } =
       instances.get(owner)?.assigned ??
       [...this.#options.assigned().lrps.values()].find(({ desired }) => desired === work) ??

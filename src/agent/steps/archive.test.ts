@@ -58,25 +58,25 @@ describe.each([
   });
 
   test.each<[string, Entry[], string]>([
-    ['a path that climbs', [{ name: 'a/../../x' }], 'points outside'],
+    ['a path that escapes through ..', [{ name: 'a/../../x' }], 'points outside'],
     ['an absolute path', [{ name: '/etc/x' }], 'points outside'],
-    ['a file below an absolute link', [link('a', '/etc'), { name: 'a/x' }], 'nested under a symlink'],
+    ['a file under an absolute symlink', [link('a', '/etc'), { name: 'a/x' }], 'nested under a symlink'],
     [
-      'a link below a link that climbs',
+      'a symlink under one that points outside',
       [link('a/b', '../..'), link('a/b/c/d', 'x')],
       'nested under a symlink',
     ],
-    ['a file in the place of a link', [link('a', '/etc/passwd'), { name: './a' }], 'appears twice'],
+    ['a file that replaces a symlink', [link('a', '/etc/passwd'), { name: './a' }], 'appears twice'],
     [
-      'a directory in the place of a link',
+      'a directory that replaces a symlink',
       [link('a', '/etc'), { name: 'a', type: 'directory' }],
       'appears twice',
     ],
-    ['a link in the place of the directory itself', [link('.', '/etc')], 'points outside'],
-    ['a file below a link', [link('a', 'b'), { name: 'a/x' }], 'nested under a symlink'],
-    ['a link in the place of a directory', [{ name: 'a/x' }, link('a', 'b')], 'appears twice'],
+    ['a symlink that replaces the destination directory', [link('.', '/etc')], 'points outside'],
+    ['a file under a symlink', [link('a', 'b'), { name: 'a/x' }], 'nested under a symlink'],
+    ['a symlink that replaces a directory', [{ name: 'a/x' }, link('a', 'b')], 'appears twice'],
     [
-      'more than the limit',
+      'an archive over the limit',
       ['a', 'b'].map((name) => ({ name, content: Buffer.alloc(600_000) })),
       'limit of 1 MiB',
     ],

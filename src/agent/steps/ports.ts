@@ -56,7 +56,7 @@ interface ProgressStore {
   remove(containerId: string): Promise<void>;
 }
 
-/** A step that fails throws `StepError`. After any other error the same call may be made again. */
+/** These methods throw `StepError` if the step fails. Any other error can be retried. */
 export interface StepTools {
   readonly progress: ProgressStore;
   /** Returns the spec with an init process that waits for steps. */
@@ -90,7 +90,7 @@ export interface StepHost {
   tools(): Promise<StepTools>;
 }
 
-/** What the engine knows about the command of an image or a container. */
+/** Looks up the command of an image or container in the engine. */
 export interface Commands {
   ofImage(
     image: string,

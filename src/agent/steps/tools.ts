@@ -109,7 +109,7 @@ const settingsOf = (
   `${suppressLogOutput ? 'quiet' : isAside ? 'aside' : ''},${reloads ? 'reloads' : ''}`,
 ];
 
-/** Each version has a directory of its own, so an upgrade changes nothing in a running container. */
+/** Installs the tools in a per-version directory, so that upgrades do not affect running containers. */
 async function installTools({ directory, busybox }: ToolsOptions): Promise<string> {
   const program = await readFile(busybox);
   const path = join(directory, `bin-${hash('sha256', hash('sha256', program) + runnerScript).slice(0, 12)}`);

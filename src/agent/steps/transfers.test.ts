@@ -31,7 +31,7 @@ afterEach(() => {
   rmSync(directory, { recursive: true });
 });
 
-/** The container `walled` reaches nothing. Only containers know the name `files.test`. */
+/** The container `walled` has no network access, and `files.test` resolves only inside containers. */
 async function start(
   { containerId, signal }: Call,
   [, host = '', port]: readonly string[],

@@ -28,17 +28,17 @@ const download: Step = { kind: 'download', from: 'http://a/b', to: '/app' };
 
 test.each<[string, Step, string]>([
   [
-    'the reason of a download comes first',
+    "reports a download's failure reason first",
     download,
     'a responded with status 404; in set-up step (download to /app)',
   ],
   [
-    'each of two reasons stays with its step',
+    'attributes each of two failures to its step',
     { kind: 'parallel', actions: [download, download] },
     `set-up step 1 (download to /app): ${failed}; set-up step 2 (download to /app): ${failed}`,
   ],
   [
-    'a timeout names its step',
+    'names the step that timed out',
     timeout(3_000, serial(sh('a'), sh('b'))),
     'exceeded 3s timeout: set-up step 1 (run a)',
   ],

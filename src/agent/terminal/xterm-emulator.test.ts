@@ -42,7 +42,7 @@ const screens: readonly (readonly [string, string])[] = [
   ['more lines than rows', Array.from({ length: 30 }, (_, i) => `line ${i}`).join('\r\n')],
   ['wide characters', '漢字 🐝 é\r\n'],
   ['a cursor in the middle', 'aaaa\r\nbbbb\u001b[1;3H'],
-  ['the other screen', 'before\u001b[?1049h\u001b[H\u001b[2Jvi\r\n~\r\n~\u001b[5;7H'],
+  ['the alternate screen', 'before\u001b[?1049h\u001b[H\u001b[2Jvi\r\n~\r\n~\u001b[5;7H'],
   ['a scroll region', 'top\u001b[3;8r\u001b[5;2Hin'],
   ['origin mode in a region', '\u001b[3;8r\u001b[?6h\u001b[2;2Hin'],
   ['modes', '\u001b[?1h\u001b[?2004h\u001b[?1002h\u001b[?1006h\u001b[?1004h\u001b='],

@@ -167,7 +167,10 @@ export const xtermEmulator: CreateEmulator = async (options: EmulatorOptions) =>
   };
 };
 
-/** Adds what the serializer leaves out. A scroll region moves the cursor, so the cursor is set again. */
+/**
+ * Restores the state that the serializer omits. Setting a scroll region moves the cursor, so it is repositioned
+ * afterwards.
+ */
 function rest(terminal: xterm.Terminal, modes: FollowedModes): string {
   const { active } = terminal.buffer;
   const region = modes.regions[active.type];

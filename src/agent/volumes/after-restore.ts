@@ -1,4 +1,4 @@
-/** What an instance waits for after a restore of the store, besides its volumes. */
+/** The conditions, other than its volumes, that an instance waits for after a cluster state restore. */
 import { messageOf } from '../../base/core/errors.ts';
 import { placeText, writtenOnCell } from '../../model/data-places.ts';
 import { instanceName } from '../../model/ids.ts';

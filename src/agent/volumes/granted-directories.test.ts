@@ -36,16 +36,16 @@ const lacks = (path: string) => expect.stringContaining(`skep user grant default
 
 test.each([
   ['stays in the directory', '/srv/shop/own', false, '/srv/shop/v2'],
-  ['leads out of it', '/srv/shop/blog', false, lacks('/srv/blog')],
-  ['leads out of it for reading', '/srv/shop/blog', true, lacks('/srv/blog:ro')],
+  ['points outside the directory', '/srv/shop/blog', false, lacks('/srv/blog')],
+  ['points outside the directory, mounted read-only', '/srv/shop/blog', true, lacks('/srv/blog:ro')],
   ['reads a read-only grant', '/srv/shop/conf', true, '/srv/conf'],
   ['writes to a read-only grant', '/srv/shop/conf', false, lacks('/srv/conf')],
   ['has replaced a grant inside a writable one', '/srv/shop/inner', false, lacks('/srv/blog')],
   ['is the granted directory itself', '/srv/moved', false, '/srv/disk2'],
-  ['leads out of a grant that was taken back', '/srv/old/blog', false, lacks('/srv/blog')],
-  ['stays in such a grant', '/srv/old/own', false, '/srv/old/v2'],
-  ['leads into such a grant', '/srv/shop/old', false, lacks('/srv/old')],
-  ['only an operator can have named', '/srv/admin', false, '/srv/blog'],
+  ['points outside a revoked grant', '/srv/old/blog', false, lacks('/srv/blog')],
+  ['stays inside a revoked grant', '/srv/old/own', false, '/srv/old/v2'],
+  ['points into a revoked grant', '/srv/shop/old', false, lacks('/srv/old')],
+  ['only an operator could have specified', '/srv/admin', false, '/srv/blog'],
 ])('checks a bind mount through a symlink that %s', async (_what, source, readOnly, expected) => {
   expect(await outcomeOf({ kind: 'host', source, path: '/in', readOnly })).toEqual(expected);
 });

@@ -42,7 +42,7 @@ const realPath = (paths: HostPaths, path: string): Promise<string> =>
     () => path,
   );
 
-/** A granted directory may itself be a link, unless the application could have made that link. */
+/** Resolves a granted directory, which may be a symlink unless the application could have created it. */
 async function rootOf(paths: HostPaths, folder: string, writable: readonly string[]): Promise<string> {
   for (let above = dirname(folder); above !== '/'; above = dirname(above)) {
     const real = await realPath(paths, above);

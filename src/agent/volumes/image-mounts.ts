@@ -29,7 +29,7 @@ export interface Starting {
   /** The definition of this container only. */
   readonly work: Mounting & Mounted;
   readonly image: string;
-  /** What an instance runs. Absent for a task. */
+  /** Identifies the version that the instance runs. Unset for tasks. */
   readonly writer?: Omit<DiskWriter, 'restoredAt'>;
   /** Whether the cell is restarting a crashed container itself, because no server has. */
   readonly isRestart?: boolean;

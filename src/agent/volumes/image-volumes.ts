@@ -118,7 +118,7 @@ export class ImageVolumes {
   #directoriesIn({ identity, imageVolumes = [] }: Container, lrp: DesiredLrp | undefined): ImageDirectories {
     const { sidecar, joined = [] } = identity;
     const definition = lrp?.sidecars?.find(({ name }) => name === sidecar);
-    // Nothing reads what a one-shot sidecar leaves there.
+    // A one-shot sidecar's anonymous volumes are never read again.
     if (definition?.completes === 'must') return [];
 
     const owner = sidecar === undefined ? {} : { sidecar };

@@ -64,7 +64,7 @@ test.each([
   [undefined, []],
   [['shop_*'], ['vault']],
   [[], ['shop_data', 'vault']],
-])('with cell.allowAdopting %j a cell refuses %j', async (allowAdopting, refused) => {
+])('with cell.allowAdopting set to %j, rejects %j', async (allowAdopting, refused) => {
   const { folders, clock } = await volumeWorld();
   const names = ['shop_data', 'vault'];
   const foreign = {

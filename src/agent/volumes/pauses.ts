@@ -62,7 +62,7 @@ interface Times {
 export class Pauses {
   readonly #options: Options;
   readonly #times = new Map<string, Times>();
-  /** Resolves when the containers that an earlier agent left paused run again. */
+  /** Resolves once containers left paused by a previous agent have been resumed. */
   readonly #recovered: Promise<void>;
 
   constructor(options: Options) {

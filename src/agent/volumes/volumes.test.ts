@@ -45,23 +45,31 @@ describe('an instance waits instead of getting an empty volume', () => {
       (w) => ((w.folders.state.isMounted = false), w.putVolume({ isNew: true })),
       'not mounted',
     ],
-    ['the set has a later epoch', (w) => w.onDisk('s1', 2).then(() => w.putVolume()), 'skep volume use data'],
     [
-      'another set has a later epoch',
+      'the data set has a newer epoch',
+      (w) => w.onDisk('s1', 2).then(() => w.putVolume()),
+      'skep volume use data',
+    ],
+    [
+      'another data set has a newer epoch',
       (w) => Promise.all([w.onDisk('s1', 1), w.onDisk('s2', 2), w.putVolume()]),
       'data on disk is newer',
     ],
     [
-      'the store has forgotten it',
+      'the store has no record of the volume',
       (w) => w.onDisk('old', 1, 'v0').then(() => w.putVolume({ isNew: true })),
       'skep volume add data --empty',
     ],
     [
-      'it is held',
+      'the volume is locked by a move',
       (w) => w.onDisk('s1', 1).then(() => w.putVolume({ hold: { text: 'it moves', since: 0 } })),
       'it moves',
     ],
-    ['its home is another cell', (w) => w.putVolume({ home: other }), 'has not received the configuration'],
+    [
+      "the volume's home is another cell",
+      (w) => w.putVolume({ home: other }),
+      'has not received the configuration',
+    ],
   ];
   test.each(cases)('%s', async (_name, prepare, words) => {
     const world = await volumeWorld();
@@ -210,20 +218,25 @@ describe('mounts passed to the engine', () => {
     ['o=bind of an allowed directory', undefined, bind('/srv/a'), { kind: 'folder', source: '/srv/a' }],
     ['o=bind of another directory', undefined, bind('/etc'), 'does not allow the host directory /etc'],
     [
-      'a disk of the host',
+      'a host block device',
       undefined,
       { ...nfs, options: { ...nfs.options, type: 'ext4' } },
       'requires cell.allowPrivileged',
     ],
     [
-      'the time zone',
+      "the host's time zone file",
       host('/etc/localtime', true),
       undefined,
       { source: '/etc/localtime', isReadOnly: true, isAlone: true },
     ],
-    ['a link within the directory', host('/srv/in'), undefined, { source: '/srv/real' }],
-    ['a link out of the directory', host('/srv/out'), undefined, '/srv/out resolves to /root'],
-    ['a link to the socket', host('/srv/sock', true), undefined, 'cell.allowDockerSocket'],
+    ['a symlink within the directory', host('/srv/in'), undefined, { source: '/srv/real' }],
+    [
+      'a symlink that points outside the directory',
+      host('/srv/out'),
+      undefined,
+      '/srv/out resolves to /root',
+    ],
+    ['a symlink to the socket', host('/srv/sock', true), undefined, 'cell.allowDockerSocket'],
   ];
   test.each(cases)('%s', async (_name, mounts, driver, expected) => {
     const world = await volumeWorld({ writable: ['/srv'] });

@@ -101,7 +101,7 @@ export class CellDevices {
     wanted: DeviceCounts,
     signal: AbortSignal,
   ): Promise<Container[] | undefined> {
-    // Read before the list: a container may start and release its devices while the engine answers.
+    // Read the reservations first, since a container may start and release its own during the list call.
     const taken = new Map<string, readonly string[]>();
     for (const [guid, devices] of this.#reserved)
       taken.set(

@@ -107,8 +107,8 @@ test.each([-7_200_000, 7_200_000])('a clock jump of %i ms neither stops nor fail
 });
 
 test.each([
-  ['of its own', 500, 'healthy'],
-  ['of nobody', 0, 'failed'],
+  ['of 500 ms', 500, 'healthy'],
+  ['of 0 ms', 0, 'failed'],
 ] as const)('ignores a check timeout only if the agent stalled (stall %s)', async (_, lateMs, phase) => {
   const clock = virtualClock();
   let stalledMs = 0;
@@ -135,8 +135,8 @@ test.each([
 });
 
 test.each([
-  ['the agent has no descriptor to ask with', 'EMFILE', 'healthy'],
-  ['the workload does not answer', 'ECONNREFUSED', 'failed'],
+  ['the agent is out of file descriptors', 'EMFILE', 'healthy'],
+  ['the workload does not respond', 'ECONNREFUSED', 'failed'],
 ] as const)('when %s (%s), a healthy instance is %s', async (_, code, phase) => {
   const clock = virtualClock();
   const checks = healthChecks({

@@ -1,4 +1,4 @@
-/** Runs the checks of one instance at the right times. core/health.ts decides what the results mean. */
+/** Schedules an instance's health checks. core/health.ts interprets the results. */
 
 import { type Clock, withDeadline } from '../../base/clock.ts';
 import { isShortage } from '../../base/core/errno.ts';

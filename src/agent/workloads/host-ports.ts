@@ -1,4 +1,4 @@
-/** Chooses host ports for instances, and remembers them, so that no two instances get the same one. */
+/** Allocates host ports to instances without collisions. */
 import { SkepError } from '../../base/core/errors.ts';
 import { intBetween, type Rng } from '../../base/core/rng.ts';
 

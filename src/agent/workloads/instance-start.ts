@@ -50,7 +50,7 @@ export function definitionFor({ desired, guid }: Instance): DesiredLrp {
 }
 
 function hostPortsOf(cell: CellContext, { instanceGuid }: Instance, desired: DesiredLrp): PortMapping[] {
-  // Without a network of its own, the engine has nothing to publish.
+  // Ports cannot be published for a container without its own network.
   const { ports: asked = [], fixedPorts: fixed = [] } = desired.networkMode === undefined ? desired : {};
   const free = asked.filter(
     (port) => !fixed.some((one) => one.containerPort === port && one.protocol === undefined),

@@ -34,7 +34,7 @@ export interface Instance extends Changeable<InstanceView>, Unit {
   launchedAt: number | undefined;
   /** Aborts a launch that is no longer needed. */
   launch: AbortController | undefined;
-  /** What its worker is doing, for `skep why`. */
+  /** The worker's current step, for `skep why`. */
   deed: WorkerStep | undefined;
 }
 

@@ -160,7 +160,7 @@ test('reports an unreachable registry as a crash, not an engine outage', async (
   await world.stopAgent();
 });
 
-test('many instances of one image pull it once', async () => {
+test('pulls an image once for all instances that use it', async () => {
   const world = await cellWorld({ images: { app: { pullMs: 3_000 } } });
   world.servers.desire({ guid: 'web', image: 'app', instances: 5 });
   for (let index = 0; index < 5; index++) world.servers.claim('web', index);

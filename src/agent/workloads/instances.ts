@@ -239,7 +239,7 @@ export class Instances {
     return { ...this.#cell.secrets.troubleOf(instanceGuid), ...doing, ...(sidecar && { sidecar }) };
   }
 
-  /** All containers, and what is known about them. */
+  /** Returns every container with its state. */
   held(): HeldContainer[] {
     return this.#units.all.flatMap((instance) => heldOf(instance) ?? []);
   }

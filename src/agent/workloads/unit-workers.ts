@@ -35,7 +35,7 @@ export interface Unit {
   reportFailures: number;
   workTimer: Timer | undefined;
   reportTimer: Timer | undefined;
-  /** The last failure, and when the step is tried again. */
+  /** The last failure and the time of the next retry. */
   trouble: FailureStreak | undefined;
 }
 

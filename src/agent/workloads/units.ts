@@ -26,7 +26,7 @@ export type PassiveStep =
   | { readonly kind: 'confirm' }
   | { readonly kind: 'forget' };
 
-/** The rules for one kind of unit. `A`: its steps that touch a container. */
+/** The rules for one kind of unit. `A` is the type of its container actions. */
 interface KindRules<U extends HeldUnit, N extends CellRequestName, A extends { readonly kind: string }>
   extends Pick<UnitRules<U, N>, 'dueReport' | 'answered' | 'refused'> {
   /** Whether steps are possible yet. */

@@ -26,6 +26,6 @@ export interface AlertMessage {
   readonly since?: Millis | undefined;
   /** The end of the log. Secrets are already masked. */
   readonly lastLines: readonly string[];
-  /** How many other alerts were left out, because too many came at once. */
+  /** The number of further alerts omitted from a burst. */
   readonly more?: number | undefined;
 }

@@ -15,7 +15,7 @@ export const listed = (texts: readonly string[]): string => someOf(texts, listed
 
 const signs = { create: '+', update: '~', repeat: '~', keep: '~', remove: '-' } as const;
 
-/** One thing that changes: a sign, a title, and indented details. */
+/** One change in the plan: a sign, a title and indented details. */
 type Entry = readonly [sign: string, title: string, ...details: string[]];
 
 /** `unchanged` names the other services, or is empty. */

@@ -67,7 +67,7 @@ export const tokenRequestSchema = z.strictObject({
     .int()
     .min(60_000, 'must be at least a minute')
     .max(30 * dayMs, 'must be at most 30 days'),
-  /** How many hosts may join with it. */
+  /** The number of hosts that can join with the token. */
   uses: z.number().int().min(1).max(1_000),
 });
 

@@ -88,7 +88,7 @@ describe('admit', () => {
     expect(admit(applicant, { token: empty, host: certificate() }, now)).toBeUndefined();
   });
 
-  test('a name is free again when its certificate has expired', () => {
+  test('a name can be reused once its certificate has expired', () => {
     const host = certificate({ notAfter: now });
     expect(admit(other, { token, host }, now)).toEqual({ ...token, usesLeft: 1 });
   });
@@ -97,18 +97,23 @@ describe('admit', () => {
     ['an unknown token', applicant, { token: undefined, host: undefined }, /^unknown join token/],
     ['a wrong secret', { ...applicant, hasSecret: false }, { token, host: undefined }, /unknown join token/],
     [
-      'another role',
+      'the wrong role',
       { ...applicant, role: 'server' as const },
       { token, host: undefined },
       'token abc has the role cell, but this host requested the role server',
     ],
     [
-      'a late one',
+      'an expired token',
       applicant,
       { token: { ...token, expiresAt: now }, host: undefined },
       'token abc expired at 2026-11-21T00:00:00.000Z',
     ],
-    ['a taken name', other, { token, host: certificate() }, /^host h1 already exists in the cluster: .* 01 /],
+    [
+      'a name already in use',
+      other,
+      { token, host: certificate() },
+      /^host h1 already exists in the cluster: .* 01 /,
+    ],
     [
       'a used token',
       applicant,

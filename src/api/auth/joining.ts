@@ -103,7 +103,7 @@ export interface JoiningKeys {
   readonly storeKey: string;
 }
 
-/** What a new host sends. Only a server needs a certificate for etcd. */
+/** Builds a join request. Only servers request an etcd certificate. */
 export function joinRequest(
   { id, secret }: TokenText,
   host: Pick<JoinRequest, 'role' | 'name' | 'addresses' | 'request'>,
@@ -114,7 +114,7 @@ export function joinRequest(
   return storeRequest === undefined ? asked : { ...asked, storeRequest };
 }
 
-/** What a host keeps when it has joined: its certificates, each with its key. */
+/** Pairs the certificates from a join response with their private keys. */
 export function joinedHost(answer: IssuedHost, { key, storeKey }: JoiningKeys) {
   const { clusterId, trust, ca, certificate, store } = answer;
   return {
@@ -240,7 +240,7 @@ export function renewalOf(
   return { roles: roles.filter((role) => role !== 'server'), left: isLeaving ? own : [] };
 }
 
-/** Throws when the old certificate was revoked. A removed server may still get the certificate of a cell. */
+/** Throws if the old certificate was revoked. A removed server can still get a cell certificate. */
 export function checkRenewal(
   name: string,
   revocation: Revocation | undefined,

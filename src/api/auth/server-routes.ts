@@ -58,7 +58,7 @@ export const serverRoutes = {
   joinServer: {
     ...paths.joinServer,
     body: z.strictObject({
-      /** Name of its host. */
+      /** The server's host name. */
       server: z.string().min(1),
       /** The server's etcd peer URL. */
       peerUrl: z.string().url(),

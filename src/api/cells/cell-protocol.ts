@@ -137,7 +137,7 @@ export const cellRequests = {
     }),
     result: z.object({}),
   },
-  /** The task failed before its process started. Another cell may try it. */
+  /** The task failed before its process started, so it can be retried on another cell. */
   rejectTask: {
     params: z.object({
       guid: taskGuidSchema,
@@ -312,7 +312,7 @@ export const streamRequestSchema = z.discriminatedUnion('kind', [
     doing: z.boolean().optional(),
     instance: z.object({ guid: z.string(), index: z.number().int().min(0) }).optional(),
   }),
-  /** An upgrade of this host. `action` is what the event log recorded, and `by` who asked for it. */
+  /** Upgrades this host. `action` and `by` are the action and user in the event log. */
   z.object({ kind: z.literal('upgrade'), action: upgradeActionSchema, by: z.string() }),
   /**
    * Asks an eligible host to become a server. It obtains server certificates with `token` (omitted without TLS), joins
@@ -352,7 +352,7 @@ export const streamRequestSchema = z.discriminatedUnion('kind', [
   /** One frame with the file systems. Waits up to `waitMs` for a scan in progress. */
   z.object({ kind: z.literal('disks'), waitMs: z.number() }),
   z.object({ kind: z.literal('processes'), withCommands: z.boolean() }),
-  /** One frame with the ports on which programs of this container listen. */
+  /** Requests the ports that the container is listening on, as a single frame. */
   z.object({ kind: z.literal('listening'), instanceGuid: z.string() }),
   z.object({ kind: z.literal('volume'), ask: volumeAskSchema }),
   /** A request that the cell cannot read, because the server is newer. The cell refuses only this stream. */

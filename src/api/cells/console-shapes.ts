@@ -7,7 +7,7 @@ import { z } from 'zod';
 
 /** How long a session is kept without a client. */
 export const consoleGraceMs = 10 * 60_000;
-/** How many sessions one cell keeps at once. */
+/** The maximum number of concurrent sessions per cell. */
 export const consoleSessionsMax = 64;
 
 /**

@@ -34,7 +34,7 @@ export type CopyForwardRequest = z.infer<(typeof copyForwardRequests)[number]>;
 export type CopyRequest = Exclude<CopyForwardRequest, { kind: 'forward' }>;
 export type ForwardRequest = Extract<CopyForwardRequest, { kind: 'forward' }>;
 
-/** What the cell has found at the path of a copy. */
+/** Describes the path that a copy reads or writes. */
 export const foundPathSchema = z.object({
   /** The absolute path, after following any requested symlink. */
   path: z.string(),

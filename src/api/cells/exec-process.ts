@@ -1,4 +1,4 @@
-/** What `skep exec` starts. With `processFollows`, this is the first message of the stream. */
+/** The process that `skep exec` starts. With `processFollows`, it is sent as the stream's first message. */
 import { z } from 'zod';
 import { envVarSchema } from '../../model/workload.ts';
 

@@ -52,7 +52,7 @@ export const statsSampleSchema = z.object({
   /** Included only in requests for the whole host. */
   host: hostSampleSchema.optional(),
   containers: z.array(containerSampleSchema),
-  /** What could not be measured, and why. '' when nothing is missing. */
+  /** Describes any statistics that could not be measured. Empty if all were. */
   problem: z.string(),
 });
 export type StatsSample = Readonly<z.infer<typeof statsSampleSchema>>;

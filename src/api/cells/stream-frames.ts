@@ -50,7 +50,7 @@ export const controlSchema = z.discriminatedUnion('kind', [
   z.object({ kind: z.literal('inputAck'), offset: z.number().int().min(0) }),
   /** From the client: ends the console. Closing the connection only detaches. */
   z.object({ kind: z.literal('close') }),
-  /** From the cell: something was refused, such as the input of a client that only watches. The stream continues. */
+  /** A non-fatal rejection from the cell, such as for input from a read-only client. */
   z.object({ kind: z.literal('notice'), code: z.string(), message: z.string(), hint: z.string().optional() }),
   z.object({ kind: z.literal('signal'), name: z.string().regex(/^SIG[A-Z0-9]+$/) }),
   z.object({ kind: z.literal('endInput') }),

@@ -181,8 +181,8 @@ export const pairVerdicts = ['granted', 'wait', 'released', 'replaced'] as const
 export type PairVerdict = (typeof pairVerdicts)[number];
 
 /**
- * What a quorum tells a host about one of its pairs.
- * @param isInDoubt the store was restored, and may have forgotten a failover of this pair
+ * Returns the store's verdict on one of a host's pairs.
+ * @param isInDoubt the store was restored, and may have lost the record of this pair's failover
  */
 export function pairVerdict(
   pair: Pick<FailoverPair, 'id' | 'epoch' | 'data'>,

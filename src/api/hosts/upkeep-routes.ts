@@ -1,4 +1,4 @@
-/** Routes that reboot a host, or take it out of the cluster. */
+/** Endpoints for rebooting and removing hosts. */
 import { z } from 'zod';
 import { cellIdSchema } from '../../model/ids.ts';
 import { paths } from '../paths.ts';

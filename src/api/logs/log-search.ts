@@ -85,8 +85,8 @@ const foundLineSchema = z.object({
 export type FoundLine = z.infer<typeof foundLineSchema>;
 
 /**
- * The last stored line of a log: its time, and how many lines at the end of the log have this time or a later one.
- * `highest`: the highest time in the log.
+ * The last stored line's timestamp, and the number of trailing lines with that timestamp or a later one. `highest` is
+ * the latest timestamp in the log.
  */
 const lastStoredSchema = z.object({ at: timeSchema, count: z.number(), highest: timeSchema });
 export type LastStored = z.infer<typeof lastStoredSchema>;

@@ -51,7 +51,7 @@ export class PointSum {
     rest.errors = plus(rest.errors, point.errors);
   }
 
-  /** Bytes are whole numbers, and the others have one decimal. */
+  /** Rounds byte counts to integers, and other values to one decimal place. */
   pointAt(at: number): Point {
     const all = {
       cpuPercent: this.#cpu.value,

@@ -24,21 +24,21 @@ const said = (text: string): Map<CellId, Set<CellId>> =>
   );
 
 test.each([
-  ['nobody says anything', 'abcdef', 'a b c d e f', ''],
-  ['one of three has a broken cable', 'abcdef', 'a b:cde c d e f', ''],
-  ['two of three say so', 'abcdef', 'a:d b:d c d e f', 'd'],
-  ['the only one that can says so', 'ab', 'a:b', 'b'],
-  ['the only one of three that speaks says so', 'abcdef', 'c:d e f', 'd'],
-  ['one of two does not agree', 'abc', 'a:c b c', ''],
+  ['no reports', 'abcdef', 'a b c d e f', ''],
+  ['one of three observers has a broken link', 'abcdef', 'a b:cde c d e f', ''],
+  ['two of three observers agree', 'abcdef', 'a:d b:d c d e f', 'd'],
+  ['the only observer reports it', 'ab', 'a:b', 'b'],
+  ['the only connected observer reports it', 'abcdef', 'c:d e f', 'd'],
+  ['one of two observers disagrees', 'abc', 'a:c b c', ''],
   [
-    'three in a row die, and their connections still look alive',
+    'three adjacent hosts fail while their connections appear open',
     'abcdefgh',
     'a:d b:de c:def d e f g h',
     'def',
   ],
-  ['two hosts do not reach each other', 'ab', 'a:b b:a', ''],
-  ['more than half are silent', 'abcde', 'a:bcd b c d e:bcd', ''],
-  ['somebody names a cell that is gone', 'abc', 'a:x b:x c:x', ''],
+  ['two hosts cannot reach each other', 'ab', 'a:b b:a', ''],
+  ['more than half are unresponsive', 'abcde', 'a:bcd b c d e:bcd', ''],
+  ['reports name a removed cell', 'abc', 'a:x b:x c:x', ''],
 ])('%s: among cells %s with reports %s, marks %j as unresponsive', (_, all, voices, silent) => {
   expect([...silentCells(cells(all), said(voices))].sort().join('')).toBe(silent);
 });

@@ -43,7 +43,7 @@ export const listedServiceSchema = z.object({
   networks: z.array(z.object({ name: z.string(), aliases: z.array(z.string()).optional() })).optional(),
   /** The service's creation time, set with `networks`. On a shared network, the oldest service wins a name conflict. */
   since: z.number().optional(),
-  /** The networks inside its application that it is on. */
+  /** The application networks that the service is attached to. */
   innerNetworks: z.array(z.string()).optional(),
   publish: z.array(publishedPortSchema).optional(),
   /** Running instances, ordered by index. */
@@ -108,7 +108,7 @@ export const routingMessageSchema = z.object({
   revision: z.number(),
   /** The `epoch` of that list. */
   epoch: z.number().optional(),
-  /** Neighbours that do not answer. */
+  /** Unresponsive neighbouring hosts. */
   silent: z.array(cellIdSchema).max(16),
 });
 export type RoutingMessage = Readonly<z.infer<typeof routingMessageSchema>>;

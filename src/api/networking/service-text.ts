@@ -9,7 +9,7 @@ const published = ({ hostPort, containerPort, protocol, hostOnly, allowFrom }: P
     ...(allowFrom === undefined ? [] : [`from ${allowFrom.join(' ')}`]),
   ].join(' ');
 
-/** `8080->80, 9090, 53/udp`: published ones first, then the others that the instances have. */
+/** Formats ports as `8080->80, 9090, 53/udp`, with published ports first. */
 export function portsText({
   publish = [],
   instances,

@@ -81,7 +81,7 @@ export function nextRun({ schedule, timeZone }: Calendar, after: number): number
   try {
     // Require five fields, because the library also accepts seconds and dates.
     if (/^[^\s:]+(\s+[^\s:]+){4}$/.test(pattern)) {
-      // As in cron, `30 2,14 * * *` runs once when 02:30 comes twice.
+      // As in cron, `30 2,14 * * *` runs only once if a DST change repeats 02:30.
       const next = new Cron(pattern, { timezone: timeZone, fixedTimeRule: 'no-wildcard' }).nextRun(
         new Date(after),
       );

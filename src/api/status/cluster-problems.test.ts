@@ -17,7 +17,7 @@ test('reports no problems for healthy servers', () => {
 });
 
 test.each<[what: string, change: Partial<ServerFacts>, first: string, said: string]>([
-  ['a stale copy', { stale: 'no quorum' }, 'server a is out of sync', 'may be stale: no quorum'],
+  ['stale cluster state', { stale: 'no quorum' }, 'server a is out of sync', 'may be stale: no quorum'],
   ['no leader', { hasLeader: false }, 'no leader', 'no leader'],
   [
     'one server of three lost',
@@ -33,19 +33,19 @@ test.each<[what: string, change: Partial<ServerFacts>, first: string, said: stri
   ],
   ['the only server lost', { servers: silent('a').slice(0, 1) }, noQuorum, 'journalctl -u skep'],
   [
-    'a server that answers and follows nothing',
+    'a server that responds but is isolated',
     { servers: cutOff },
     'server b is isolated',
     'b is isolated from the other servers (1 of 3 servers): one more server failure would cause a loss of quorum',
   ],
   [
-    'one of each',
+    'one unresponsive and one isolated server',
     { servers: [...cutOff.slice(0, 2), ...silent('c').slice(2)] },
     noQuorum,
     'no quorum: etcd is not responding on c, and b is isolated from the other servers (2 of 3 servers), so changes',
   ],
   [
-    'members that cannot be asked',
+    'members that cannot be queried',
     { servers: [], untold: 'no answer' },
     'server health is unknown',
     'server health is unknown: no answer',

@@ -48,7 +48,7 @@ const checkSchema = z.object({
   id: z.string(),
   /** `unknown`: it could not be checked, and `value` says why. */
   verdict: z.enum(['ok', 'warn', 'bad', 'unknown']),
-  /** What was found. */
+  /** The result of the check. */
   value: z.string(),
   /** A suggested fix. Omitted if none is needed. */
   remedy: z.string().optional(),

@@ -36,7 +36,7 @@ test('orders a missing leader before a lost zone, and that before a corrupt reco
   expect(texts(...found)).toEqual(['leader.none', 'zone.lost b', 'record.corrupt k']);
 });
 
-test('a volume that can be taken over comes before the LRP that waits for it', () => {
+test('lists a volume that needs a takeover before the service waiting for it', () => {
   const volumes = [one('volume.home', 'data'), one('volume.home', 'a'), one('volume.backup', 'b')];
   expect(texts(one('lrp.unhealthy', 'db'), ...volumes, one('volume.takeover', 'data'))).toEqual([
     'volume.takeover data',

@@ -28,7 +28,7 @@ export interface Sentence {
   readonly hint: string;
   /** Required if the hint includes a command. `advice` builds both. */
   readonly ways?: readonly Way[] | undefined;
-  /** What follows the text in the PROBLEM line. Default: a semicolon and the hint. */
+  /** The suffix of the PROBLEM line. Defaults to a semicolon and the hint. */
   readonly tail?: string;
 }
 
@@ -43,7 +43,7 @@ export interface Draft extends Sentence {
 
 export const lineOf = ({ text, hint, tail = `; ${hint}` }: Sentence): string => text + tail;
 
-/** A sentence that ends with a command that shows more. */
+/** Appends a command that shows more details. */
 export function withCommand(text: string, ...command: string[]): Sentence {
   const look = lookAt(...command);
   return { text, ...look, tail: `: ${look.hint}` };
@@ -71,7 +71,7 @@ export function sharingLine<T>(
   return items.map((item) => problem(code, { ...about(item), ...say([item], item) }, lines));
 }
 
-/** Only the first `max` keep their PROBLEM lines. The others share one that counts them. */
+/** Keeps the first `max` PROBLEM lines, and replaces the rest with a count. */
 export function withFewLines(
   all: readonly FoundProblem[],
   max: number,

@@ -131,7 +131,7 @@ export const statusSchema = z.object({
     .optional(),
   /** Server membership changes managed by the leader. Omitted for an external etcd. */
   quorum: quorumViewSchema.optional(),
-  /** Which losses the cluster would survive. Absent for some seconds after the server started. */
+  /** The failures that the cluster would survive. Omitted for a few seconds after the server starts. */
   survives: survivesSchema.optional(),
   /** The verdicts of the first few applications that use failover, the unprotected ones first. */
   failover: z.array(z.string()).readonly().optional(),

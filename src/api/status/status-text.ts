@@ -30,7 +30,7 @@ export function quorumLine({ change, next }: QuorumView, now: number): string | 
   return next.at <= now ? `${next.text} now` : `${next.text} in ${spanOf(next.at - now)}`;
 }
 
-/** How the last change ended. */
+/** Describes the outcome of the last change to the set of servers. */
 export function lastChangeLine({ last }: QuorumView, now: number): string | undefined {
   if (last === undefined) return undefined;
   const { kind, server, endedAt, isDone, outcome, reason } = last;
@@ -189,7 +189,7 @@ const says: Readonly<Record<HostProblemCode, Say>> = {
   }),
 };
 
-/** @returns what is wrong, and what to do */
+/** @returns the problem and its fix */
 export function hostProblemText({ code, path = '', reason = '', figure = 0 }: HostProblem): ReturnType<Say> {
   const say = Object.hasOwn(says, code) ? says[code as HostProblemCode] : undefined;
   if (say !== undefined) return say({ path, reason, figure });

@@ -1,4 +1,4 @@
-/** Explains one instance of an LRP in a sentence, and says what to do. */
+/** Explains an instance's state and suggests a next step. */
 
 import { spanOf, times } from '../../base/core/words.ts';
 import type { ActualLrp, Refusal } from '../../model/actual-lrp.ts';
@@ -193,7 +193,10 @@ function toldText(state: Surroundings, lrp: ActualLrp, now: Millis): string {
 
 const checksMaxChars = 200;
 
-/** A cell reports a start only when it has succeeded. Until then, the definition says what the start waits for. */
+/**
+ * Describes what a starting instance is waiting for, based on its definition, since cells only report successful
+ * starts.
+ */
 function startingText(defined: Defined | undefined): string {
   const { checks = [], startTimeoutMs = 0, healthcheck } = defined ?? {};
   if (defined?.sidecars !== undefined)
@@ -294,8 +297,8 @@ function hasOutput({ cells, told }: Surroundings, { guid, index, crashes }: Actu
 }
 
 /**
- * What to do about a crash.
- * @param isReadable whether its last output can be read
+ * Suggests a next step after a crash.
+ * @param isReadable whether the instance's last output is available
  */
 function crashHint(lrp: ActualLrp, isReadable: boolean): string {
   const name = instanceName(lrp.guid, lrp.index);

@@ -7,12 +7,12 @@ import { instanceActivitySchema } from '../workloads/instance-activity.ts';
 import { placementScoresSchema } from './placement-scores.ts';
 import { shortfallSchema } from './shortfall.ts';
 
-/** The answer to "why does it not run?", or "why is it there?". */
+/** Explains why something is not running, or why it runs where it does. */
 export const whySchema = z.object({
   subject: z.string(),
-  /** While its application is recovering from a host failure: what is happening. */
+  /** The failover status, while the application is recovering from a host failure. */
   outage: z.string().optional(),
-  /** One sentence that answers the question. */
+  /** A one-sentence explanation. */
   summary: z.string(),
   /** The beginning of the summary, if it ends with the sentence about the first instance. */
   head: z.string().optional(),

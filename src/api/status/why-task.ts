@@ -1,4 +1,4 @@
-/** Explains a task in a sentence, and says what to do. */
+/** Explains a task's state and suggests a next step. */
 
 import { type CellPresence, pullOn, stepOn } from '../../model/cell.ts';
 import { neverRan } from '../../model/crash-cause.ts';

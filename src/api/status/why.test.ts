@@ -81,13 +81,13 @@ describe('explaining an instance', () => {
   });
   test.each<[string, ActualLrp, object, string]>([
     [
-      'that runs',
+      'explains a running instance',
       buildActual({ state: 'RUNNING', cellId: 'a', since: ago(90), routable: true }),
       {},
       'has been running on a for 1 min',
     ],
     [
-      'that runs but is not ready',
+      'explains a running instance that is not ready',
       buildActual({
         state: 'RUNNING',
         cellId: 'a',
@@ -99,7 +99,7 @@ describe('explaining an instance', () => {
       'has been running on a for 5 s, but is not ready: connection refused',
     ],
     [
-      'that crashed before',
+      'explains an instance that crashed earlier',
       buildActual({
         state: 'RUNNING',
         cellId: 'a',
@@ -112,26 +112,31 @@ describe('explaining an instance', () => {
       'has been running on a for 5 s; it previously crashed 2 times, last error: out of memory',
     ],
     [
-      'on a cell that is not present',
+      'explains an instance on a missing cell',
       buildActual({ state: 'RUNNING', cellId: 'z', since: ago(5), routable: true }),
       {},
       'has been running on z for 5 s, but the host is not responding',
     ],
     [
-      'that starts',
+      'explains a starting instance',
       buildActual({ state: 'CLAIMED', cellId: 'a', since: ago(5) }),
       {},
       'has been starting on a for 5 s (its image is being pulled, or its container is being created)',
     ],
-    ['that waits', buildActual({ since: ago(2) }), {}, 'has been waiting to be scheduled for 2 s'],
     [
-      'that waits without a leader',
+      'explains a pending instance',
+      buildActual({ since: ago(2) }),
+      {},
+      'has been waiting to be scheduled for 2 s',
+    ],
+    [
+      'explains a pending instance when there is no leader',
       buildActual({ since: ago(2) }),
       { leaderless: true },
       'has been waiting to be scheduled for 2 s; the cluster has no leader, so nothing can be scheduled',
     ],
     [
-      'that fits nowhere',
+      'explains an unschedulable instance',
       buildActual({
         since: ago(2),
         placementError: {
@@ -145,25 +150,25 @@ describe('explaining an instance', () => {
       'has been unschedulable for 2 s: insufficient resources: memory (3 hosts checked, ruled out by memory: 3); the closest match is b, which lacks 64 MiB of memory',
     ],
     [
-      'without any cell',
+      'explains a pending instance when there are no cells',
       buildActual({ since: ago(2), placementError: { message: 'no cells', cells: 0, counts: {} } }),
       {},
       'has been unschedulable for 2 s: no cells (no hosts are connected)',
     ],
     [
-      'that crashed and waits',
+      'explains an instance in crash backoff',
       buildActual({ state: 'CRASHED', since: ago(10), crashCount: 3, crashReason: 'exited with status 1' }),
       {},
       'crashed 3 times, last error: exited with status 1; retrying in 20 s',
     ],
     [
-      'that crashed and abandoned',
+      'explains a crashed instance that will not be restarted',
       buildActual({ state: 'CRASHED', since: ago(10), crashCount: 200, crashReason: 'exited with status 1' }),
       {},
       'crashed 200 times, last error: exited with status 1; it will not be restarted',
     ],
     [
-      'that is being stopped',
+      'explains a stopping instance',
       buildActual({ state: 'RUNNING', cellId: 'a', retire: { reason: 'scaled down', since: ago(3) } }),
       {},
       'has been stopping on a for 3 s: scaled down',

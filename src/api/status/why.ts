@@ -31,7 +31,7 @@ interface Held<T> {
   readonly value: T;
 }
 
-/** The parts of the state that the answer needs. */
+/** The subset of the cluster state that explanations use. */
 export interface WhyState {
   readonly desired: ReadonlyMap<ProcessGuid, Held<DesiredLrp>>;
   readonly actual: ReadonlyMap<
@@ -182,7 +182,7 @@ function addressText({ services = new Map() }: WhyState, desired: DesiredLrp | u
   return desired !== undefined && isShortOfAddresses(desired, services) ? `it ${noAddressLeft}` : '';
 }
 
-/** `isAll`: the text is complete, and the first instance needs no sentence. */
+/** `isAll` means that the summary needs no extra sentence about the first instance. */
 function countedText(
   desired: DesiredLrp | undefined,
   instances: readonly Instance[],

@@ -3,7 +3,7 @@
  */
 import { shellWord } from '../../base/core/text.ts';
 
-/** The kinds of subject, in the order in which a name is looked up. */
+/** The subject kinds, in name lookup order. */
 export const storyKinds = ['lrp', 'task', 'schedule', 'cell'] as const;
 export type StoryKind = (typeof storyKinds)[number];
 

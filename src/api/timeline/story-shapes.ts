@@ -71,7 +71,7 @@ export const storySchema = z.object({
       moreEvents: z.number(),
     })
     .optional(),
-  /** What Skep did, and what else followed. */
+  /** Skep's actions and other related events. */
   events: z.array(clusterEventSchema),
   moreEvents: z.number(),
   /** What is missing from the report, and why. */

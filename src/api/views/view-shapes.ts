@@ -80,7 +80,7 @@ export type ViewRequest = z.input<typeof viewRequestSchema>;
 export type ViewMessage =
   | {
       readonly type: 'rows';
-      /** The `seq` of the query that this answers. */
+      /** The `seq` of the query that this responds to. */
       readonly seq: number;
       readonly revision: number;
       /** Why the rows may be stale. Empty if they are current. */

@@ -129,7 +129,7 @@ function otherImages(then: readonly Writer[], now: readonly Writer[]) {
 const imagesText = ({ guid, old, image }: ReturnType<typeof otherImages>[number]): string =>
   `The data in this backup was written by ${old.image} (version ${old.definition} of ${old.guid}), but ${guid} is running ${image}.`;
 
-/** What a restore of this backup will not bring back. */
+/** Lists what a restore of this backup would omit. */
 export const backupCaveats = ({ id, volume, exclude, isPartial }: Backup): string[] => [
   ...(exclude ? [`backup ${id} of ${volume} excludes these paths: ${exclude.join(', ')}`] : []),
   ...(isPartial

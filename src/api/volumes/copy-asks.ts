@@ -30,7 +30,7 @@ export const receiveAskSchema = z.object({
         name: volumeNameSchema,
         epoch: z.number(),
         bytes: z.number(),
-        /** The first of these that exists becomes the new set. */
+        /** Reusable data sets. The first that exists becomes the new set. */
         spares: z.array(drawnIdSchema),
         /** If no spare exists, the new set starts as a copy of this set, which is left unchanged. */
         seed: drawnIdSchema.optional(),

@@ -23,14 +23,14 @@ test.each<[string, Partial<PauseFacts>, string, boolean]>([
   ['the last pause', { pause: { at: 0, ms: 400 } }, 'The last sync paused the containers for 0.4 s.', false],
   ['the size, when no container ran', { pause: { at: 0, ms: 0 } }, 'about 17 s', true],
   [
-    'a pause that ran out',
+    'a pause that hit its limit',
     { pause: { at: 0, ms: 5_000, ranOut: true } },
     'may pause them for 17 s or more',
     true,
   ],
-  ['what the home expected', { pause: { at: 0, ms: 400 }, expectedMs: 9_000 }, 'about 9.0 s', true],
+  ["the home's own prediction", { pause: { at: 0, ms: 400 }, expectedMs: 9_000 }, 'about 9.0 s', true],
   ['a home with snapshots', { canSnapshot: true }, 'rather than their size', false],
-  ['a home that is away', { canSnapshot: undefined }, '17 s, unless the host uses XFS or btrfs', true],
+  ['a home that is down', { canSnapshot: undefined }, '17 s, unless the host uses XFS or btrfs', true],
   ['a small volume', { bytes: 4_096 }, 'less than 1 s', false],
   ['the limit alone', { bytes: undefined }, 'About 1.5G can be read within the pause limit of 5 s', false],
 ])('the estimate comes from %s', (_name, facts, words, isTooLong) => {

@@ -13,16 +13,16 @@ const copyOn = (name: string) => [{ id: 'copy', kind: 'standby', cellId: cell(na
 
 test.each<[string, Partial<Standby>, boolean, number]>([
   ['after the interval', { pause: { at, ms: 100 } }, true, 5 * minute],
-  ['after 1,000 times a long pause', { pause: { at, ms: 1_200 } }, true, 20 * minute],
+  ['after 1,000 times the length of a long pause', { pause: { at, ms: 1_200 } }, true, 20 * minute],
   ['soon, when the copy is gone', { pause: { at, ms: 1_200 } }, false, 10_000],
   [
-    'late, when the first pause ran out',
+    'later, when the first pause hit its limit',
     { pause: { at, ms: 6_000, ranOut: true }, failed: { count: 1 } },
     false,
     100 * minute,
   ],
   [
-    'as late, when the home has declined to pause',
+    'equally late, when the home declined to pause',
     { pause: { at, ms: 60_000 }, failed: { count: 1, expectedMs: 17_000 } },
     true,
     5_000_000,
@@ -35,10 +35,10 @@ test.each<[string, Partial<Standby>, boolean, number]>([
 });
 
 test.each<[string, string | undefined, Partial<Standby>, string]>([
-  ['the roomiest cell of another zone', undefined, {}, 'd'],
+  ['the cell with the most free space in another zone', undefined, {}, 'd'],
   ['the cell that has it', 'c', {}, 'c'],
   ['another zone, once there is one', 'b', {}, 'd'],
-  ['the cell that was asked for', 'c', { cell: cell('b') }, 'b'],
+  ['the requested cell', 'c', { cell: cell('b') }, 'b'],
   ['the same cell after one failure', 'c', { failed: { count: 1, cellId: cell('c') } }, 'c'],
   ['another cell after two', 'c', { failed: { count: 2, cellId: cell('c') } }, 'd'],
   ['any cell but the home', undefined, { cell: cell('a') }, 'd'],

@@ -1,4 +1,4 @@
-/** What an operator must know before a takeover, for the command line and the terminal UI. */
+/** The warnings shown before a takeover, in the CLI and the terminal UI. */
 
 import { spanOf } from '../../base/core/words.ts';
 import type { Millis } from '../../model/ids.ts';

@@ -1,4 +1,4 @@
-/** What a server asks of a cell about volumes. Each ask has a stream of its own. agent/streams/volume-requests.ts serves them. */
+/** Volume requests from a server to a cell, each on its own stream. agent/streams/volume-requests.ts handles them. */
 
 import { z } from 'zod';
 import { drawnIdSchema } from '../../model/volume.ts';

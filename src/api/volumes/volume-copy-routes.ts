@@ -18,7 +18,7 @@ const volumes = z.array(z.string());
 const takeoverSchema = z.object({
   from: cellIdSchema,
   to: cellIdSchema,
-  /** When the cluster lost the home. Absent: it is there, but its Docker is down or its disk has lost the data. */
+  /** When the home was lost. Omitted if it is still connected, but its Docker is down or its disk has lost the data. */
   lostAt: z.number().optional(),
   /** Docker is down on the home, which fences the containers before the takeover. */
   isEngineDown: z.boolean().optional(),
@@ -37,7 +37,7 @@ const takeoverSchema = z.object({
       damage: z.string().optional(),
     }),
   ),
-  /** What else the operator should know before deciding. */
+  /** Warnings to review before confirming. */
   warnings: z.array(z.string()),
 });
 export type Takeover = z.infer<typeof takeoverSchema>;

@@ -1,4 +1,4 @@
-/** How a job on a volume begins and ends. */
+/** Starts and finishes volume jobs. */
 import { SkepError } from '../../base/core/errors.ts';
 import type { Discard, Volume } from '../../model/volume.ts';
 import { unfinishedCopies } from '../../model/volume.ts';

@@ -1,4 +1,4 @@
-/** What servers tell a cell about its volumes, and what the cell asks and reports. */
+/** The volume messages between servers and cells. */
 
 import { z } from 'zod';
 import { cellIdSchema, domainNameSchema, processGuidSchema, taskGuidSchema } from '../../model/ids.ts';
@@ -19,7 +19,7 @@ const volumeReportMax = 256;
 
 const names = { domain: domainNameSchema, name: volumeNameSchema, volumeId: drawnIdSchema };
 
-/** The part of a record that a cell needs. */
+/** The fields of a volume record that are sent to a cell. */
 const toldVolumeSchema = z.object({
   ...names,
   driver: volumeDriverSchema.optional(),

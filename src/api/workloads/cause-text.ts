@@ -12,7 +12,7 @@ import { resourceWords } from '../../model/resources.ts';
 import type { Task } from '../../model/task.ts';
 import { crashText } from './crash-text.ts';
 
-/** Why a task failed: what its program did, or who ended it. */
+/** Describes why a task failed: how its process exited, or who stopped it. */
 export function taskEndText({ crashCause, cause, failureReason = 'failed' }: Task): string {
   if (crashCause !== undefined) return crashText(crashCause);
   switch (cause?.code) {

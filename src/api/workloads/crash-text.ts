@@ -1,4 +1,4 @@
-/** Why something crashed, in a few words. The CLI uses this too, so nothing here loads the schemas. */
+/** Short crash descriptions. The CLI imports this module, so it must not load the schemas. */
 
 import type { CrashCause, CrashCode } from '../../model/crash-cause.ts';
 import { killedStatus } from '../../model/exit-status.ts';

@@ -8,7 +8,7 @@ export interface Way {
   readonly command?: readonly string[] | undefined;
   /** What the fix discards, such as `the writes since that backup`. Other costs are in api/status/fix-costs.ts. */
   readonly loses?: string | undefined;
-  /** It changes nothing: the command only shows more, or the advice is to wait. */
+  /** Set if following the advice changes nothing, because it only shows details or suggests waiting. */
   readonly onlyReads?: boolean | undefined;
 }
 

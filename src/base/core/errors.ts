@@ -38,7 +38,7 @@ export type ErrorCode = keyof typeof errorCatalogue;
 export interface ErrorDetails {
   /** Which field of the request or configuration was wrong. */
   readonly field?: string | undefined;
-  /** What to do about it. */
+  /** A suggested fix. */
   readonly hint?: string | undefined;
   /** The field errors in the message, as structured data. */
   readonly violations?: readonly Violation[] | undefined;

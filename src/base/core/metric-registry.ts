@@ -30,7 +30,7 @@ export interface MetricRegistry extends Metrics {
   text(told: (name: string, error: unknown) => void): Promise<string>;
 }
 
-/** @param parts the parts of this agent; metrics of other parts are left out */
+/** @param parts the components that this agent runs; other components' metrics are omitted */
 export function metricRegistry(parts: ReadonlySet<MetricPart>): MetricRegistry {
   return new Registry(parts);
 }

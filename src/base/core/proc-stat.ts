@@ -4,8 +4,8 @@
 const places = { state: 3, parent: 4, session: 6, startTime: 22 } as const;
 
 /**
- * One field of the text; '' when it is missing. The second field, the name of the process, may contain spaces and
- * parentheses. So the others are counted from its end.
+ * Returns one field, or '' if it is missing. The process name may contain spaces and parentheses, so later fields are
+ * counted from its end.
  */
 export function statField(stat: string, field: keyof typeof places): string {
   const afterName = stat.slice(stat.lastIndexOf(')') + 2).split(' ');

@@ -1,4 +1,4 @@
-/** Sizes, counts, lists and shell words, written in the same way by commands, the terminal UI and the servers. */
+/** Formatting of sizes, counts, lists and shell arguments, shared by the CLI, terminal UI and servers. */
 
 const mebibyte = 2 ** 20;
 
@@ -28,10 +28,10 @@ export const plural = (count: number, word: string): string => `${count} ${word}
 export const clipped = (text: string, max: number): string =>
   text.length <= max ? text : `${text.slice(0, max - 1).replace(/\p{Cs}$/u, '')}…`;
 
-/** The end of a list that leaves `rest` items out: ` and 3 more`, or nothing. */
+/** The suffix for a truncated list, such as ` and 3 more`. Empty if `rest` is 0. */
 export const andMore = (rest: number): string => (rest > 0 ? ` and ${rest} more` : '');
 
-/** At most `max` items: `a, b and 3 more`. Items with commas of their own need `;`: `a; b; and 3 more`. */
+/** Lists up to `max` items: `a, b and 3 more`. Use `;` if the items contain commas: `a; b; and 3 more`. */
 export function someOf(items: readonly (string | number)[], max: number, separator: ',' | ';' = ','): string {
   const more = andMore(items.length - max);
   return items.slice(0, max).join(`${separator} `) + (more !== '' && separator === ';' ? `;${more}` : more);

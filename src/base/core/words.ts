@@ -1,4 +1,4 @@
-/** Small helpers for texts: time spans, counts, the natural order of names, and "did you mean". */
+/** Text helpers: durations, counts, natural sort order and "did you mean" suggestions. */
 const units: readonly (readonly [ms: number, word: string])[] = [
   [86_400_000, 'd'],
   [3_600_000, 'h'],
@@ -47,8 +47,8 @@ export function times(count: number): string {
   return count === 1 ? 'once' : `${count} times`;
 }
 
-// People expect `web/2` before `web/10`, and capital letters beside small ones. Each name is turned into a key once,
-// and keys compare with `<`. This makes sorting 250,000 names cheap.
+// Natural, case-insensitive order, with `web/2` before `web/10`. Each name is converted once to a key that compares
+// with `<`, which keeps sorting 250,000 names cheap.
 
 /** Longer names are compared by this many leading characters. */
 const orderedChars = 200;

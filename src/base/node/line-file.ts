@@ -74,7 +74,7 @@ class BackgroundFile {
   }
 
   async #drain(): Promise<void> {
-    // Lines of the same turn of the event loop are written together.
+    // Batch the lines from one event loop tick.
     await Promise.resolve();
     while (this.#waiting.length > 0 || this.#dropped > 0) {
       if (this.#waiting.length === 0) this.#tellDropped();

@@ -33,7 +33,7 @@ export interface OutputFailure {
   /** The error code, such as `ENOSPC`. */
   readonly reason: string;
   readonly since: Millis;
-  /** How many lines are lost so far. */
+  /** The number of lines dropped so far. */
   readonly dropped: number;
 }
 
@@ -43,7 +43,7 @@ export class LineOutput {
   readonly #write: Write;
   #waiting: string[] = [];
   #waitingChars = 0;
-  /** What is being written, or must be written next. After a partial write it continues at the next byte. */
+  /** The buffer being written. After a partial write, this is the remainder. */
   #current: Uint8Array | undefined;
   #isBusy = false;
   #retry: NodeJS.Timeout | undefined;
@@ -58,12 +58,12 @@ export class LineOutput {
     this.#write = options.write ?? writeFile;
   }
 
-  /** Why writing fails now; undefined when it works. */
+  /** The current write failure, if any. */
   get trouble(): OutputFailure | undefined {
     return this.#failed && { ...this.#failed, dropped: this.#dropped };
   }
 
-  /** Takes a line that ends with a newline. */
+  /** Queues a line, which must end with a newline. */
   write(line: string): void {
     if (this.#waitingChars + line.length > waitingMaxChars) {
       this.#dropped += 1;
@@ -77,7 +77,7 @@ export class LineOutput {
   /** Synchronously flushes as many buffered lines as possible at process exit. */
   end(): void {
     clearTimeout(this.#retry);
-    // Node finishes a write that has begun before the process ends.
+    // Node completes an in-flight write before the process exits.
     if (this.#isBusy) this.#current = undefined;
     for (let tries = lastTries; tries > 0; ) {
       this.#current ??= this.#next();

@@ -1,4 +1,4 @@
-/** The metrics of this process, and how far its heap may grow. */
+/** Process metrics and the heap growth limit. */
 import { readdir } from 'node:fs/promises';
 import { getHeapSpaceStatistics, setFlagsFromString } from 'node:v8';
 import type { Metrics } from '../core/metrics.ts';

@@ -1,6 +1,4 @@
-/**
- * Proves to the server at the other end of the local socket which user we are: only that user can create this file.
- */
+/** Proves our identity to the server on the local socket, by creating a file that only this user can create. */
 import { closeSync, constants, openSync, writeSync } from 'node:fs';
 import { messageOf, SkepError } from '../core/errors.ts';
 

@@ -2,7 +2,7 @@
 import { randomFillSync } from 'node:crypto';
 import type { Rng } from '../core/rng.ts';
 
-/** One system call for many numbers. A call for each number would cost twenty times as much. */
+/** Fetch random numbers in bulk. One system call per number would be twenty times slower. */
 const drawn = new Uint32Array(2_048);
 let used = drawn.length;
 

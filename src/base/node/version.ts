@@ -1,4 +1,4 @@
-/** The version of this program: from package.json in a checkout, or from the file beside an installed program. */
+/** Reads Skep's version from package.json in a checkout, or from the file next to an installed program. */
 import { readFileSync } from 'node:fs';
 
 export function version(): string {

@@ -81,8 +81,8 @@ test("a connection stays open for 30 s while a message's fragments keep arriving
 });
 
 test.each([
-  ['both ends talk', true, 0],
-  ['only the peer talks, which must hear of this end', false, 2],
+  ['both ends are sending', true, 0],
+  ['only the peer is sending', false, 2],
 ])('sends pings only if needed when %s', async (_, sends, expected) => {
   const { socket, clock } = await connected({ answers: false });
   const messages = socket.messages[Symbol.asyncIterator]();

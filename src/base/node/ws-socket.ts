@@ -67,17 +67,14 @@ export function wrapWebSocket(
     ping: watch.ping,
     close(code = 1000, reason = '') {
       inbox.end();
-      // To close, we must read the peer's answer. Messages that still wait are dropped.
+      // Closing requires reading the peer's response. Pending messages are dropped.
       ws.close(sendableCode(code), clipCloseReason(reason));
     },
     closed,
   };
 }
 
-/**
- * Sends all messages of one turn of the event loop in one system call. With 1,250 peers this takes a fifth of the
- * work.
- */
+/** Batches the messages from one event loop tick into one system call, which is five times cheaper with 1,250 peers. */
 function gathering(stream: Duplex): () => void {
   let isGathering = false;
   return () => {
@@ -180,7 +177,7 @@ interface Watch {
   stop(): void;
 }
 
-/** Sends pings to the peer, and ends the socket when nothing comes back. */
+/** Pings the peer, and closes the socket if it does not respond. */
 function watchPeer(ws: WebSocket, stream: Duplex, clock: Clock, isPaused: () => boolean): Watch {
   let heardAt = clock.monotonic();
   let sentAt = 0;

@@ -1,4 +1,4 @@
-/** The package for certificates, in a module of its own so that an agent loads it only when it issues one. */
+/** Isolates the X.509 library, so that an agent loads it only to issue a certificate. */
 // Must come first: the package cannot be loaded without it.
 import 'reflect-metadata';
 import * as x509 from '@peculiar/x509';

@@ -158,7 +158,7 @@ export function selectServices(loaded: Loaded): Loaded {
   if (only === undefined) return loaded;
   const mounted = only.flatMap(({ lrp }) => volumeMounts(lrp).map(({ volume }) => volume));
   const builders = new Set(builds.map(({ service }) => service));
-  // A service without `build` may name the image of one that has it.
+  // A service without `build` may use an image that another service builds.
   const containers = only.flatMap(({ name, lrp }) => [{ name, image: lrp.image }, ...(lrp.sidecars ?? [])]);
   const named = containers.flatMap(({ name, image }) => (builders.has(name) ? [] : fullImageName(image)));
   return {

@@ -89,7 +89,7 @@ export async function buildImages(
     findLocalBase: (image) => findLocalBase(cli, image),
   };
   const byService = new Map<string, Built>();
-  // A service without `build` may name the image of one that has it.
+  // A service without `build` may use an image that another service builds.
   const byImage = new Map<string, Built>();
   const containers = spec.services.flatMap((one) =>
     serviceNamesOf(one).map((name) => ({ ...one, name, main: one.name })),

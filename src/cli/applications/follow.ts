@@ -18,7 +18,7 @@ const applyOf = (name: string): Change => ({
   howToWatch: `skep apps ${name}`,
 });
 
-/** The line of each step that has changed. */
+/** Returns a progress line for each step that has changed. */
 function stepNews({ reloading }: FollowFlags): (view: ApplicationView | undefined) => string[] {
   let told: readonly string[] | undefined;
   return (view) => {
@@ -37,7 +37,7 @@ const removedMeanwhile = (name: string): SkepError =>
   new SkepError('ResourceNotFound', `${name} was removed by another command`);
 
 interface FollowFlags extends WaitFlags {
-  /** Only `skep down` expects that the application may be gone at the end. */
+  /** Set for `skep down`, where the application may no longer exist at the end. */
   readonly isDown?: boolean;
   /** Return as soon as all services are updated and healthy. */
   readonly skipsWatch?: boolean;

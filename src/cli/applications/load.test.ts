@@ -38,17 +38,17 @@ test('finds the file in a parent directory, with its override, .env and mounted 
 });
 
 test.each<[string, Record<string, string>, string, string?]>([
-  ['COMPOSE_FILE of .env', { '.env': 'COMPOSE_FILE=compose.yml:prod.yml' }, 'shop prod:1'],
-  ['no override beside COMPOSE_FILE', { '.env': 'COMPOSE_FILE=compose.yml' }, 'shop base:1'],
+  ['COMPOSE_FILE set in .env', { '.env': 'COMPOSE_FILE=compose.yml:prod.yml' }, 'shop prod:1'],
+  ['no override file when COMPOSE_FILE is set', { '.env': 'COMPOSE_FILE=compose.yml' }, 'shop base:1'],
   [
-    'another separator',
+    'a custom separator',
     { '.env': 'COMPOSE_PATH_SEPARATOR=,\nCOMPOSE_FILE=compose.yml,prod.yml' },
     'shop prod:1',
   ],
-  ['an override with another stem', {}, 'shop dev:1'],
+  ['an override with a different base name', {}, 'shop dev:1'],
   ['the first override', { 'compose.override.yaml': 'services: {a: {image: first}}' }, 'shop first'],
   [
-    'the .env of the working directory before that of the project',
+    "the working directory's .env takes precedence over the project's",
     {
       '.env': 'COMPOSE_FILE=deploy/c.yml\nA=top',
       'deploy/.env': 'A=no\nB=deploy',
@@ -56,7 +56,7 @@ test.each<[string, Record<string, string>, string, string?]>([
     },
     'deploy top:deploy',
   ],
-  ['both from below', { '.env': 'TAG=2', 'sub/.env': 'TAG=3' }, 'shop dev:3', 'sub'],
+  ['both .env files, from a subdirectory', { '.env': 'TAG=2', 'sub/.env': 'TAG=3' }, 'shop dev:3', 'sub'],
 ])('selects files as Compose does: %s', async (_, more, expected, below) => {
   const file = (image: string) => `services: {a: {image: "${image}:\${TAG:-1}"}}`;
   const files = { 'compose.yml': file('base'), 'prod.yml': file('prod') };

@@ -44,7 +44,7 @@ async function cluster() {
 const gap = { kind: 'volume', name: 'shop/data', text: 'volume shop/data has no backup' } as const;
 
 test.each<[string, Partial<ClusterBackup>, string | undefined, number, string]>([
-  ['is whole', { last }, undefined, 0, 'Backup 4f2a91c0 contains the cluster state, 1 volume'],
+  ['is complete', { last }, undefined, 0, 'Backup 4f2a91c0 contains the cluster state, 1 volume'],
   ['lacks a volume', { last: { ...last, gaps: [gap] } }, undefined, 9, gap.text],
   [
     'fails its check',

@@ -29,7 +29,7 @@ import {
 
 const firstSampleDeadlineMs = 5_000;
 const redrawMs = 1_000;
-/** Each cell needs a stream of its own, and more cells than this do not fit on a screen. */
+/** Each cell needs its own stream, and more than this would not fit on a screen. */
 const maxCells = 256;
 
 const manual = `

@@ -101,11 +101,11 @@ const link = (name: string, linkname: string, type: 'symlink' | 'link' = 'symlin
 });
 
 test.each<[string, () => Headers[]]>([
-  ['two dots', () => [top, { name: 'top/../../../outside/precious' }]],
-  ['another top', () => [top, { name: 'other' }]],
-  ['an absolute name', () => [top, { name: at('outside/precious') }]],
-  ['a file below a link', () => [top, link('top/l', at('outside')), { name: 'top/l/precious' }]],
-  ['a file below a top that is a link', () => [link('top', at('outside')), { name: 'top/precious' }]],
+  ['a .. component', () => [top, { name: 'top/../../../outside/precious' }]],
+  ['a different top-level directory', () => [top, { name: 'other' }]],
+  ['an absolute path', () => [top, { name: at('outside/precious') }]],
+  ['a file under a symlink', () => [top, link('top/l', at('outside')), { name: 'top/l/precious' }]],
+  ['a file under a top-level symlink', () => [link('top', at('outside')), { name: 'top/precious' }]],
   ['a file in place of a link', () => [top, link('top/l', at('outside/precious')), { name: 'top/l' }]],
   [
     'a directory in place of a link',
@@ -115,9 +115,9 @@ test.each<[string, () => Headers[]]>([
     'a link in place of a directory',
     () => [top, { name: 'top/l', type: 'directory' }, link('top/l', at('outside'))],
   ],
-  ['a hard link to the outside', () => [top, link('top/l', 'top/../../../outside/precious', 'link')]],
+  ['a hard link that points outside', () => [top, link('top/l', 'top/../../../outside/precious', 'link')]],
   [
-    'a hard link to a link',
+    'a hard link to a symlink',
     () => [top, link('top/l', at('outside/precious')), link('top/h', 'top/l', 'link')],
   ],
 ])('rejects an archive with %s and writes nothing', async (_, entries) => {
@@ -146,7 +146,7 @@ test('never follows a symlink left by an earlier copy', async () => {
 });
 
 test.each([0, 512, 1_000, 1_027, 1_536, 2_560, 3_072])(
-  'an archive that ends after %i bytes changes nothing',
+  'an archive truncated after %i bytes changes nothing',
   async (bytes) => {
     fs.mkdirSync(at('to/copy'));
     fs.writeFileSync(at('to/copy/a'), 'old');

@@ -7,21 +7,13 @@ const contextWith = (servers: string, learned: string | undefined) =>
 
 test.each([
   // Columns: title, servers, learned, the cluster's list, responding address, expected servers, expected learned.
-  ['a new server is added, and a removed one goes', 'a b', 'a b', 'a c', 'a', 'a c', 'a c'],
-  ['an address of the user stays', 'vpn a', 'a', 'b', 'b', 'vpn b', 'b'],
-  ['it also stays when the cluster has named it for a while', 'a b', 'b', 'a b', 'b', 'b a', 'b'],
-  ['the address that works stays', 'a b', 'a b', 'c d', 'b', 'b c d', 'b c d'],
-  ['the address that works comes first', 'a b', 'a b', 'a b', 'b', 'b a', 'b a'],
-  ['an address of --server is not kept', 'a', 'a', 'b', 'typed', 'b', 'b'],
-  [
-    'a file of an older release keeps what the cluster does not name',
-    'x a',
-    undefined,
-    'a b',
-    'a',
-    'a x b',
-    'a b',
-  ],
+  ['adds new servers and drops removed ones', 'a b', 'a b', 'a c', 'a', 'a c', 'a c'],
+  ['keeps an address that the user added', 'vpn a', 'a', 'b', 'b', 'vpn b', 'b'],
+  ["keeps the user's address after the cluster stops listing it", 'a b', 'b', 'a b', 'b', 'b a', 'b'],
+  ['keeps the working address', 'a b', 'a b', 'c d', 'b', 'b c d', 'b c d'],
+  ['puts the working address first', 'a b', 'a b', 'a b', 'b', 'b a', 'b a'],
+  ['does not save an address from --server', 'a', 'a', 'b', 'typed', 'b', 'b'],
+  ['keeps unlisted addresses in a file from an older release', 'x a', undefined, 'a b', 'a', 'a x b', 'a b'],
 ])('%s', (_name, servers, learned, named, answered, nextServers, nextLearned) => {
   expect(withServers(contextWith(servers, learned), list(named), answered)).toEqual(
     contextWith(nextServers, nextLearned),

@@ -37,7 +37,7 @@ export function painted(text: string): Line {
   return verbatim(parts.join(''));
 }
 
-/** The text that goes to the terminal. */
+/** Returns the line as it is written to the terminal. */
 export const shownText = (line: Line): string =>
   typeof line === 'string' ? escapeText(line) : line.verbatim;
 

@@ -84,7 +84,7 @@ test("lists each host's reason and a fix when no compatible etcd is found", asyn
   ]);
 });
 
-test('a new cluster gets the newest etcd that runs on all hosts and exists for all CPUs', async () => {
+test('a new cluster gets the newest etcd that supports every host and architecture', async () => {
   const portable = host('portable', { libc: 41, packaged: '3.5.16', needsLibc: 34 });
   const oldArm = host('arm', { libc: 36, packaged: '3.4.30', cpu: 'aarch64' });
   expect(await found([older, portable])).toMatch(/^3\.5\.16 /);

@@ -18,7 +18,7 @@ echo "$(setting name)"
 echo "$(sed -n 's/.*"clusterId": *"\\([^"]*\\)".*/\\1/p' "$data/cluster.json" "$data/pki/host.json" 2>/dev/null | head -n 1)"
 sed -n 's/.*"cluster":{[^}]*"certificate":"\\([^"]*\\)".*/\\1/p' "$data/pki/host.json" 2>/dev/null || true`;
 
-/** The key that signs upgrades must not stay on a host that has left. */
+/** Also removes the release signing key, which must not stay on a removed host. */
 const uninstall = `
 root=\${SKEP_INSTALL_ROOT:-}
 rm -f "$root/etc/skep/release-key.pem"

@@ -161,7 +161,7 @@ async function readAll(
   const { cli, printer, stored, range } = reading;
   const isNamed = (lrp: ActualLrp): boolean =>
     lrps.some(({ name, index }) => name === lrp.guid && index === lrp.index);
-  // An instance that never had a container wrote nothing.
+  // Skip instances that never had a container, since they have no logs.
   const instances = all.filter(
     (lrp) =>
       lrp.instanceGuid !== undefined || lrp.crashCount > 0 || lrp.state === 'COMPLETED' || isNamed(lrp),

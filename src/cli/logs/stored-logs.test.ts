@@ -252,7 +252,7 @@ describe('-f continues from the stored lines without gaps or duplicates', () => 
   test.each([
     ['a few new lines', lines(...range(6, 9)), lines(10, 11)],
     ['more new lines than the overlap', lines(6), lines(...range(7, 400))],
-    ['lines of one millisecond', atOnce(6_000, ...range(6, 300)), atOnce(6_000, ...range(301, 320))],
+    ['lines with the same timestamp', atOnce(6_000, ...range(6, 300)), atOnce(6_000, ...range(301, 320))],
     ['a clock that was set back', [...atOnce(900_000, 6), ...atOnce(7_000, 7)], atOnce(7_500, 8, 9)],
   ])('%s', async (_name, stored, fresh) => {
     const { b } = await updated();
@@ -278,7 +278,7 @@ describe('-f continues from the stored lines without gaps or duplicates', () => 
 });
 
 describe.each([
-  ['the present container', []],
+  ['the current container', []],
   ['a search', ['--history']],
 ])('--grep in %s', (_, more) => {
   async function grep(texts: readonly string[]) {

@@ -28,8 +28,8 @@ afterEach(async () => {
 });
 
 test.each([
-  ['among those of the server', () => []],
-  ['into a file here', () => [join(folder, 'new.skep-backup')]],
+  ["to the server's backup directory", () => []],
+  ['to a local file', () => [join(folder, 'new.skep-backup')]],
 ])('saving %s fails within seconds with a reason and leaves no file', async (_where, file) => {
   const clock = virtualClock();
   const server = `127.0.0.1:${(frozen.address() as AddressInfo).port}`;

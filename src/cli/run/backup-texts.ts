@@ -1,4 +1,4 @@
-/** The help texts of `skep backup`, in a file of their own because of their length. */
+/** The long help texts for `skep backup`. */
 
 export const backupTexts = {
   manual: `

@@ -10,7 +10,7 @@ import { type Cli, printData } from '../cli.ts';
 import { formatAge, formatDuration } from '../core/format.ts';
 
 interface RejoinOptions {
-  /** Settings of the server that has the state. */
+  /** The configuration of the server that holds the restored state. */
   readonly config: AgentConfig;
   /** Names of the other servers that the cluster had. */
   readonly others: readonly string[];

@@ -34,7 +34,7 @@ export async function buildProgram(
     .description('Runs containers on a cluster of Linux hosts that you manage from a terminal.')
     .usage('COMMAND [OPTIONS]')
     .version(io.version, '-V, --version', 'print the client version')
-    // Otherwise a command would take the options of its subcommands.
+    // Stop commands from consuming their subcommands' options.
     .enablePositionalOptions();
   for (const { name, summary, isHidden, load } of verbs) {
     if (!wanted.includes(name)) continue;

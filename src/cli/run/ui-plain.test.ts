@@ -11,7 +11,7 @@ import { runPlain } from './ui-plain.ts';
 
 const settings = { v: 1, maxStarting: 40, maxStartingPerCell: 0, startingWeight: 0.25, binPackWeight: 0 };
 
-/** What `skep ui --plain=VIEW` prints. */
+/** Returns the output of `skep ui --plain=VIEW`. */
 async function printed(view: string, watch = false): Promise<readonly string[]> {
   const clock = virtualClock(now);
   let text = '';

@@ -292,7 +292,7 @@ function createReporter(cli: Cli, kind: ViewKind): { take(message: ViewRows): vo
   };
 }
 
-/** Resolves when the reader can take more. Escapes the text, because it comes from the network. */
+/** Writes a line, respecting backpressure. The text comes from the network, so it is escaped. */
 async function say({ io }: Cli, line: string): Promise<void> {
   if (io.stdout.write(`${escapeText(line)}\n`)) return;
   await new Promise<void>((resolve) => io.stdout.once('drain', resolve));

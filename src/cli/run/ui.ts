@@ -126,7 +126,7 @@ async function logInFirst({ address, signal }: Cli): Promise<void> {
   if ('tls' in address) await address.tunnel?.ready(signal).catch(() => signal.throwIfAborted());
 }
 
-/** The contexts of this operator, and the cluster where the UI started. */
+/** Lists the operator's contexts, plus the cluster that the UI started on. */
 function otherContexts(
   cli: Cli,
   clients: UiClients,
@@ -155,7 +155,7 @@ function otherContexts(
   };
 }
 
-/** The name of the cluster on the screen: the context, or the address. */
+/** The cluster's display name: its context or its address. */
 function contextName({ client, address, context }: Cli): string {
   return 'socketPath' in address ? hostname() : (context?.name ?? client.address);
 }

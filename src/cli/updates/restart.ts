@@ -140,7 +140,7 @@ async function restart(cli: Cli, names: readonly string[], flags: Flags): Promis
   return exitCodes.done;
 }
 
-/** An instance that is named twice, by itself and with its LRP, is replaced once. */
+/** An instance named both directly and through its LRP is replaced only once. */
 async function optionsOf(cli: Cli, names: readonly string[]): Promise<Options> {
   const options = new Map<ProcessGuid, Set<number> | undefined>();
   const watched = new Map<ProcessGuid, number>();

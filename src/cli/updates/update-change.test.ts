@@ -26,9 +26,9 @@ describe('changeOf', () => {
   test('is empty when no fields are given', () => expect(change({})).toEqual({}));
 
   test.each<[string, Partial<NamedFields>, object]>([
-    ['a field replaces the old one', { given: { ports: [81], memoryMb: 64 } }, { ports: [81], memoryMb: 64 }],
+    ['replaces a field', { given: { ports: [81], memoryMb: 64 } }, { ports: [81], memoryMb: 64 }],
     [
-      'a variable replaces the one with its name, and the others stay',
+      'replaces one variable and keeps the others',
       {
         given: {
           env: [
@@ -46,34 +46,34 @@ describe('changeOf', () => {
       },
     ],
     [
-      'each part of a service has its option',
+      'sets each service setting through its own option',
       { given: { service: { name: 'db' } } },
       { service: { aliases: ['sql'], name: 'db' } },
     ],
-    ['a part of a service goes', { reset: ['service.aliases', 'expose'] }, { service: {}, expose: null }],
-    ['a variable goes', { envRm: ['A'] }, { env: [{ name: 'B', value: '2' }] }],
+    ['removes a service setting', { reset: ['service.aliases', 'expose'] }, { service: {}, expose: null }],
+    ['removes a variable', { envRm: ['A'] }, { env: [{ name: 'B', value: '2' }] }],
     [
-      'all variables go, then one comes',
+      'clears all variables, then adds one',
       { reset: ['env'], given: { env: [{ name: 'Z', value: '' }] } },
       { env: [{ name: 'Z', value: '' }] },
     ],
     [
-      'labels come and go',
+      'adds and removes labels',
       { labelRm: ['team'], given: { labels: { new: '1' } } },
       { labels: { tier: 'x', new: '1' } },
     ],
     [
-      'the user stays when the command changes',
+      'keeps the user when the command changes',
       { given: { action: { kind: 'run', args: ['x'] } } },
       { action: { kind: 'run', args: ['x'], user: 'www' } },
     ],
     [
-      "the image's own command and user",
+      "reverts to the image's command and user",
       { reset: ['action.args', 'action.user'] },
       { action: { kind: 'run', args: [] } },
     ],
-    ["the image's own entrypoint", { reset: ['entrypoint'] }, { entrypoint: null }],
-    ['a limit returns to its default', { reset: ['memoryMb'] }, { memoryMb: 128 }],
+    ["reverts to the image's entrypoint", { reset: ['entrypoint'] }, { entrypoint: null }],
+    ['resets a limit to its default', { reset: ['memoryMb'] }, { memoryMb: 128 }],
   ])('%s', (_, named, expected) => expect(change(named)).toEqual(expected));
 
   test('changes only the given placement rules', () => {

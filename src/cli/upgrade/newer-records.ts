@@ -1,4 +1,4 @@
-/** What a rollback would break: the records that only this release can read. */
+/** Finds records that only this release can read, which a rollback would break. */
 
 import type { NewerRecords } from '../../api/auth/server-shapes.ts';
 import { SkepError } from '../../base/core/errors.ts';

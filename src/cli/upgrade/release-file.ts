@@ -23,7 +23,7 @@ export async function upgradeHere(
   isForced: boolean,
 ): Promise<number> {
   const script = join(dirname(process.argv[1] ?? '/'), 'install.sh');
-  // The npm package has an install.sh too, but no Node beside it.
+  // The npm package also has an install.sh, but no bundled Node.
   if (
     !io.exists(script) ||
     !io.exists(join(dirname(script), 'node')) ||

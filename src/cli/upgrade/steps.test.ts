@@ -94,7 +94,7 @@ describe('the outcome for instances after an upgrade', () => {
     it.each([
       ['in another container', running({ containerId: 'c2' }), 'web/0 (its container was replaced)'],
       [
-        'restarted by its cell while no server answered',
+        'restarted locally while no server was reachable',
         running({ containerId: 'c2', crashReason: 'Exited with status 1' }),
         'web/0 (Exited with status 1)',
       ],
@@ -115,7 +115,7 @@ describe('the outcome for instances after an upgrade', () => {
         'web/0 (replaced by an instance on b: the host may have been unresponsive long enough to be marked as lost)',
       ],
       [
-        'without a place',
+        'unschedulable',
         buildActual(),
         'web/0 (not scheduled yet: the host may have been unresponsive long enough to be marked as lost)',
       ],

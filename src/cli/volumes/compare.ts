@@ -1,4 +1,4 @@
-/** Says what only a copy has, before a command deletes it. */
+/** Reports the files that exist only in a copy, before a command deletes it. */
 import { checkTimeoutMs } from '../../api/volumes/copy-checks.ts';
 import { comparisonLines, notComparedText } from '../../api/volumes/copy-comparison.ts';
 import { messageOf } from '../../base/core/errors.ts';

@@ -87,7 +87,7 @@ describe('moving a volume', () => {
       'host a: rsync is not installed',
     ],
     [
-      'no room',
+      'insufficient space',
       ({ cells }) => (cells.b.folders.state.freeBytes = 2_048),
       'host b: only 2K is free, but the copy requires',
     ],
@@ -111,7 +111,7 @@ describe('moving a volume', () => {
       'differs from the original',
     ],
     [
-      'a target that knows a later epoch',
+      'a target that has a newer epoch',
       ({ cells }) =>
         cells.b.folders.begin({ id: 'x', volumeId: 'id-data', domain: 'default', name: 'data', epoch: 2 }),
       'rejected a copy from epoch 1',
@@ -352,7 +352,7 @@ describe('taking over a volume', () => {
   test.each<[string, (world: World) => unknown, string]>([
     ['the home has returned', ({ join }) => join('a'), 'is not marked as lost'],
     [
-      'the copy is another one',
+      'the copy has been replaced',
       ({ put, volume }) =>
         put(volumeKey(volume()), {
           ...volume(),

@@ -1,4 +1,4 @@
-/** `skep volume drill VOLUME`: tries the newest backup now, or sets when that happens. */
+/** `skep volume drill VOLUME`: tests the latest backup now, or schedules the test. */
 
 import { SkepError } from '../../base/core/errors.ts';
 import { type Cli, isData, printData } from '../cli.ts';

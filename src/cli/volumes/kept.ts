@@ -1,4 +1,4 @@
-/** `skep volume kept`: the data that containers have left in a `VOLUME` of their image. */
+/** `skep volume kept`: lists data that containers left in anonymous volumes. */
 
 import type { KeptData } from '../../api/volumes/kept-data.ts';
 import { sizeText } from '../../api/volumes/volume-text.ts';

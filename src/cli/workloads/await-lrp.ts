@@ -37,7 +37,7 @@ import {
 } from './progress.ts';
 
 const linesShown = 6;
-/** With more instances than this, a line for each change would hide what matters. */
+/** Above this many instances, printing every change would be too noisy. */
 const crowd = 20;
 const crowdEveryMs = 1_000;
 

@@ -37,18 +37,18 @@ test('distinguishes a replacement container from the one that crashed', () => {
 
 describe('judge', () => {
   test.each([
-    ['nothing yet', 1, [], 0, 'waiting'],
-    ['all ready', 2, [running(0), running(1)], 0, 'done'],
-    ['none wanted, none there', 0, [], 0, 'done'],
-    ['one not ready', 2, [running(0), running(1, { routable: false })], 0, 'waiting'],
-    ['one too many still stops', 1, [running(0), running(1)], 0, 'waiting'],
-    ['one crashed', 2, [running(0), crashed(1)], 0, 'crashed'],
-    ['without a place for a moment', 2, [running(0), unplaced(1)], settleMs - 1, 'waiting'],
-    ['without a place for good', 2, [running(0), unplaced(1)], settleMs, 'unplaced'],
-    ['without a place while another starts', 2, [starting(0), unplaced(1)], settleMs, 'waiting'],
-    ['waiting for the auction', 1, [buildActual({})], settleMs, 'waiting'],
+    ['no instances exist yet', 1, [], 0, 'waiting'],
+    ['all instances are ready', 2, [running(0), running(1)], 0, 'done'],
+    ['the service is scaled to zero', 0, [], 0, 'done'],
+    ['one instance is not ready', 2, [running(0), running(1, { routable: false })], 0, 'waiting'],
+    ['a surplus instance is still stopping', 1, [running(0), running(1)], 0, 'waiting'],
+    ['one instance has crashed', 2, [running(0), crashed(1)], 0, 'crashed'],
+    ['an instance is briefly unschedulable', 2, [running(0), unplaced(1)], settleMs - 1, 'waiting'],
+    ['an instance stays unschedulable', 2, [running(0), unplaced(1)], settleMs, 'unplaced'],
+    ['an instance is unschedulable while another starts', 2, [starting(0), unplaced(1)], settleMs, 'waiting'],
+    ['an instance is waiting for the auction', 1, [buildActual({})], settleMs, 'waiting'],
     [
-      'a suspect beside its running replacement',
+      'a suspect instance has a running replacement',
       1,
       [running(0), running(0, { presence: 'SUSPECT' })],
       0,
@@ -71,7 +71,7 @@ describe('judge', () => {
   });
 });
 
-test('a summary counts what is not ready', () => {
+test('the summary counts unready instances', () => {
   const instances = [running(0), starting(1), unplaced(2), crashed(3), buildActual({ index: 4 }), running(5)];
   expect(summarize('web', { wanted: 5, instances })).toBe(
     'web: 1 of 5 ready, 1 starting, 1 unschedulable, 1 waiting, 1 crashed, 1 stopping',

@@ -65,7 +65,7 @@ export function judge(seen: Seen, unplacedForMs: number): ChangeOutcome {
   return { kind: 'unplaced', lines: unplaced.flatMap((lrp) => (lrp ? [describe(lrp)] : [])) };
 }
 
-/** An instance that waits because no cell can take it. */
+/** Whether the instance is pending because no cell can run it. */
 export function isUnplaced(lrp: ActualLrp): boolean {
   return lrp.presence === 'ORDINARY' && lrp.state === 'UNCLAIMED' && lrp.placementError !== undefined;
 }

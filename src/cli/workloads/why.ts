@@ -78,7 +78,7 @@ export function whyCommand(host: Host): Command {
 }
 
 async function explain(cli: Cli, typed: string, { from }: Flags): Promise<number | undefined> {
-  // `app:3000` is the port of a service, unless an application has the name 3000.
+  // `app:3000` means a service's port, unless an application is named 3000.
   const chosen = partsOfName(typed).kind && (await namedIfAny(cli, typed));
   if (chosen === undefined && typed !== here) {
     const visit = from === undefined ? await traceVisit(cli, typed) : undefined;

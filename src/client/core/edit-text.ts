@@ -37,7 +37,7 @@ export function editedText(desired: DesiredLrp, yaml: Yaml): string {
   return `${whatNext}\n${yaml.stringify(Object.fromEntries(known))}`;
 }
 
-/** What the operator wants to change. */
+/** The changes from the operator's edit. */
 export interface Edited {
   /** The changed fields of the container definition. */
   readonly change: UpdatedFields;

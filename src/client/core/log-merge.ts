@@ -24,7 +24,7 @@ export interface MergedLine {
 
 interface Stream<Line> {
   readonly queue: Line[];
-  /** Silence does not mean that this stream has no older lines, so the others wait for it. */
+  /** Set while other streams must wait for this one, which may still deliver older lines. */
   readonly isAwaited: boolean;
   readonly addedAt: number;
   openedAt: number | undefined;

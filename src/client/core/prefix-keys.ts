@@ -18,7 +18,7 @@ export type PrefixPiece =
 export const prefixHelp = (name = 'Ctrl-]'): string =>
   `press ${name}, then d to detach, x to close, or ${name} to send ${name}`;
 
-/** Remembers a prefix until the second key comes. */
+/** Buffers a prefix key until the next key arrives. */
 export class PrefixKeys {
   readonly #prefix: number;
   #isAfterPrefix = false;

@@ -63,7 +63,7 @@ test.each<Partial<DesiredLrpInput>>([
     service: { publish: [{ hostPort: 1, containerPort: 2, allowFrom: ['10.0.0.0/8'] }], mayReach: ['mail'] },
   },
   { labels: { 'traefik.enable': 'true' }, annotation: '$x', routes: { a: [] }, entrypoint: [] },
-  // No Compose file may mount two things at one path.
+  // A Compose file cannot have two mounts at the same path.
   { tmpfs: [{ path: '/data' }] },
 ])('preserves a manual change: %j', (change) => {
   const services = spec.services.map((service) => ({ ...service, lrp: { ...service.lrp, ...change } }));

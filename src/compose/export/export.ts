@@ -267,7 +267,7 @@ function contentsOf({ services, secrets }: ApplicationSpec, kind: 'secret' | 'fi
   return Object.fromEntries(entries);
 }
 
-/** What `x-skep` must add so that the service in `read` becomes `wanted`. */
+/** Returns the `x-skep` settings needed to turn the service in `read` into `wanted`. */
 function extraOf(
   wanted: ApplicationService,
   read: ApplicationSpec | undefined,
@@ -310,7 +310,7 @@ class Kept {
   }
 }
 
-/** Doubles each `$`, and leaves out what is empty. */
+/** Escapes each `$`, and omits empty values. */
 function written(value: unknown, keepsEmpty = false): unknown {
   if (value instanceof Interpolated) return value.text;
   if (value instanceof Kept) return written(value.data, true);

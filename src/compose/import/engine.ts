@@ -245,7 +245,7 @@ export const applicationOf = (name: string): string =>
     .replace(/^[_-]+/, '')
     .slice(0, 63) || 'app';
 
-/** A service outside of any stack is an application of its own. */
+/** A service that belongs to no stack becomes its own application. */
 export const stackOf = ({ Name, Labels }: ServiceSpec): string => Labels?.[stackLabel] ?? Name;
 
 /** A container outside any project is its own application. */

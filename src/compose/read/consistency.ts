@@ -11,7 +11,7 @@ export function checkConsistency(reading: Reading, report: Report): void {
   const { project, sources, inactive } = reading;
   const refuse: Refuse = (path, text) => report.refuse(sources.place(path), path, text);
   const services = Object.entries(project.services);
-  // The export of a stack that had only Traefik holds nothing but middlewares.
+  // A stack that only ran Traefik exports middlewares and nothing else.
   const hasMiddlewares = Object.hasOwn(Object(project['x-skep']), 'middlewares');
   if (services.length === 0 && (inactive.length > 0 || !hasMiddlewares)) {
     const why =

@@ -12,7 +12,7 @@ export interface Finding extends Place {
   readonly severity: 'refused' | 'warning' | 'note';
   /** The key path, such as `services.web.ports[0]`. Empty if the finding is not about a key. */
   readonly key: string;
-  /** What is wrong, and what happens instead. It never holds a secret value. */
+  /** The problem and its effect. Never contains a secret value. */
   readonly text: string;
   /** Set if the finding is about an unset variable. */
   readonly isUnset?: true;

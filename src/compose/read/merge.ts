@@ -18,7 +18,7 @@ function mergeValue(base: Node, over: Node, key: string): Node {
   if (base.kind === 'list' && over.kind === 'list')
     return distinct({ ...base, items: [...base.items, ...over.items] });
   if (base.kind !== 'mapping' || over.kind !== 'mapping') return over;
-  // The options of one logging driver mean nothing to another.
+  // Options do not carry over to a different logging driver.
   const [before, after] = [textAt(base, 'driver'), textAt(over, 'driver')];
   return key === 'logging' && before && after && before !== after ? over : merge(base, over);
 }

@@ -10,7 +10,7 @@ export interface ReadRequest {
   readonly files: readonly string[];
   /** The text of a file, or undefined if there is none. If it throws, the error's message becomes a finding. */
   readonly read: (path: string) => string | undefined;
-  /** The variables of the shell. They win over `.env`. */
+  /** The shell's environment, which takes precedence over `.env`. */
   readonly shell: Readonly<Record<string, string | undefined>>;
   /** `--env-file`. Without it, `.env` in the project's directory is read if it exists. */
   readonly envFiles?: readonly string[] | undefined;

@@ -71,7 +71,7 @@ describe.skipIf(because(noSharedCompose))('the files of ../shared/compose', () =
     ['by Notepad, with a byte-order mark', (text) => utf8(`\ufeff${crlf(text)}`), undefined],
     ['by PowerShell, in UTF-16', (text) => Buffer.from(`\ufeff${crlf(text)}`, 'utf16le'), undefined],
     ['in UTF-16 BE', (text) => Buffer.from(`\ufeff${text}`, 'utf16le').swap16(), undefined],
-    ['without the last newline', (text) => utf8(text.trimEnd()), undefined],
+    ['without a trailing newline', (text) => utf8(text.trimEnd()), undefined],
     ['with tabs', indented((spaces) => spaces.replaceAll('  ', '\t')), /a tab/],
     ['with no-break spaces', indented((spaces) => '\u00a0'.repeat(spaces.length)), /non-breaking space/],
     [
@@ -81,28 +81,31 @@ describe.skipIf(because(noSharedCompose))('the files of ../shared/compose', () =
     ],
     ['with typographic quotes', (text) => utf8(text.replace(/(["'])(.*?)\1/g, '“$2”')), /typographic quote/],
     ['with dashes for bullets', (text) => utf8(text.replace(/^( +)- /gm, '$1– ')), /typographic dash/],
-    ['in the fence of a chat', (text) => utf8(`\`\`\`yaml\n${text}\`\`\`\n`), /Markdown code fences/],
+    ['inside a Markdown code fence', (text) => utf8(`\`\`\`yaml\n${text}\`\`\`\n`), /Markdown code fences/],
   ];
 
   describe.each(['files/dokploy/zulip.yml', 'files/dokploy/zabbix.yml', 'files/awesome-compose/fastapi.yml'])(
     '%s',
     (file) => {
-      test.each(ways)('saved %s is read as before, or refused with its line', (_, save, reason) => {
-        const path = join(sharedCompose, file);
-        const result = readShared('.', file, {
-          name: 'sample',
-          read: (one) =>
-            one === path ? decodeText(save(readFileSync(path, 'utf8')), one) : readFromDisk(one),
-        });
-        if (!reason)
-          expect(read(result)).toEqual(comparable(expected.find((one) => one.file === file)?.project));
-        else {
-          expect(result.reading).toBeUndefined();
-          const first = result.findings.find(({ severity }) => severity === 'refused');
-          expect(first?.text).toMatch(reason);
-          expect(first?.line).toBeGreaterThan(0);
-        }
-      });
+      test.each(ways)(
+        'parse identically when saved %s, or are rejected with a line number',
+        (_, save, reason) => {
+          const path = join(sharedCompose, file);
+          const result = readShared('.', file, {
+            name: 'sample',
+            read: (one) =>
+              one === path ? decodeText(save(readFileSync(path, 'utf8')), one) : readFromDisk(one),
+          });
+          if (!reason)
+            expect(read(result)).toEqual(comparable(expected.find((one) => one.file === file)?.project));
+          else {
+            expect(result.reading).toBeUndefined();
+            const first = result.findings.find(({ severity }) => severity === 'refused');
+            expect(first?.text).toMatch(reason);
+            expect(first?.line).toBeGreaterThan(0);
+          }
+        },
+      );
     },
   );
 });

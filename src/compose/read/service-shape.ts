@@ -216,7 +216,7 @@ const networkUse = fields({
 const envFile = fields({ path: localPath, format: oneOf('raw'), required: flag }, { required: ['path'] });
 const pullPolicy = /^(always|never|build|if_not_present|missing|refresh|daily|weekly|every_(\d+[wdhms])+)$/;
 
-/** Keys that people put one level too high, or that older versions of the format had. */
+/** Keys that are often nested one level too high, or come from older versions of the format. */
 const belongsIn: Readonly<Record<string, readonly string[]>> = {
   deploy: [
     'replicas',

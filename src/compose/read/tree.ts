@@ -114,7 +114,7 @@ export function itemsAt(node: Node | undefined, ...path: Path): readonly Node[] 
 
 export const isNull = (node: Node): boolean => node.kind === 'simple' && node.value === null;
 
-/** What the node costs to hold and to copy: one for each value, and one for each 32 characters. */
+/** Estimates a node's memory and copying cost: one per value, plus one per 32 characters. */
 export function weightOf(node: Node): number {
   if (node.kind === 'simple') return 1;
   if (node.kind === 'text') return node.parts.length + (node.value.length >> 5);

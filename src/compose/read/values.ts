@@ -128,7 +128,7 @@ export const checked = (wanted: string, isRight: (text: string) => boolean): Sha
     isRight(node.value) ? node : refuse(node, context, `${shown(node)} is not ${wanted}.`),
   );
 
-/** A path in a file of another directory is made relative to the project's directory. */
+/** Rebases a path from a file in another directory onto the project directory. */
 export function rebased(node: Text, { base, lookup }: Context): Text {
   const home = /^~(\/|$)/.test(node.value) ? lookup('HOME')?.text : undefined;
   if (home) return textOfParts([{ text: home }, ...sliceOf(node, 1).parts], node.place);

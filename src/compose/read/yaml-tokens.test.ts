@@ -1,4 +1,4 @@
-/** YAML that Compose reads although the standard forbids it. The values are those of `docker compose config`. */
+/** Non-standard YAML that Compose accepts. The expected values come from `docker compose config`. */
 import fc from 'fast-check';
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { Lexer, Parser, stringify } from 'yaml';
@@ -27,7 +27,7 @@ test.each([
   ['user: "a\n    hostname: "b"', 4],
   ['command: [a\n    ports: [80]', 5],
   ['user: "a\nb"\n    hostname: "c\n    domainname: "d"', 6],
-])('%j is still refused at its line', (lines, line) => {
+])('still rejects %j with a line number', (lines, line) => {
   expect(readTexts(file(lines)).findings).toMatchObject([{ severity: 'refused', line }]);
 });
 

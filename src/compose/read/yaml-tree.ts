@@ -158,5 +158,5 @@ function convertMap(from: YAMLMap, place: Place, path: Path, walk: Walk): Mappin
   return { kind: 'mapping', entries, place };
 }
 
-/** For messages: `PASSWORD=a: b` is a key to YAML, and what follows the name is a secret. */
+/** Truncates a key for messages, since YAML parses `PASSWORD=a: b` as a key that contains part of a secret. */
 export const safeKey = (key: string): string => key.replace(/[=:\s].*/s, '...').slice(0, 100);

@@ -126,13 +126,17 @@ describe('a forward auth service', () => {
   test.each([
     ['twice', [rule, 'r.a.middlewares=x,y', `m.y.${address}`], /has two/],
     [
-      'after a changed path',
+      'an access middleware after a path rewrite',
       [rule, 'r.a.middlewares=y,x', 'm.y.addprefix.prefix=/a'],
       /list this middleware first/,
     ],
-    ['without a route', [`${rule} && Method(\`POST\`)`, 'r.a.middlewares=x'], /restricts access/],
     [
-      'beside an open route',
+      'an access middleware on an unsupported rule',
+      [`${rule} && Method(\`POST\`)`, 'r.a.middlewares=x'],
+      /restricts access/,
+    ],
+    [
+      'an access middleware that overlaps an unrestricted route',
       [rule, 'r.a.middlewares=x', 'r.a.priority=99', 'r.b.rule=Host(`a.test`) && Path(`/x`)'],
       /that router restricts access/,
     ],

@@ -89,7 +89,7 @@ function fromToml(file: string, text: string, report: Report): Setting[] {
     return flatten(parse(text, { maxDepth: 64 }));
   } catch (error) {
     const line = error instanceof TomlError ? error.line : 0;
-    // The parser's message repeats the lines around the mistake, and they may hold a password.
+    // Omit the parser's message, which quotes nearby lines that may contain a password.
     return (
       report.refuse({ file, line }, [], 'Invalid TOML syntax. Check the quotes, brackets and "=" signs.') ??
       []

@@ -1,4 +1,4 @@
-/** How many instances a service has, where they run, in which order they start, and how they are replaced. */
+/** Translates a service's replicas, placement, start order and update policy. */
 import type { ApplicationService } from '../../model/application.ts';
 import { constraintRule, parseConstraint } from '../../model/constraint.ts';
 import { restartLimits } from '../../model/definition.ts';

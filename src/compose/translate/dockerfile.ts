@@ -1,4 +1,4 @@
-/** What a Dockerfile takes from outside its context. */
+/** Finds a Dockerfile's inputs from outside its build context. */
 
 export interface Outside {
   /** The images in `FROM`, `COPY --from` and `RUN --mount=from=`, without its own stages. */

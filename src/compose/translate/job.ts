@@ -27,7 +27,7 @@ export interface Member {
   readonly extension: ServiceExtension;
 }
 
-/** Some fields of an LRP. */
+/** A partial LRP definition. */
 export type Fields = { [Name in keyof DesiredLrpInput]?: DesiredLrpInput[Name] | undefined };
 
 export const isGlobal = ({ deploy }: Service): boolean => deploy?.mode?.startsWith('global') === true;

@@ -67,7 +67,7 @@ export function walk(value: unknown, path: Path, visit: (value: unknown, path: P
     for (const [key, item] of Object.entries(value)) walk(item, [...path, key], visit);
 }
 
-/** An empty list is left out, so that a definition holds only what the file asks for. */
+/** Omits empty lists, so that a definition contains only what the file sets. */
 export const some = <T>(list: readonly T[] | undefined): T[] | undefined =>
   list === undefined || list.length === 0 ? undefined : [...list];
 

@@ -38,7 +38,7 @@ export class Passwords {
     for (const { name, service, location } of job.members) {
       for (const [key, value] of Object.entries(service.environment ?? {})) {
         const isSpelled = value !== null && this.#isSpelledPassword(location.at('environment', key), value);
-        // A plain word may mean something else in a command, as `postgres` does.
+        // Skip plain words such as `postgres`, which may mean something else in a command.
         if (isSpelled && /^(?![a-z]+$|\d+$).{6,}/is.test(value) && !this.#spelled.has(value))
           this.#spelled.set(value, `${name}_${key}`);
       }

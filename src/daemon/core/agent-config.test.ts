@@ -7,7 +7,7 @@ const problemsOf = (input: unknown): string[] => {
 };
 
 describe('the agent configuration', () => {
-  it('needs nothing but a name', () => {
+  it('requires only a name', () => {
     const checked = checkAgentConfig({ name: 'host-a' });
     expect(checked.ok && checked.config).toMatchObject({
       address: '127.0.0.1',
@@ -63,7 +63,7 @@ describe('the agent configuration', () => {
     });
   });
 
-  it('refuses to listen outside of loopback while there is no TLS', () => {
+  it('refuses to listen on a non-loopback address without TLS', () => {
     const outside = { name: 'a', address: '10.0.0.5' };
     expect(problemsOf({ ...outside, insecure: true }).join()).toMatch(/address: must be a loopback address/);
     expect(problemsOf(outside)).toEqual([]);

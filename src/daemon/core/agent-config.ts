@@ -302,7 +302,7 @@ export type CheckedConfig =
   | { readonly ok: true; readonly config: AgentConfig }
   | { readonly ok: false; readonly problems: readonly ConfigProblem[] };
 
-/** Checks a whole configuration and lists everything that is wrong with it. */
+/** Validates a configuration and returns all of its errors. */
 export function checkAgentConfig(input: unknown): CheckedConfig {
   const parsed = agentConfigSchema.safeParse(input);
   if (!parsed.success) return { ok: false, problems: parsed.error.issues.flatMap(problemsOf) };

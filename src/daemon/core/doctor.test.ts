@@ -22,17 +22,17 @@ const well: ClusterFacts = {
 test.each<[string, Partial<ClusterFacts>, Record<string, string>]>([
   ['well', {}, {}],
   [
-    'one of three silent',
+    'one of three servers is unresponsive',
     { servers: [server('a', 'leader'), server('b', 'unknown'), server('c', 'follower')] },
     { quorum: 'warn' },
   ],
   [
-    'no majority',
+    'no quorum',
     { servers: [server('a', 'leader'), server('b', 'unknown'), server('c', 'unknown')] },
     { quorum: 'bad' },
   ],
   [
-    'one that answers and is cut off',
+    'a server responds but is isolated',
     {
       servers: [
         server('a', 'leader'),
@@ -42,42 +42,38 @@ test.each<[string, Partial<ClusterFacts>, Record<string, string>]>([
     },
     { quorum: 'warn' },
   ],
-  ['nobody leads', { hasLeader: false }, { quorum: 'bad' }],
+  ['no leader', { hasLeader: false }, { quorum: 'bad' }],
   [
-    'two are weaker than one',
+    'two servers are less available than one',
     { servers: [server('a', 'leader'), server('b', 'follower')] },
     { quorum: 'warn' },
   ],
-  ['one alone', { servers: [server('a', 'leader')] }, {}],
+  ['a single server', { servers: [server('a', 'leader')] }, {}],
   ['a learner has no vote', { servers: [server('a', 'leader'), server('b', 'learner')] }, {}],
+  ['a joining host has no version yet', { servers: [server('a', 'leader'), server('b', 'learner', '')] }, {}],
   [
-    'a host that joins has no version yet',
-    { servers: [server('a', 'leader'), server('b', 'learner', '')] },
-    {},
-  ],
-  [
-    'half upgraded',
+    'mixed versions',
     { cells: [{ cellId: 'x', version: '1.1.0', engine: { ok: true } }] },
     { versions: 'warn' },
   ],
+  ['clock skew', { offsetsMs: [{ server: 'a', offsetMs: 900, errorMs: 5 }] }, { 'clock.offset': 'warn' }],
   [
-    'a clock that is off',
-    { offsetsMs: [{ server: 'a', offsetMs: 900, errorMs: 5 }] },
-    { 'clock.offset': 'warn' },
-  ],
-  [
-    'a clock of another day',
+    'severe clock skew',
     { offsetsMs: [{ server: 'a', offsetMs: -90_000, errorMs: 5 }] },
     { 'clock.offset': 'bad' },
   ],
-  ['a slow answer proves nothing', { offsetsMs: [{ server: 'a', offsetMs: 900, errorMs: 800 }] }, {}],
   [
-    'an engine that is away',
+    'a slow response is not evidence of clock skew',
+    { offsetsMs: [{ server: 'a', offsetMs: 900, errorMs: 800 }] },
+    {},
+  ],
+  [
+    'an unavailable engine',
     { cells: [{ cellId: 'x', version: '1.0.0', engine: { ok: false, reason: 'gone' } }] },
     { engines: 'bad' },
   ],
-  ['no cell', { cells: [] }, { engines: 'bad' }],
-  ['a record nobody reads', { corruptKeys: ['/skep/v1/desired/x'] }, { records: 'bad' }],
+  ['no cells', { cells: [] }, { engines: 'bad' }],
+  ['an unreadable record', { corruptKeys: ['/skep/v1/desired/x'] }, { records: 'bad' }],
 ])('derives cluster checks for an older server without a problem list: %s', (_what, change, wanted) => {
   expect(findings(clusterChecks({ ...well, ...change }))).toEqual(wanted);
 });
@@ -131,10 +127,10 @@ test.each<[string, Partial<StoreMetrics>, Record<string, string>]>([
   ['unhealthy', { unhealthy: 'RAFT NO LEADER' }, { etcd: 'bad', 'etcd.alarms': 'unknown' }],
   ['filling', { dbBytes: 0.7 * 2 ** 33 }, { 'etcd.size': 'warn' }],
   ['full', { dbBytes: 0.9 * 2 ** 33, alarms: ['NOSPACE'] }, { 'etcd.size': 'bad', 'etcd.alarms': 'bad' }],
-  ['a slow log', { fsyncP99Ms: 64 }, { 'etcd.fsync': 'warn' }],
+  ['slow fsync', { fsyncP99Ms: 64 }, { 'etcd.fsync': 'warn' }],
   ['end of life', { version: '3.4.23' }, { 'etcd.version': 'warn' }],
   ['a corruption bug', { version: '3.5.2' }, { 'etcd.version': 'warn' }],
-  ['hardly used', { fsyncP99Ms: undefined }, {}],
+  ['no fsync samples yet', { fsyncP99Ms: undefined }, {}],
 ])('etcd: %s', (_what, change, wanted) => {
   expect(findings(etcdChecks({ ...metrics, ...change }))).toEqual(wanted);
 });
@@ -169,7 +165,7 @@ test('summarizes reachable ports in one check, and reports each unreachable one'
   expect(bad?.remedy).toContain('nc -vz 10.0.0.2 7400');
 });
 
-test('a server that is a cell too counts as one host', () => {
+test('counts a server that is also a cell as one host', () => {
   expect(clusterChecks(well).find(({ id }) => id === 'versions')?.value).toBe('1.0.0 on 3 hosts');
 });
 

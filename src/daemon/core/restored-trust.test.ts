@@ -24,10 +24,10 @@ test.each([
 
 test.each([
   ['no rotation', before, host(0, '<old>'), undefined],
-  ['a rotation that has begun since', before, host(1, '<old><new>'), undefined],
-  ['a whole rotation since', before, host(3, '<new>'), 'replaced'],
-  ['a rotation that is still open', spread, host(2, '<new><old>'), 'open'],
-  ['a host that had not heard of the rotation', spread, host(0, '<old>'), 'open'],
+  ['a rotation started since the backup', before, host(1, '<old><new>'), undefined],
+  ['a complete rotation since the backup', before, host(3, '<new>'), 'replaced'],
+  ['a rotation still in progress', spread, host(2, '<new><old>'), 'open'],
+  ['a host that missed the rotation', spread, host(0, '<old>'), 'open'],
   ['a new host', reissue, undefined, 'open'],
   ['a host in another cluster', reissue, host(7, '<far>', 'd'), 'open'],
 ])("with %s, uses the backup's CAs", (_name, backup, known, note) => {

@@ -11,19 +11,19 @@ const twice = { ...broken, corrupt: [...broken.corrupt, { key: 'k2', reason: 'no
 const no = { force: false, skipCorrupt: false };
 
 test.each([
-  ['a sound backup on a new host', backup, undefined, no, undefined],
-  ['a sound backup of its own cluster', backup, 'skep-1', no, undefined],
+  ['a valid backup on a new host', backup, undefined, no, undefined],
+  ['a valid backup of the same cluster', backup, 'skep-1', no, undefined],
   [
-    'another cluster',
+    'a backup of another cluster',
     backup,
     'skep-2',
     no,
     '/b is a backup of cluster skep-1, but this host belongs to skep-2',
   ],
-  ['another cluster, by force', backup, 'skep-2', { ...no, force: true }, undefined],
-  ['a broken record', broken, 'skep-1', no, '/b contains unreadable records: k1 (no JSON)'],
-  ['two broken records', twice, 'skep-1', { ...no, force: true }, 'k1 (no JSON) and 1 more'],
-  ['broken records left out', twice, 'skep-1', { ...no, skipCorrupt: true }, undefined],
+  ["a forced restore of another cluster's backup", backup, 'skep-2', { ...no, force: true }, undefined],
+  ['a corrupt record', broken, 'skep-1', no, '/b contains unreadable records: k1 (no JSON)'],
+  ['two corrupt records', twice, 'skep-1', { ...no, force: true }, 'k1 (no JSON) and 1 more'],
+  ['corrupt records that are skipped', twice, 'skep-1', { ...no, skipCorrupt: true }, undefined],
 ])('%s', (_, file, known, options, why) => {
   const check = (): void => checkBackup(file, known, options);
   if (why === undefined) expect(check).not.toThrow();

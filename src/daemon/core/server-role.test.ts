@@ -17,14 +17,14 @@ const gib = 2 ** 30;
 const host: HostFacts = { isInstalled: () => true, servers: () => [], freeBytes: () => 5 * gib };
 
 test.each<readonly [string, Partial<Settings>, Partial<HostFacts>, string | RegExp | undefined]>([
-  ['it can', {}, {}, undefined],
-  ['the operator said no', { serverSetting: false }, {}, 'the host is configured with "server: false"'],
-  ['an outside etcd', { etcdEndpoints: ['https://e:2379'] }, {}, 'the cluster uses an external etcd'],
+  ['an eligible host', {}, {}, undefined],
+  ['disabled by the operator', { serverSetting: false }, {}, 'the host is configured with "server: false"'],
+  ['external etcd', { etcdEndpoints: ['https://e:2379'] }, {}, 'the cluster uses an external etcd'],
   ['no etcd', {}, { isInstalled: () => false }, /^etcd is not installed/],
   ['loopback', { address: '127.0.0.1' }, {}, /^other hosts cannot reach its address 127.0.0.1/],
-  ['loopback, as all others', { address: '127.0.0.1', join: ['127.0.0.2:7400'] }, {}, undefined],
+  ['on loopback, like all other hosts', { address: '127.0.0.1', join: ['127.0.0.2:7400'] }, {}, undefined],
   [
-    'loopback, and the cluster told of others',
+    'on loopback, while other servers are remote',
     { address: '127.0.0.1', join: [] },
     { servers: () => ['10.0.0.1:7400'] },
     /^other hosts cannot reach its address/,

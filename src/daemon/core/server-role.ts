@@ -21,7 +21,7 @@ type RoleSettings = Pick<
   'serverSetting' | 'etcdEndpoints' | 'etcdBinary' | 'dataDir' | 'address' | 'join'
 >;
 
-/** Why this host cannot be a server, for an operator; undefined when it can. */
+/** Explains why this host cannot be a server, or returns undefined if it can. */
 export function whyNoServer(settings: RoleSettings, host: HostFacts): string | undefined {
   const { serverSetting, etcdEndpoints, etcdBinary, dataDir, address, join } = settings;
   if (serverSetting === false) return 'the host is configured with "server: false"';

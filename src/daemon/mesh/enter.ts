@@ -107,7 +107,7 @@ export function outerApis({ dataDir, name, ports }: AgentConfig): string[] {
   });
 }
 
-/** Writes what the script needs besides the peers. Returns whether anything has changed. */
+/** Writes the interface settings for the mesh script, except the peers. Returns whether they changed. */
 export async function describeInterface(config: AgentConfig, place: MeshPlace): Promise<boolean> {
   const files = new MeshFiles(config.dataDir);
   const hasRules = await files.put('rules.nft', rulesText(place.range));

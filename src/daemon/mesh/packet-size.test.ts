@@ -8,8 +8,8 @@ import { largestOf, PacketSizes } from './packet-size.ts';
 test.each([
   ['nothing', [], undefined],
   ['one full packet', [576, 1280], 1280],
-  ['a narrow line', Array(7).fill([1232, 1216, 576]).flat(), 1232],
-  ['a line that loses packets of all sizes', [1264, 1248, 1248, 576, 576, 1000], undefined],
+  ['a link with a small MTU', Array(7).fill([1232, 1216, 576]).flat(), 1232],
+  ['a link that drops packets of all sizes', [1264, 1248, 1248, 576, 576, 1000], undefined],
 ])('%s', (_what, echoes, bytes) => {
   expect(largestOf(echoes)).toBe(bytes);
 });

@@ -5,12 +5,12 @@ import { egressChain } from './egress.ts';
 const cases: [string, EgressRule, string[]][] = [
   ['everywhere', { protocol: 'all', destinations: ['0.0.0.0/0'] }, ['accept']],
   [
-    'ranges that overlap, once',
+    'overlapping ranges, which are merged',
     { protocol: 'tcp', destinations: ['10.2.0.0/16', '10.0.0.0/8', '192.168.1.7'] },
     ['ip daddr { 10.0.0.0-10.255.255.255, 192.168.1.7 } meta l4proto tcp accept'],
   ],
   [
-    'ports and ranges of them',
+    'ports and port ranges',
     {
       protocol: 'udp',
       destinations: ['10.0.0.1'],

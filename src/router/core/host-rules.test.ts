@@ -122,15 +122,15 @@ describe('service endpoints', () => {
     );
 
   test.each([
-    ['a container of this host, by its own address', [instance(0, 'here')], ['198.19.128.5 . 5432']],
-    ['another host, by the port of that host', [instance(1, 'there')], ['10.0.0.2 . 30001']],
+    ['reaches a local container at its own address', [instance(0, 'here')], ['198.19.128.5 . 5432']],
+    ['reaches a remote instance through its host port', [instance(1, 'there')], ['10.0.0.2 . 30001']],
     [
-      'all that are ready',
+      'includes all ready instances',
       [instance(0, 'here'), instance(1, 'far', { ready: false })],
       ['198.19.128.5 . 5432'],
     ],
-    ['no container that this host no longer has', [instance(3, 'here')], []],
-    ['no host that is not listed', [instance(1, 'gone')], []],
+    ['omits local containers that no longer exist', [instance(3, 'here')], []],
+    ['omits unlisted hosts', [instance(1, 'gone')], []],
   ])('%s', (_, instances, expected) => {
     expect(where(instances)).toEqual(expected);
   });
@@ -149,7 +149,7 @@ describe('service endpoints', () => {
     expect(where([instance(0, 'here')], { containers })).toEqual(['10.0.0.1 . 30000']);
   });
 
-  test('an instance with an address of its own is reached before it is ready', () => {
+  test('an instance with its own address is reachable before it is ready', () => {
     const starting = instance(1, 'there', { ready: false, address: '198.19.1.9' });
     const services = tableOf(facts([db([starting])])).of('services');
     expect(services['198.19.1.9 . tcp . 5432']).toBe('goto tcp-1');
@@ -316,7 +316,7 @@ function randomContainer(rng: Rng, at: number): HostContainer {
   });
 }
 
-test('replacing one of 50 instances leaves the rules of the others alone', () => {
+test("replacing one of 50 instances does not change the others' rules", () => {
   const others = Array.from({ length: 49 }, (_, at) => instance(at + 1, far));
   const [old, next] = [instance(0, there), instance(99, there, { index: 0 })];
   const publish = [{ hostPort: 8080, containerPort: 5432, protocol: 'tcp' as const }];

@@ -51,25 +51,21 @@ describe('the hosts files', () => {
 
   it.each<[string, readonly ListedService[], string[]]>([
     [
-      'a chosen name wins over one that was made from the name of an LRP',
+      "an explicit name takes precedence over one derived from an LRP's name",
       [service('db', 1), service('shop-db', 2, { names: ['db'], named: true })],
       ['shop: db 2'],
     ],
     [
-      'an alias is chosen, too',
+      'an alias counts as an explicit name',
       [service('db', 1), service('postgres', 2, { names: ['postgres', 'db'] })],
       ['shop: db 2, postgres 2'],
     ],
     [
-      'of two that chose a name, the first by the name of the LRP has it',
+      'if two LRPs claim a name, the first alphabetically gets it',
       [service('z', 1, { names: ['db'], named: true }), service('a', 2, { names: ['db'], named: true })],
       ['shop: db 2'],
     ],
-    [
-      'so it is with names that differ in capitals only',
-      [service('db', 1), service('DB', 2)],
-      ['shop: db 2'],
-    ],
+    ['names that differ only in case also conflict', [service('db', 1), service('DB', 2)], ['shop: db 2']],
     [
       'two applications can both have a db',
       [
@@ -84,12 +80,12 @@ describe('the hosts files', () => {
       ['shop: 0.db 10, 0.sql 10, db 1, sql 1, tasks.db 10, tasks.sql 10'],
     ],
     [
-      'an instance has none below a name that belongs to another service',
+      "an instance gets no name under another service's name",
       [service('DB', 1), service('db', 2, { instances: [instance(0, '198.19.1.10')] })],
       ['shop: db 1'],
     ],
     [
-      'what is no host name is left out',
+      'invalid host names are omitted',
       [
         service('a', 1, { names: ['a..b', ''] }),
         service('c'.repeat(64), 2),
@@ -139,7 +135,7 @@ describe('container resolv.conf', () => {
       `${own} b.example\noptions ndots:1 timeout:1 attempts:3\n`,
     ],
     [
-      'only what is a domain or an option',
+      'only valid domains and options',
       'search . a..b shop.skep.internal\noptions é edns0',
       `${own}\noptions ndots:1 timeout:1 attempts:3 edns0\n`,
     ],
@@ -149,7 +145,7 @@ describe('container resolv.conf', () => {
       `${own} a b c d e\noptions ndots:1 timeout:1 attempts:3\n`,
     ],
     [
-      'at most what musl reads',
+      'no more than musl can read',
       `search ${'a'.repeat(63)}.${'a'.repeat(63)} ${'b'.repeat(63)}.${'b'.repeat(63)} c`,
       `${own} ${'a'.repeat(63)}.${'a'.repeat(63)} c\noptions ndots:1 timeout:1 attempts:3\n`,
     ],

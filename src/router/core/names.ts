@@ -117,7 +117,7 @@ const searchDomains = 6;
  */
 const ownOptions = ['ndots:1', 'timeout:1', 'attempts:3'] as const;
 
-/** Docker's own name server, inside each container that has a network of its own. */
+/** Docker's embedded DNS server, present in every container on a user-defined network. */
 const engineServer = '127.0.0.11';
 
 /**
@@ -152,7 +152,7 @@ export function resolvConf(
   const { dnsSearch = last.slice(1), dnsOptions = [] } = resolver;
   const dns = ownServers(range, resolver);
   const asksDocker = dns !== undefined && !isOnHost;
-  // Other name servers do not know our zones.
+  // Custom name servers cannot resolve Skep's zones.
   const zones = dns && isOnHost ? [] : zonesOf(application, resolver).map((zone) => `${zone}.${serviceZone}`);
   const search: string[] = [];
   for (const domain of [...zones, ...dnsSearch.map((one) => one.toLowerCase().replace(/\.$/, ''))]) {

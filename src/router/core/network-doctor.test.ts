@@ -15,29 +15,39 @@ const well: NetworkProbe = {
 const admin = { family: 'inet', table: 'admin', name: 'input' };
 
 test.each<[string, Partial<NetworkProbe>, string, string]>([
-  ['a program', { missing: { found: ['nft', 'dnsmasq'] } }, 'network.programs', 'nftables dnsmasq-base'],
-  ['another way', { foreignRoutes: { found: ['198.18.0.0/15 dev tun0'] } }, 'network.range', 'serviceRange='],
-  ['no rules', { hasRules: { found: false } }, 'network.rules', 'restart skep-rules'],
-  ['no routing rules', { hasRouting: { found: false } }, 'network.rules', 'restart skep-rules'],
   [
-    'two silent name servers',
+    'missing programs',
+    { missing: { found: ['nft', 'dnsmasq'] } },
+    'network.programs',
+    'nftables dnsmasq-base',
+  ],
+  [
+    'a conflicting route',
+    { foreignRoutes: { found: ['198.18.0.0/15 dev tun0'] } },
+    'network.range',
+    'serviceRange=',
+  ],
+  ['missing firewall rules', { hasRules: { found: false } }, 'network.rules', 'restart skep-rules'],
+  ['missing routing rules', { hasRouting: { found: false } }, 'network.rules', 'restart skep-rules'],
+  [
+    'two unresponsive name servers',
     { silentNames: { found: ['198.19.0.1', '198.19.0.2'] } },
     'network.resolvers',
     'restart skep-dns@1',
   ],
   [
-    'a firewall',
+    'a firewall that drops packets',
     { dropping: { found: [{ ...admin, rules: 'tcp dport 22 accept' }] } },
     'network.firewall',
     'insert rule inet admin input',
   ],
   [
-    'a check of senders',
+    'reverse path filtering',
     { sourceCheck: { found: { isOn: true, minds: false } } },
     'network.source-check',
     'src_valid_mark=1',
   ],
-  ['Docker without rules', { hasDockerRules: { found: false } }, 'network.docker', 'restart docker'],
+  ['missing Docker rules', { hasDockerRules: { found: false } }, 'network.docker', 'restart docker'],
 ])('%s: reports one finding with a fix', (_what, change, id, remedy) => {
   const found = networkChecks({ ...well, ...change }, true).filter(({ verdict }) => verdict !== 'ok');
   expect(found).toEqual([{ id, verdict: 'bad', value: expect.any(String), remedy: expect.any(String) }]);

@@ -21,7 +21,7 @@ export interface NetworkProbe {
   readonly hasRules: Found<boolean>;
   /** Whether the routing rules exist that shield containers from other machines if the nftables rules are flushed. */
   readonly hasRouting: Found<boolean>;
-  /** Name servers of this host that do not answer. */
+  /** This host's unresponsive name servers. */
   readonly silentNames: Found<readonly string[]>;
   /** Third-party chains with a drop policy, each with all the rules of its table. */
   readonly dropping: Found<readonly (Chain & { readonly rules: string })[]>;

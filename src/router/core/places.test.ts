@@ -19,7 +19,7 @@ const resident = (instanceGuid: string, end: number): Resident => ({
   address: at(end),
 });
 
-describe('the network of an application', () => {
+describe('application networks', () => {
   const plan = (application: string, present: Parameters<typeof planNetwork>[3] = [], containers = 250) =>
     planNetwork(application, range, containers, present);
 

@@ -12,7 +12,7 @@ import {
   ipv4Text,
 } from '../../model/ipv4-range.ts';
 
-/** A network that Skep has made for one application. */
+/** An application network created by Skep. */
 export interface AppNetwork {
   readonly name: string;
   /** The application, or one of its compartments, such as `shop/backend+frontend/`. */

@@ -15,7 +15,7 @@ import { egressChain } from './egress.ts';
 import type { Elements } from './elements.ts';
 import { addressRange, addressText, mergeRanges } from './ranges.ts';
 
-/** A container of this host, from shortly before its start to its end. */
+/** A local container, tracked from just before it starts until it exits. */
 export interface HostContainer {
   readonly instanceGuid: string;
   /** The network's interface. Undefined if Skep does not manage the network, in which case the engine's rules apply. */
@@ -40,14 +40,14 @@ export interface HostContainer {
   readonly namePort?: number | undefined;
 }
 
-/** A network of this host that Skep has made for one application. */
+/** An application network that Skep created on this host. */
 export interface HostNetwork {
   readonly application: string;
   readonly bridge: string;
   readonly subnet: string;
 }
 
-/** How this host sees the instances of all hosts. */
+/** This host's view of the cluster's instances. */
 export interface HostView {
   readonly cellId: CellId;
   /** The address at which other hosts reach this host's exposed ports. */
@@ -60,9 +60,9 @@ export interface HostView {
   readonly callers: ReadonlyMap<string, readonly string[]>;
 }
 
-/** A network of this host, as a caller of services. */
+/** The rule prefix for the services that a local network may reach. */
 export const networkCaller = (bridge: string): string => `may-reach "${bridge}"`;
-/** A container that may reach the services of another application. */
+/** The rule prefix for a container that may also reach another application's services. */
 export const containerCaller = (bridge: string, address: string): string =>
   `may-also-reach "${bridge}" . ${address}`;
 
@@ -178,7 +178,7 @@ export function publishedElements(port: PublishedPort, service: ListedService, v
 
 const discardPort = 9;
 
-/** How other hosts reach a container, and where it may connect to. */
+/** The rule elements for a container's inbound and outbound connections. */
 export function containerElements(container: HostContainer, host: string, subnet?: string): Elements {
   const { bridge, address, mac, exposed, egress, isSealed } = container;
   if (!isIpv4(address)) return new Map();

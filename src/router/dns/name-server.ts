@@ -22,7 +22,7 @@ export interface NameServer {
 }
 
 export interface NameServerOptions {
-  /** 1 or 2 for the two servers of the host, or the port of the server of a view. */
+  /** 1 or 2 for the host's two main DNS servers, or the port of a view's server. */
   readonly which: number;
   /** Path of the config file. The PID and log files are stored next to it. */
   readonly conf: string;
@@ -34,7 +34,7 @@ export interface NameServerOptions {
 
 const commandMs = 30_000;
 const endMs = 5_000;
-/** How long a server may take to answer after its start. */
+/** The startup timeout for a DNS server. */
 const answerMs = 3_000;
 const pollMs = 20;
 

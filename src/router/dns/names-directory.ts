@@ -1,4 +1,4 @@
-/** The hosts files of the name servers, one for each application. Only what differs is written. */
+/** Maintains the DNS servers' hosts files, one per application. Only changed files are written. */
 import { readdir, rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import type { ListedService } from '../../api/networking/service-list.ts';

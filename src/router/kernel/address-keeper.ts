@@ -31,7 +31,7 @@ import { Keepalived, type KeepalivedOptions, keepalivedPid } from './keepalived.
 import { runTool } from './program.ts';
 
 export interface AddressKeeperOptions extends KeepalivedOptions {
-  /** The address by which the cluster knows this host. */
+  /** This host's cluster address. */
   readonly own: string;
   readonly rng: Rng;
   readonly log: Log;

@@ -1,4 +1,4 @@
-/** What this host sees of its interfaces, its neighbours and its HAProxy. */
+/** Probes this host's interfaces, neighbours and HAProxy. */
 import { createSocket } from 'node:dgram';
 import { connect } from 'node:net';
 import { networkInterfaces } from 'node:os';

@@ -50,17 +50,17 @@ const every = (services: Record<string, Omit<Service, 'v' | 'guid'>>): string[] 
 
 describe('an LRP has an address', () => {
   test.each<[string, Partial<DesiredLrp>, boolean]>([
-    ['with a port that gets a port of the host', { ports: [80] }, true],
-    ['with a port of its own choice', { fixedPorts: [{ hostPort: 80, containerPort: 80 }] }, true],
-    ['with an exposed port', { expose: [{ port: 53, protocol: 'udp' }] }, true],
+    ['assigns an address for a port with a dynamic host port', { ports: [80] }, true],
+    ['assigns an address for a fixed host port', { fixedPorts: [{ hostPort: 80, containerPort: 80 }] }, true],
+    ['assigns an address for an exposed port', { expose: [{ port: 53, protocol: 'udp' }] }, true],
     [
-      'with a published port',
+      'assigns an address for a published port',
       { service: { publish: [{ hostPort: 80, containerPort: 80, protocol: 'tcp' }] } },
       true,
     ],
-    ['with a chosen name', { service: { name: 'db' } }, true],
-    ['on a shared network', { networks: [{ name: 'proxy' }] }, true],
-    ['not otherwise', { service: { mayReach: ['bank'] } }, false],
+    ['assigns an address for an explicit name', { service: { name: 'db' } }, true],
+    ['assigns an address on a shared network', { networks: [{ name: 'proxy' }] }, true],
+    ['assigns no address otherwise', { service: { mayReach: ['bank'] } }, false],
   ])('%s', (_name, fields, isReached) => {
     const lrp = buildDesired(fields);
     expect(needsAddress(lrp)).toBe(isReached);

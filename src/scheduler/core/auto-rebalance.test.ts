@@ -28,9 +28,9 @@ test('requests a limited number of moves at a time', () => {
 
 const underWay = encode('rebalance', { v: 1, by: 'x', at: 1, asked: 0, moves: [] });
 test.each([
-  ['the cells are even', buildState({ ...lump, actual: [] })],
-  ['one is under way', buildState({ ...lump, raw: { [rebalanceKey]: underWay } })],
-  ['the last one cannot be read', buildState({ ...lump, raw: { [rebalanceKey]: '{' } })],
+  ['the cells are balanced', buildState({ ...lump, actual: [] })],
+  ['a rebalance is in progress', buildState({ ...lump, raw: { [rebalanceKey]: underWay } })],
+  ['the last rebalance record is unreadable', buildState({ ...lump, raw: { [rebalanceKey]: '{' } })],
 ])('does not rebalance when %s', (_, state) => {
   expect(allAtOnce(autoRebalanceSteps(state, builtAt))).toBeUndefined();
 });

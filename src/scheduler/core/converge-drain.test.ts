@@ -56,17 +56,21 @@ const retire = { reason: 'stop', since: builtAt };
 
 describe('an ordinary instance on a drained cell', () => {
   test.each([
-    ['[diego 245] RUNNING: goes on aside, a new one waits for a place', running('a'), ['evacuate ordinary']],
-    ['[diego 242, 246] CLAIMED: is placed anew at once', claimed('a'), ['unclaim ordinary']],
-    ['UNCLAIMED: is placed', buildActual(), ['place web/0']],
-    ['CRASHED: waits for its time', crashed, []],
-    ['told to stop: is left to stop', running('a', { retire }), []],
     [
-      '[diego 245] RUNNING and not ready: is moved all the same',
+      '[diego 245] a RUNNING instance keeps running while its replacement is scheduled',
+      running('a'),
+      ['evacuate ordinary'],
+    ],
+    ['[diego 242, 246] a CLAIMED instance is rescheduled immediately', claimed('a'), ['unclaim ordinary']],
+    ['an UNCLAIMED instance is scheduled', buildActual(), ['place web/0']],
+    ['a CRASHED instance waits out its backoff', crashed, []],
+    ['a stopping instance is left to stop', running('a', { retire }), []],
+    [
+      '[diego 245] a RUNNING instance is moved even if it is not ready',
       running('a', { routable: false }),
       ['evacuate ordinary'],
     ],
-    ['on another cell: is left alone', running('b'), []],
+    ['an instance on another cell is left alone', running('b'), []],
   ])('%s', (_name, actual, expected) => {
     expect(run({ ...drained, actual: [actual] }).words).toEqual(expected);
   });
@@ -83,8 +87,8 @@ describe('an evacuating instance', () => {
     ['[diego 243] while the replacement starts', [claimed('b')], []],
     ['while the replacement runs and is not ready', [running('b', { routable: false })], []],
     ['while the replacement waits after a crash, unlike Diego', [crashed], []],
-    ['while the replacement is told to stop', [running('b', { retire })], []],
-    ['[diego 274] and the replacement is made when it is missing', [], ['create']],
+    ['while the replacement is stopping', [running('b', { retire })], []],
+    ['[diego 274] while a missing replacement is created', [], ['create']],
   ])('stays %s', (_name, others, expected) => {
     expect(run({ ...drained, actual: [evacuating('a'), ...others] }).words).toEqual(expected);
   });
@@ -162,7 +166,11 @@ describe('drained cells and lost ones', () => {
       [suspect('a'), buildActual()],
       ['evacuate suspect'],
     ],
-    ['the same, no replacement made yet', [suspect('a')], ['evacuate suspect']],
+    [
+      "the suspect's cell is back and drained before a replacement exists",
+      [suspect('a')],
+      ['evacuate suspect'],
+    ],
     ['[diego 264] a suspect that never ran', [suspect('a', 'CLAIMED'), buildActual()], ['delete suspect']],
     [
       '[diego 264] the replacement starts on a drained cell',
@@ -170,10 +178,18 @@ describe('drained cells and lost ones', () => {
       ['unclaim ordinary'],
     ],
     ['the replacement runs on a drained cell', [suspect('lost'), running('a')], ['delete suspect']],
-    ['both leave one after the other', [running('a'), evacuating('b')], ['turnAway evacuating']],
-    ['not ready yet where it must leave again', [running('a', { routable: false }), evacuating('b')], []],
     [
-      'a suspect that is back when the slot is taken',
+      'an instance and its replacement are evacuated in turn',
+      [running('a'), evacuating('b')],
+      ['turnAway evacuating'],
+    ],
+    [
+      'an unready replacement on a drained cell is left alone',
+      [running('a', { routable: false }), evacuating('b')],
+      [],
+    ],
+    [
+      'a suspect is recovered if another instance is already evacuating',
       [suspect('a'), buildActual(), evacuating('b')],
       ['recover suspect'],
     ],
@@ -204,7 +220,7 @@ describe('the drain itself', () => {
     expect(run(told).done).toBe(false);
   });
   test.each([
-    ['an instance that stops', { actual: [evacuating('a', { retire }), running('b')] }],
+    ['a stopping instance', { actual: [evacuating('a', { retire }), running('b')] }],
     ['a task', { desired: [], tasks: [buildTask({ state: 'RUNNING', cellId: 'a' })] }],
   ])('is not done while the cell holds %s', (_name, records) => {
     expect(run({ ...drained, ...records }).done).toBe(false);

@@ -34,7 +34,7 @@ export interface IndexConvergence {
   readonly decisions: readonly LrpDecision[];
   /** Whether the instance is UNCLAIMED and needs to be placed. */
   readonly unclaimed: boolean;
-  /** Nothing needs to be done before this moment. */
+  /** The next time that this needs to be checked. */
   readonly dueAt?: Millis | undefined;
 }
 
@@ -47,7 +47,7 @@ const isAlive = (lrp: ActualLrp): boolean => lrp.state === 'CLAIMED' || lrp.stat
 export interface ConvergeContext extends Moment {
   /** Lost cells whose instances are not replaced yet. */
   readonly paused: ReadonlySet<CellId>;
-  /** Which instances may leave a cell that is drained a few at a time. */
+  /** Selects the instances that may leave a cell during a gradual drain. */
   readonly turns: DrainTurns;
   /** Whether all servers let a new task reuse a failed task's name. If not, failed tasks are only retained briefly. */
   readonly keepsFailures: boolean;

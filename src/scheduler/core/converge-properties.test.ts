@@ -224,7 +224,7 @@ const all = (state: MutableState, at = now) => converge({ state, scope: fullScop
 const text = (decision: Decision): string => JSON.stringify(decision);
 
 describe('the decisions of one pass', () => {
-  test('touch no key twice, so that all of them can be written', () => {
+  test('never touch a key twice, so they can all be committed', () => {
     check((records) => {
       const store = storeOf(records);
       const { decisions } = all(stateOf(store));

@@ -19,7 +19,7 @@ const kinds = (state: ReturnType<typeof buildState>, afterMs = 1_000): string[] 
 test.each<[string, Upkeep | undefined, string | undefined, boolean]>([
   ['has booted', reboot, 'second', true],
   ['has only restarted its agent', reboot, 'first', false],
-  ['names no boot', reboot, undefined, false],
+  ['reports no boot ID', reboot, undefined, false],
   ['was drained by an operator', undefined, 'second', false],
   ['is being removed', { kind: 'removal' }, 'second', false],
 ])('decides whether to undrain a host that %s', (_what, upkeep, hostBoot, ends) => {

@@ -21,7 +21,7 @@ export interface TaskConvergence {
   readonly decision?: TaskDecision | undefined;
   /** Whether the task is PENDING and needs to be placed. */
   readonly pending: boolean;
-  /** Nothing needs to be done before this moment. */
+  /** The next time that this needs to be checked. */
   readonly dueAt?: Millis | undefined;
 }
 
@@ -135,7 +135,7 @@ function withinLimit(
   return { decision: fail(task, 'task-limit', step), pending: false };
 }
 
-/** A running task never moves. It runs to its end, or until the drain of its cell reaches its deadline. */
+/** A running task is never moved. It runs until it finishes or its cell's drain deadline passes. */
 function running({ state, now, paused }: ConvergeContext, task: Versioned<Task>): TaskConvergence {
   const { cellId } = task.value;
   if (isLost(state, cellId)) {

@@ -82,7 +82,7 @@ export type LrpDecision = Because &
         readonly record: Actual;
         readonly completed: NonNullable<ActualLrp['completed']>;
       }
-    /** Nothing is left of a removed LRP. */
+    /** Deletes a removed LRP once all of its instances are gone. */
     | {
         readonly kind: 'forget';
         readonly desired: Versioned<DesiredLrp>;

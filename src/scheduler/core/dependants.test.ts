@@ -53,9 +53,9 @@ test('retries early once more after another crash, then resumes the backoff', as
 });
 
 test.each([
-  ['a delay of its own', { restart: { delayMs: 600_000 } }, { pauseMs: 600_000 }],
-  ['a limit of attempts', { restart: { maxAttempts: 3 } }, { pauseMs: null }],
-  ['an end that is final', {}, { isFinal: true }],
+  ['a custom restart delay', { restart: { delayMs: 600_000 } }, { pauseMs: 600_000 }],
+  ['a limit on restart attempts', { restart: { maxAttempts: 3 } }, { pauseMs: null }],
+  ['a permanent failure', {}, { isFinal: true }],
 ])('does not restart early with %s', async (_, lrp, crashed) => {
   const { change, tries } = await begin(lrp, crashed);
   await change('db', { routable: true });

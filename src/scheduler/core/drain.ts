@@ -107,7 +107,7 @@ export function drained({ state, now, turns }: DrainContext, slots: ActualSlots)
   return { decision: { kind: 'retire', record, because: cut, drainedBy } };
 }
 
-/** What happens to a suspect when its cell comes back and is being drained. */
+/** Handles a suspect instance whose cell reconnects while it is being drained. */
 export function suspectIsDrained(state: ClusterState, slots: ActualSlots): LrpDecision | undefined {
   const record = slots.suspect;
   const cellId = record?.value.cellId;
@@ -127,7 +127,10 @@ export function finishedDrain(state: ClusterState, cellId: CellId): Versioned<Ce
   return holds ? undefined : spec;
 }
 
-/** The spec of a cell that was drained for a reboot, and is back. The command may have run on that very host. */
+/**
+ * Returns the spec of a cell that has returned from a reboot drain. The command cannot always end the drain, since it
+ * may have run on that host.
+ */
 export function drainOfPastBoot(state: ClusterState, cellId: CellId): Versioned<CellSpec> | undefined {
   const spec = state.cellSpecs.get(cellId);
   const before = spec?.value.drain?.upkeep?.hostBoot;

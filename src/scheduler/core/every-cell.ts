@@ -27,7 +27,7 @@ interface Judge {
   keeps(cellId: CellId, index: number): boolean;
   /** Cells that are eligible for a new instance. */
   readonly takers: readonly CellId[];
-  /** Whether nothing is left of the last instance with this index. */
+  /** Whether the previous instance with this index is completely gone. */
   isFree(index: number): boolean;
 }
 
@@ -119,7 +119,7 @@ interface Fit {
 /** Uses the auction's filters but ignores capacity, because an instance that does not fit waits for its cell. */
 function fitOf(state: ClusterState, lrp: DesiredLrp): Fit {
   const { storage, ...first } = lrpToPlace(state, lrp, 0);
-  // Each cell has volumes of its own, and an instance waits there for them.
+  // Each cell has its own volumes, and its instance waits for them there.
   const anywhere = storage && { ...storage, volumes: [], fresh: [], home: undefined, wait: undefined };
   const work = { ...first, storage: anywhere, home: undefined };
   const around = neighboursOf(state, lrp);

@@ -118,7 +118,7 @@ describe('a lost instance', () => {
   });
 });
 
-test('[diego 259] a suspect whose cell is back takes the place of its replacement, in one write', () => {
+test('[diego 259] reinstates a suspect over its replacement in one write when its cell reconnects', () => {
   const suspect = buildActual({ state: 'RUNNING', cellId: 'b', presence: 'SUSPECT' });
   const actual = [suspect, buildActual({ state: 'CLAIMED', cellId: 'a' })];
   const after = slots(step(storeOf({ desired: [buildDesired()], actual, cells: ['a', 'b'] })));
@@ -222,7 +222,7 @@ describe('a task', () => {
     write(store, [refuseTaskMutation(read(store)!, refusal, true, now)]);
     expect(read(store)?.value).toMatchObject({ state: 'PENDING', rejectionCount: 1 });
   });
-  test('[diego 32] that was refused four times fails with the reason', () => {
+  test('[diego 32] that was rejected four times fails with the reason', () => {
     const store = storeOf({ tasks: [buildTask({ rejectionCount: 3 })] });
     const refusal = { message: 'insufficient resources: memory', cells: 1, counts: { memory: 1 } };
     write(store, [refuseTaskMutation(read(store)!, refusal, true, now)]);

@@ -91,7 +91,7 @@ function handOverMove(others: readonly MemberView[], now: Millis): ChangeMove {
     : { do: 'handOver', to: heir.server };
 }
 
-/** The record after a change has ended. */
+/** Returns the record with the change marked as finished. */
 export function endedChange(
   record: Quorum,
   change: QuorumChange,

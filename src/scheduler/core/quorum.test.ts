@@ -86,7 +86,7 @@ describe('growth', () => {
 
   it.each([
     ['cannot be a server', { canServe: false }],
-    ['is one already, and joins', { serves: true }],
+    ['is already joining as a server', { serves: true }],
     ['is cordoned', { isCordoned: true }],
   ] as const)('skips a host that %s', (_why, more) => {
     expect(plan({ hosts: [buildHost('h2', more), buildHost('h3')] }).change).toBeUndefined();
@@ -222,12 +222,16 @@ describe('in a mesh', () => {
   const all = { 'h1 h2': 5, 'h1 h3': 5, 'h1 h4': 5, 'h2 h3': 5, 'h2 h4': 5, 'h3 h4': 5 };
 
   it.each([
-    ['one with an endpoint, even if it is farther', meshOf('h1 h4', { ...all, 'h1 h4': 90 }), 'h4'],
-    ['the nearest', meshOf('h1 h2 h3 h4', { ...all, 'h1 h2': 80, 'h1 h3': 45 }), 'h4'],
-    ['not one that is a little nearer', meshOf('h1', { ...all, 'h1 h3': 1 }), 'h2'],
-    ['one that has a partner', meshOf('h1', { 'h1 h2': 5, 'h1 h3': 5, 'h1 h4': 5, 'h3 h4': 5 }), 'h3'],
-    ['none when each two need a relay', meshOf('h1', { 'h1 h2': 5, 'h1 h3': 5, 'h1 h4': 5 }), undefined],
-    ['none that reaches the server through a relay', meshOf('h1', { 'h1 h2': 5, 'h2 h3': 5 }), undefined],
+    ['a host with an endpoint, even if it is farther away', meshOf('h1 h4', { ...all, 'h1 h4': 90 }), 'h4'],
+    ['the nearest host', meshOf('h1 h2 h3 h4', { ...all, 'h1 h2': 80, 'h1 h3': 45 }), 'h4'],
+    ['the usual host if another is only slightly nearer', meshOf('h1', { ...all, 'h1 h3': 1 }), 'h2'],
+    [
+      'a host with a direct path to another candidate',
+      meshOf('h1', { 'h1 h2': 5, 'h1 h3': 5, 'h1 h4': 5, 'h3 h4': 5 }),
+      'h3',
+    ],
+    ['no host if every pair needs a relay', meshOf('h1', { 'h1 h2': 5, 'h1 h3': 5, 'h1 h4': 5 }), undefined],
+    ['no host that reaches the server through a relay', meshOf('h1', { 'h1 h2': 5, 'h2 h3': 5 }), undefined],
   ])('promotes %s', (_what, mesh, server) => {
     expect(plan({ hosts, mesh }).change?.server).toBe(server);
   });

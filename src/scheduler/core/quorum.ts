@@ -57,14 +57,14 @@ export interface QuorumInput {
   readonly now: Millis;
 }
 
-/** A change, when to make it, and how to announce it. */
+/** A membership change, with its due time and description. */
 interface Step {
   readonly at: Millis;
   readonly text: string;
   readonly change: Pick<QuorumChange, 'kind' | 'server' | 'reason'>;
 }
 
-/** Nothing can be done now. `text` says what is missing. */
+/** No change is possible yet. `text` gives the reason. */
 interface Wait {
   readonly text: string;
   readonly at?: undefined;
@@ -256,7 +256,7 @@ function candidates({ hosts, members, record, mesh }: QuorumInput): HostView[] {
     );
 }
 
-/** The best two that also have a direct path to each other. Without such a pair, the best one alone. */
+/** Returns the best two hosts with a direct path between them, or else the single best host. */
 function bestPair(all: readonly HostView[], mesh: MeshLinks | undefined): readonly HostView[] {
   if (mesh === undefined) return all;
   for (const first of all) {

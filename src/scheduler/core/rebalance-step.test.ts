@@ -126,14 +126,14 @@ describe('a failed move keeps the old instance, and the other moves continue', (
   const refusal = { message: 'insufficient resources', cells: 3, counts: {} };
   test.each<[string, number, (state: MutableState) => void]>([
     [
-      'without a place',
+      'the replacement is unschedulable',
       builtAt,
       (state) => {
         const record = slotsOf(state, 0).ordinary;
         if (record !== undefined) write(state, refuseLrpMutation(record, refusal, builtAt));
       },
     ],
-    ['too late', builtAt + defaults.claimDeadlineMs + 1, () => undefined],
+    ['the replacement times out', builtAt + defaults.claimDeadlineMs + 1, () => undefined],
   ])('%s', (_, now, happen) => {
     const state = world();
     decide(state);
@@ -150,7 +150,7 @@ describe('a failed move keeps the old instance, and the other moves continue', (
 
 test.each<[string, (state: MutableState) => void]>([
   [
-    'another instance runs there by now',
+    'another instance now runs there',
     (state) =>
       put(
         state,

@@ -87,7 +87,7 @@ test.each([
   ['nothing runs', buildState({ cells: ['c1', 'c2'] })],
   ['there are no cells', buildState({})],
   [
-    'they differ by less than a move is worth',
+    'the imbalance is too small to justify one',
     buildState({
       desired: definitions(3, 10),
       actual: [...singles(2, 'c1'), running(0, 'c2', 'lrp-2')],
@@ -103,7 +103,7 @@ test.each([
     }),
   ],
   [
-    'what runs there may not go elsewhere',
+    'the instances cannot run elsewhere',
     buildState({
       desired: definitions(6, 100).map((lrp) => ({
         ...lrp,
@@ -114,7 +114,7 @@ test.each([
     }),
   ],
   [
-    'what runs there has its volume there',
+    'the instances have local volumes',
     buildState({
       desired: definitions(6, 100).map((lrp) => ({
         ...lrp,

@@ -1,4 +1,4 @@
-/** An instance with a service stops only when no host sends connections to it any more. */
+/** Delays stopping a service's instance until no host sends it new connections. */
 import { expect, test } from 'vitest';
 import { buildActual, buildDesired, buildState, builtAt } from '../../../test/kit/builders.ts';
 import { defaults } from '../../model/defaults.ts';

@@ -96,7 +96,7 @@ function markPrepared(scope: Scope, { tasks }: Touched, { rollouts }: ClusterSta
   }
 }
 
-/** Cells that are drained a few instances at a time, where the next one may leave now. */
+/** Returns the gradually draining cells whose next instance may now be able to leave. */
 function turnsTouched(touched: Touched, state: ClusterState): Set<CellId> {
   const cells = new Set<CellId>();
   const drained = new Set<CellId>();

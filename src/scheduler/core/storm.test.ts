@@ -34,23 +34,27 @@ const paused = (members: Parameters<typeof roster>[0]): string[] => [...pausedCe
 
 describe('a storm', () => {
   test.each([
-    ['three of five', { a: 1, b: 2, c: 3, d: there, e: there }, ['a', 'b', 'c']],
-    ['three of six: no more than half', { a: 1, b: 2, c: 3, d: there, e: there, f: there }, []],
-    ['two of two: fewer than three', { a: 1, b: 2 }, []],
-    ['all of three', { a: 1, b: 1, c: 1 }, ['a', 'b', 'c']],
-    ['over a minute: one by one', { a: 0, b: 40, c: 80, d: there }, []],
-    ['within a minute to the second', { a: 0, b: 30, c: 60, d: there }, ['a', 'b', 'c']],
+    ['three of five cells are lost', { a: 1, b: 2, c: 3, d: there, e: there }, ['a', 'b', 'c']],
     [
-      'who was lost long before does not count',
+      'three of six cells are lost, which is not more than half',
+      { a: 1, b: 2, c: 3, d: there, e: there, f: there },
+      [],
+    ],
+    ['both of two cells are lost, which is fewer than three', { a: 1, b: 2 }, []],
+    ['all three cells are lost', { a: 1, b: 1, c: 1 }, ['a', 'b', 'c']],
+    ['cells are lost one by one over more than a minute', { a: 0, b: 40, c: 80, d: there }, []],
+    ['cells are lost within exactly a minute', { a: 0, b: 30, c: 60, d: there }, ['a', 'b', 'c']],
+    [
+      'cells lost long ago do not count as losses',
       { a: 0, b: 0, c: 90, d: 91, e: there, f: there, g: there },
       [],
     ],
     [
-      'who was lost long before was not there',
+      'cells lost long ago do not count towards the cluster size',
       { x: -900, y: -900, a: 0, b: 0, c: 0, d: there },
       ['a', 'b', 'c'],
     ],
-    ['two zones, two each', { a: 0, b: 0, 'c@y': 0, 'd@y': 0, e: there }, []],
+    ['two cells are lost in each of two zones', { a: 0, b: 0, 'c@y': 0, 'd@y': 0, e: there }, []],
   ])('%s', (_name, members, expected) => expect(paused(members)).toEqual(expected));
 
   test('ends when enough cells reconnect', () => {
@@ -208,20 +212,20 @@ describe('while a storm lasts', () => {
       [buildActual({ state: 'RUNNING', cellId: 'a' })],
       ['suspect'],
     ],
-    ['a suspect stays alone', [suspect], []],
-    ['a replacement that was made before is not placed', [suspect, buildActual()], []],
+    ['a suspect gets no replacement', [suspect], []],
+    ['an existing replacement is not scheduled', [suspect, buildActual()], []],
     [
-      'a replacement whose cell is lost in it too is no claim any more: that cell may return first',
+      'a replacement on a cell lost in the storm is unclaimed, since that cell may return first',
       [suspect, buildActual({ state: 'CLAIMED', cellId: 'b' })],
       ['unclaim'],
     ],
     [
-      'a replacement on a cell that is there continues',
+      'a replacement on a healthy cell continues',
       [suspect, buildActual({ state: 'CLAIMED', cellId: 'd' })],
       [],
     ],
     [
-      'a replacement of one lost before waits for its cell',
+      'a replacement for an earlier loss waits for its cell to return',
       [
         buildActual({ state: 'RUNNING', cellId: 'other', presence: 'SUSPECT' }),
         buildActual({ state: 'CLAIMED', cellId: 'b' }),
@@ -229,7 +233,7 @@ describe('while a storm lasts', () => {
       [],
     ],
     [
-      'an instance lost before it is replaced',
+      'an instance lost before the storm is replaced',
       [buildActual({ state: 'RUNNING', cellId: 'other' })],
       ['replace'],
     ],

@@ -1,4 +1,4 @@
-/** Shows and changes what the users of an application may use. */
+/** Lists and changes the grants for an application's users. */
 import { grantFlags, grantKinds } from '../../api/auth/grant-flags.ts';
 import { validate } from '../../api/validation.ts';
 import { SkepError } from '../../base/core/errors.ts';

@@ -249,10 +249,14 @@ describe('a manually set secret', () => {
     ['shop_offsite', 'a schedule of another application uses it', schedule],
     [
       'shop_idle',
-      'an application has used it that is not running',
+      'a stopped application has used it',
       (name: string) => world.up('root', using(name), 'idle'),
     ],
-    ['shop_eu_PW', 'a longer name has a user', () => world.addUser('eu', 'shop_eu')],
+    [
+      'shop_eu_PW',
+      'an application with a longer matching name has a user',
+      () => world.addUser('eu', 'shop_eu'),
+    ],
   ])('%s does not belong to the application when %s', async (name, _why, claim) => {
     await set(name);
     await claim(name);

@@ -93,7 +93,7 @@ test('a new leader sends the resolution without repeating the alert', async () =
   expect(world.messages('ops').map(({ server }) => server)).toEqual(['s1', 's2']);
 });
 
-test('a new leader sends what the old one could not, under the same id', async () => {
+test('a new leader sends pending messages with their original IDs', async () => {
   const world = await withChannel();
   world.sender.behave(urlOf('ops'), { does: 'refuse' });
   world.troubles = [fullDisk()];

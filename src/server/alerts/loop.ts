@@ -1,4 +1,4 @@
-/** The leader's loop: it finds incidents, stores what must be sent, and only then sends it. */
+/** The leader's alert loop. It detects incidents, and stores each message before sending it. */
 import { isDeepStrictEqual } from 'node:util';
 import type { AlertChannel, AlertState } from '../../model/alert.ts';
 import type { ApiContext, Call } from '../context.ts';

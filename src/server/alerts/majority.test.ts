@@ -87,7 +87,7 @@ test('a server whose own etcd is down leaves the message to the leader', async (
 
 test.each([
   ['the others had a leader', false, []],
-  ['nobody led', true, [back]],
+  ['there was no leader', true, [back]],
 ])(
   'reports recovery after isolation only if quorum was really lost: %s',
   async (_how, isElected, expected) => {

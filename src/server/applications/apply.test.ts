@@ -146,7 +146,7 @@ test('a failed service rolls back at its configured pace', async () => {
   expect(rollout?.value).toMatchObject({ atOnce: 3, change: { steadyMs: 0, back: expect.anything() } });
 });
 
-test('with noOverlap each old instance stops before the new one starts, and the plan says so', async () => {
+test('with noOverlap, stops each old instance first and shows that in the plan', async () => {
   const update = { steadyMs: 1_000, watchMs: 1_000, noOverlap: true };
   const only = (run: string) => buildShop([{ ...buildService('web', { run }), update }]);
   const world = await running(only('serve'));

@@ -40,7 +40,7 @@ export function commonPauseOutlook(
   const limitMs = Math.min(...group.map(({ pauseLimitMs }) => pauseLimitMs));
   const sizes = group.flatMap(({ bytes }) => bytes ?? []);
   const [first, ...others] = group.flatMap(({ record }) => record ?? []);
-  // The last pause says something only if all of them shared it.
+  // The last pause is only representative if all the volumes shared it.
   const wasShared = new Set(group.map(({ record }) => (record?.standby || undefined)?.pause?.at)).size === 1;
   const outlook = pauseOutlook({
     volume: volumeText({ domain: prepared.target.name, name }),

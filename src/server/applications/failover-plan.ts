@@ -1,4 +1,4 @@
-/** What an application's plan says about the cost and the limits of failover. */
+/** Describes the cost and limits of failover in an application's plan. */
 
 import { failoverText } from '../../api/failover/setting.ts';
 import { allowsFallback } from '../../api/mirror/fallback.ts';

@@ -58,7 +58,7 @@ test.each([
   expect([spec, findings.map(lineOf).join()]).toEqual([undefined, expect.stringContaining(reason)]);
 });
 
-test('the setting in a service or an included file says where it belongs', () => {
+test('points to the right place for a failover setting in a service or included file', () => {
   expect(
     translated(file({ db: 'x-skep: {failover: 15m}' }))
       .findings.map(lineOf)

@@ -96,7 +96,7 @@ const cellsFor = (state: ClusterState, group: readonly Service[]): string[] =>
 
 interface Steps<Compared> {
   compare(target: Revision): Promise<Compared>;
-  /** Where the instances would go. */
+  /** Simulates the instances' placement. */
   play(services: readonly ServiceChange[]): Promise<Pick<Plan, 'moves' | 'unplaced'> | undefined>;
 }
 

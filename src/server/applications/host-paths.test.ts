@@ -49,8 +49,8 @@ test('warns about services that share a path unless all are constrained to the s
 
 test.each([
   ['one cell allows the path', ['a'], db],
-  ['nobody writes', ['a', 'b'], db.replace('/data', '/data:ro')],
-  ['the path is of the system', ['a', 'b'], db.replace('/srv/db', '/tmp/x')],
+  ['no service writes to the path', ['a', 'b'], db.replace('/data', '/data:ro')],
+  ['it is a system path', ['a', 'b'], db.replace('/srv/db', '/tmp/x')],
   ['it runs on every cell', ['a', 'b'], db.replace('scale: 2', 'deploy: {mode: global}')],
 ])('does not warn about host paths: %s', async (_why, cells, services) => {
   expect(await warningsOf(await worldWhere(...cells), services)).toEqual([]);

@@ -110,7 +110,7 @@ async function inspectImages(
   }));
 }
 
-/** Finds the `VOLUME`s of a service that need a volume of their own. */
+/** Finds the image `VOLUME` paths for which a service needs a volume. */
 async function findNeeds(
   context: ApiContext,
   comparing: Comparing,

@@ -66,24 +66,44 @@ test('a fixed volume name blocks another project, and a rename transfers the dat
 });
 
 test.each<[string, Parameters<typeof fileOf>, Parameters<typeof fileOf>, string]>([
-  ['the same key', ['blog', 'data', 'blog_data'], ['shop', 'data', 'shop_data'], ''],
-  ['a key there, and that name here', ['blog', 'data', 'blog_data'], ['shop', 'data', 'data'], ''],
-  ['a name there, and that key here', ['blog', 'data', 'data'], ['shop', 'data', 'shop_data'], ''],
-  ['unnamed volumes', ['blog', 'db-var', undefined], ['shop', 'db-var', undefined], ''],
   [
-    'PROJECT_KEY of the other',
+    'both applications use the same volume key',
+    ['blog', 'data', 'blog_data'],
+    ['shop', 'data', 'shop_data'],
+    '',
+  ],
+  [
+    "a volume's name matches the other application's key",
+    ['blog', 'data', 'blog_data'],
+    ['shop', 'data', 'data'],
+    '',
+  ],
+  [
+    "a volume's key matches the other application's volume name",
+    ['blog', 'data', 'data'],
+    ['shop', 'data', 'shop_data'],
+    '',
+  ],
+  [
+    'both applications have anonymous volumes',
+    ['blog', 'db-var', undefined],
+    ['shop', 'db-var', undefined],
+    '',
+  ],
+  [
+    "a volume's name is the other application's PROJECT_KEY",
     ['blog', 'data', 'blog_data'],
     ['shop', 'blog_data', 'blog_data'],
     'blog/data shop/blog_data\n',
   ],
   [
-    'its own PROJECT_KEY',
+    "the other application names this one's PROJECT_KEY",
     ['blog', 'shop_data', 'shop_data'],
     ['shop', 'data', 'shop_data'],
     'blog/shop_data shop/data\n',
   ],
   [
-    'a name for each instance',
+    'both applications use the same per-instance name',
     ['blog', 'pg', 'pg-{{.Task.Slot}}', 2],
     ['shop', 'pg', 'pg-{{.Task.Slot}}', 3],
     'blog/pg.0 shop/pg.0 && skep volume rename blog/pg.1 shop/pg.1\n',

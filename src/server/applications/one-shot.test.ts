@@ -192,7 +192,7 @@ test('a server without a restart policy is rescheduled as usual, but not replace
 
 test.each([
   ['its first run', [], ['job/0 1']],
-  ['a repeat', ['exit 4'], ['job/0 1', 'job/0 1']],
+  ['a rerun', ['exit 4'], ['job/0 1', 'job/0 1']],
   ['an update', ['exit 0'], ['job/0 1', 'job/0 2']],
 ])(
   'a job does not run twice if the leader starts %s and crashes before recording it',

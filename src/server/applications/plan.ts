@@ -33,7 +33,7 @@ import { withPauses } from './standby-pauses.ts';
 import { plannedParts } from './verdict/planned-parts.ts';
 import { judge } from './verdict/verdict.ts';
 
-/** What a restore does before it deploys. */
+/** Describes the changes that a restore makes before the deployment. */
 interface Restore {
   readonly pendingImages: readonly string[];
   readonly replacesData: boolean;

@@ -22,7 +22,7 @@ interface Target {
   readonly noSnapshot: boolean | undefined;
 }
 
-/** How long an instance may take until it is healthy. Its health check gets the time that Docker would give it. */
+/** The timeout for an instance to become healthy. It allows as long as Docker's health check would. */
 export function timeoutOf({ update, lrp }: ApplicationService): number {
   return update.timeoutMs ?? defaults.updateTimeoutMs + checksPatienceMs(lrp);
 }

@@ -50,9 +50,9 @@ test('monitoring periods overlap and the deployment ends after the last, even ac
 });
 
 test.each<[string, (version: number) => Service[]]>([
-  ['is still watched', (version) => [web(version)]],
-  ['has ended its own watch', (version) => [{ ...web(version), update: { watchMs: 0 } }]],
-  ['needs it through another', (version) => [service('api', {}, { db: 'started' }), web(version, {}, 'api')]],
+  ['is still being monitored', (version) => [web(version)]],
+  ['has finished its own monitoring period', (version) => [{ ...web(version), update: { watchMs: 0 } }]],
+  ['depends on it indirectly', (version) => [service('api', {}, { db: 'started' }), web(version, {}, 'api')]],
 ])(
   'after a late failure, a dependant that %s also rolls back, and both are reported',
   async (_how, others) => {

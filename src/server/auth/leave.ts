@@ -1,6 +1,6 @@
 /**
- * What happens to the certificates of a host that is no longer a server. Those for etcd are revoked. The others stay
- * valid for a cell, because the host still runs containers.
+ * Updates a demoted server's certificates. Its etcd certificates are revoked, and the others stay valid because it
+ * still runs containers.
  */
 
 import { serverCertificatesOf } from '../../api/auth/joining.ts';

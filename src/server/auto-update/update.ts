@@ -39,7 +39,7 @@ export async function beginDueUpdate(context: ApiContext, call: Call): Promise<v
       if (await begin(context, watched, call)) return;
     } catch (error) {
       if (call.signal.aborted || (error instanceof SkepError && error.code === 'Fenced')) throw error;
-      // The next pass tries again. A newer image that waits for long becomes a problem.
+      // The next pass retries. An update that stays pending is reported as a problem.
       context.log.warn('image.update_not_begun', { lrp: watched.lrp.guid, reason: messageOf(error) });
     }
   }

@@ -280,9 +280,9 @@ describe('backup problems', () => {
   });
 
   test.each<[string, (world: BackupWorld) => Promise<unknown>, string]>([
-    ['whose home is away', (world) => world.lose('b'), 'volume queue has no backup: its host b is down'],
+    ['whose home is down', (world) => world.lose('b'), 'volume queue has no backup: its host b is down'],
     [
-      'that waits for its restore',
+      'that is waiting to be restored',
       (world) => world.addVolume('queue', 'b', { isNew: true, hold: { text: '', since: 0 } }),
       'the volume has no data yet',
     ],
@@ -339,7 +339,7 @@ describe('backup problems', () => {
       'volume queue: the repository is damaged: pack 4f2a is missing',
     ],
     [
-      'a lost key of the passphrase',
+      'no key for the passphrase',
       (world) => world.target.all.get(store)?.passwords.shift(),
       'no key for the passphrase',
     ],
@@ -402,8 +402,8 @@ test('a cluster restored on new hosts runs no backup until it has started', asyn
 });
 
 test.each([
-  ['an earlier backup makes a new one when it has started', 1, 3],
-  ['the newest backup makes none', 0, 2],
+  ['an earlier backup takes a new one after starting', 1, 3],
+  ['the newest backup takes no new one', 0, 2],
 ])('a cluster restored from %s', async (_name, place, count) => {
   const world = await backedUp({ schedule: 'never', keep: { last: 5 } });
   await world.backUpNow();

@@ -1,4 +1,4 @@
-/** Finds the images that no registry has, and has cells write them into the target. */
+/** Backs up the images that are not in any registry. */
 
 import { z } from 'zod';
 import { askedCopiesMax } from '../../api/images/image-copies.ts';
@@ -65,7 +65,7 @@ export async function neededImages(context: ApiContext, signal: AbortSignal): Pr
   return new Map([...now, ...earlier].sort().map((name) => [name, current.has(name)]));
 }
 
-/** An image that no registry has, under one name. */
+/** One name of an image that is not in any registry. */
 export interface OwnImage {
   readonly name: string;
   /** Undefined if the image was not pushed and no responding cell has it. */

@@ -74,8 +74,8 @@ describe('setting the backup target', () => {
     ['a wrong passphrase', { passphrase: 'some other five words' }, 'incorrect passphrase for the backups'],
     ['no passphrase', { passphrase: undefined }, 'requires the passphrase'],
     ['the right passphrase', {}, 'contains backups from cluster one'],
-    ['a wrong schedule', { schedule: 'often', takeOver: true }, 'invalid schedule'],
-    ['no login', { s3: undefined }, 'requires an access key'],
+    ['an invalid schedule', { schedule: 'often', takeOver: true }, 'invalid schedule'],
+    ['no credentials', { s3: undefined }, 'requires an access key'],
   ])('of another cluster is left unchanged with %s', async (_name, change, text) => {
     const { target: shared } = await backedUp();
     shared.changes.length = 0;

@@ -55,7 +55,7 @@ const passwordChars = 32;
 /** OpenSSH drops connections when more than ten log in at once. */
 const cellsAtOnce = 8;
 
-/** What this server has found at a target, without changing it. */
+/** The result of inspecting a target without changing it. */
 interface Found {
   readonly target: string;
   readonly login: TargetLogin;

@@ -131,12 +131,21 @@ test("defers the result of a cell's own report until the next message", () => {
 
 test.each<[string, () => Change[]]>([
   ['a new claim', () => [put(actualKey(web, 2), claimed(2))]],
-  ['an instance that is gone', () => [gone(actualKey(web, 0))]],
-  ['one of another name', () => [put(actualKey(web, 0), runs(0, { instanceGuid: 'i-9' as InstanceGuid }))]],
-  ['one that is to stop', () => [put(actualKey(web, 0), runs(0, { retire: { reason: 'r', since: 1 } }))]],
-  ['another definition', () => [put(desiredKey(web), desired('x'))]],
-  ['one of two that is none of its doing', () => [put(actualKey(web, 0), runs(0)), gone(actualKey(web, 1))]],
-  ['a record that cannot be read', () => [put(actualKey(web, 0), '{')]],
+  ['a removed instance', () => [gone(actualKey(web, 0))]],
+  [
+    'a changed instance GUID',
+    () => [put(actualKey(web, 0), runs(0, { instanceGuid: 'i-9' as InstanceGuid }))],
+  ],
+  [
+    'an instance that must stop',
+    () => [put(actualKey(web, 0), runs(0, { retire: { reason: 'r', since: 1 } }))],
+  ],
+  ['a changed definition', () => [put(desiredKey(web), desired('x'))]],
+  [
+    'a change by someone else, batched with its own',
+    () => [put(actualKey(web, 0), runs(0)), gone(actualKey(web, 1))],
+  ],
+  ['an unreadable record', () => [put(actualKey(web, 0), '{')]],
 ])('notifies the cell immediately of %s', (_name, changes) => {
   begin();
   expect(isNews(...changes())).toBe(true);

@@ -174,8 +174,8 @@ describe('after a store restore', () => {
     test.each<[string, Partial<ActualLrp>]>([
       ['is only claimed', { state: 'CLAIMED' }],
       ['is not ready', { routable: false }],
-      ['is to stop', { retire: { reason: 'moved', since: 1 } }],
-      ['goes with its cell, where its data is', { home: other }],
+      ['is stopping', { retire: { reason: 'moved', since: 1 } }],
+      ['is pinned to the cell that has its data', { home: other }],
     ])('is kept if the replacement %s', async (_name, changes) => {
       await replacement(changes);
       await s().clock.advance(replacedMs);
@@ -219,7 +219,7 @@ describe('after a store restore', () => {
 
     test.each([
       ['of another definition', { ...surplus, definition: 'epoch-2/1' }],
-      ['that does not say of which definition it is', begun('between', asOf + 1)],
+      ['with no definition label', begun('between', asOf + 1)],
     ])('is kept if it is a container %s', async (_name, asked) => {
       await replacement();
       await s().clock.advance(replacedMs);

@@ -325,8 +325,8 @@ test('closes a stream with an unknown ID', async () => {
 });
 
 test.each([
-  ['has no link', async () => undefined, 0],
-  ['does not dial in time', async () => void dial(), 10_001],
+  ['is not connected', async () => undefined, 0],
+  ['does not connect in time', async () => void dial(), 10_001],
 ])('a stream fails with Unavailable, naming the cell, when the cell %s', async (_, prepare, waitMs) => {
   follow();
   await prepare();

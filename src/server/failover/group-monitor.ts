@@ -28,7 +28,7 @@ import { withCurrentPair } from './pairing.ts';
 
 const checkEveryMs = { homeDown: 1_000, unready: 3_000, ready: 10_000, manual: 30_000 };
 
-/** The hosts of a new pair get this long to find each other before silence counts as a failure. */
+/** The grace period for a new pair's hosts to connect, before missing heartbeats count as a failure. */
 const pairingMs = 20_000;
 
 type Status = Pick<Failover, 'isReady' | 'obstacle' | 'attempt' | 'staleCopy'>;

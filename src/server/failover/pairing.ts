@@ -20,7 +20,7 @@ export function withCurrentPair(state: ClusterState, volume: Volume, drawId: () 
   const standby = peerOf(state, standbyCopyOf(volume)?.cellId);
   if (!failover || volume.mirror || !home || !standby || home.cellId === standby.cellId) return volume;
 
-  // A standby host that has consented refuses the old pair for good.
+  // Once a standby host has consented to a failover, it permanently rejects the old pair.
   const { pair: old } = failover;
   const isSpent = state.cells.get(standby.cellId)?.value.failover?.consents.includes(old?.id ?? '');
   const isSameData = old?.volumeId === volumeId && old.epoch === epoch && old.data === data;

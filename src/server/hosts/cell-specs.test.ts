@@ -78,7 +78,7 @@ describe('drain', () => {
     expect(specOf()?.drain).toBeUndefined();
   });
 
-  test('shows what is left and where each replacement is', async () => {
+  test("shows the remaining instances and their replacements' cells", async () => {
     await server.client.call('drainCell', { params, body: {} }, limits);
     const running = { state: 'RUNNING', cellId: 'a', routable: true } as const;
     await seed({
@@ -191,7 +191,7 @@ describe('drain', () => {
     expect(view).toMatchObject({ present: false, done: false, left: { ordinary: 1 } });
   });
 
-  test('is done when nothing is left', async () => {
+  test('completes when the cell is empty', async () => {
     await server.client.call('drainCell', { params, body: {} }, limits);
     expect(await server.client.call('getDrain', { params }, limits)).toMatchObject({ done: true, rows: [] });
   });

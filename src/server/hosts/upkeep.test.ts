@@ -92,7 +92,7 @@ test('a reboot drains the host, shows in the status, is audited once and is not 
   expect(orders).toHaveLength(2);
 });
 
-test('no host is told to reboot while a task runs there', async () => {
+test('does not reboot a host while it runs a task', async () => {
   await seed({ tasks: [buildTask({ state: 'RUNNING', cellId: 'a' })] });
   await step('begin');
   expect((await step('reboot')).waitsFor).toEqual([
@@ -194,7 +194,7 @@ test.each([
   expect([await code, err.text]).toEqual([130, expect.stringContaining(advice)]);
 });
 
-test('no other host is rebooted after one that does not come back', async () => {
+test('stops rebooting hosts after one fails to return', async () => {
   let skippedMs = 0;
   const clock = { ...systemClock, monotonic: () => systemClock.monotonic() + skippedMs };
   const { code, err } = await startSkep('host reboot --all --yes --anyway', clock);

@@ -64,7 +64,7 @@ test('a console request identifies the caller and the server', async () => {
 
 test.each([
   ['in the URL', ['date']],
-  ['after it', ['sh', '-c', 'x'.repeat(20_000)]],
+  ['too long for the URL', ['sh', '-c', 'x'.repeat(20_000)]],
 ])('logs an exec command as requested rather than run: arguments %s', async (_, arg) => {
   const socket = await server.client.openStream({ kind: 'exec', target: 'web/0', arg }, limits);
   const entered = async () => {

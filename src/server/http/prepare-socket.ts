@@ -45,7 +45,7 @@ import { assignRequestId } from './request-id.ts';
 import { requireExecOptions, streamTarget, withChosenInstance } from './stream-target.ts';
 import { eventStreamQuerySchema, serveEvents, serveWatch } from './watch.ts';
 
-/** What to do with the open WebSocket. `abandon` runs when it never opens. */
+/** The handler for a WebSocket. `abandon` runs if it never opens. */
 export interface Prepared {
   serve(socket: Socket): Promise<void> | void;
   abandon?(): void;

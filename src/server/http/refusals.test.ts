@@ -58,7 +58,7 @@ describe('bad requests', () => {
     ],
     ['malformed JSON', 'POST', '/v1/lrps', '{"guid":', 400, 'InvalidRequest', 'body'],
     ['no body', 'POST', '/v1/lrps', undefined, 400, 'InvalidRequest', 'body'],
-    ['a body that is no object', 'POST', '/v1/lrps', '[]', 400, 'InvalidRequest', 'body'],
+    ['a body that is not an object', 'POST', '/v1/lrps', '[]', 400, 'InvalidRequest', 'body'],
     [
       'a huge body',
       'POST',
@@ -73,7 +73,7 @@ describe('bad requests', () => {
     ['a WebSocket path without upgrade', 'GET', '/v1/watch', undefined, 400, 'InvalidRequest', undefined],
     ['a malformed escape', 'GET', '/v1/lrps/%zz', undefined, 400, 'InvalidRequest', undefined],
     ['a limit of zero', 'GET', '/v1/tasks?limit=0', undefined, 400, 'InvalidRequest', 'limit'],
-    ['a limit that is absurd', 'GET', '/v1/tasks?limit=1000000', undefined, 400, 'InvalidRequest', 'limit'],
+    ['an excessive limit', 'GET', '/v1/tasks?limit=1000000', undefined, 400, 'InvalidRequest', 'limit'],
     ['an unknown query parameter', 'GET', '/v1/tasks?domian=x', undefined, 400, 'InvalidRequest', 'domian'],
     [
       'a parameter given twice',
@@ -85,7 +85,7 @@ describe('bad requests', () => {
       'domain',
     ],
     [
-      'an index that is no number',
+      'a non-numeric index',
       'POST',
       '/v1/lrps/web/instances/x/retire',
       undefined,

@@ -25,7 +25,7 @@ interface FirstByteOptions {
   refuse(connection: Socket): void;
 }
 
-/** Passes on only connections that begin with TLS. */
+/** Accepts only connections that start with a TLS handshake. */
 function sortByFirstByte(server: TlsServer, { deadlineMs, refuse }: FirstByteOptions): void {
   const handshakes = server.listeners('connection') as ((connection: Socket) => void)[];
   server.removeAllListeners('connection');

@@ -81,7 +81,7 @@ describe('LRPs', () => {
     expect(rows[1]?.message).toBe('instances 3 → 5');
   });
 
-  test('[diego 77] an existing guid is refused, and so is one that is being removed', async () => {
+  test('[diego 77] rejects a guid that exists or is being removed', async () => {
     await desire();
     expect(await refusal(desire({ image: 'other' }))).toMatchObject({
       code: 'ResourceExists',

@@ -224,10 +224,10 @@ describe('streams', () => {
   test.each([
     ['[diego 235] an unknown LRP', { target: 'nope/0' }, 'ResourceNotFound', 'service "nope" not found'],
     ['[diego 235] an index out of range', { target: 'web/3' }, 'ResourceNotFound', 'valid indexes: 0 to 2'],
-    ['a target without index', { target: 'web' }, 'InvalidRequest', 'invalid instance name'],
+    ['a target without an index', { target: 'web' }, 'InvalidRequest', 'invalid instance name'],
     ['an unknown task', { target: 'job', task: true }, 'ResourceNotFound', 'task "job" not found'],
     ['exec without a command', { arg: [] }, 'InvalidRequest', 'exec requires a command'],
-    ['a terminal of no width', { columns: 0 }, 'InvalidRequest', 'columns: must be at least 1'],
+    ['a terminal width of zero', { columns: 0 }, 'InvalidRequest', 'columns: must be at least 1'],
   ])('%s is refused', async (_name, query, code, message) => {
     const error = await refusal(open(query));
     expect(error.code).toBe(code);

@@ -9,7 +9,7 @@ const nobody = 65_534;
 test.skipIf(because(noRoot)).each([
   ['root shares its socket with the group', 0, { uid: 0, gid: 1 }, 0o1730],
   [
-    'another user starts on a host with the group, and shares nothing',
+    'another user starts without sharing its socket, even if the group exists',
     nobody,
     { uid: nobody, gid: nobody },
     0o700,

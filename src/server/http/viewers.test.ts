@@ -89,10 +89,13 @@ test('a viewer still sees which variable an update changed', async () => {
   ]);
 });
 
-test.each(['hunter2', 'wrong'])('a plan does not tell a viewer whether the value is %s', async (guess) => {
-  const asked = viewer.call('plan', { body: { ...update, change: { env: envOf(guess) } } }, limits);
-  expect(await refusal(asked)).toMatchObject({ code: 'Unauthorized' });
-});
+test.each(['hunter2', 'wrong'])(
+  'a plan does not reveal to a viewer whether the value is %s',
+  async (guess) => {
+    const asked = viewer.call('plan', { body: { ...update, change: { env: envOf(guess) } } }, limits);
+    expect(await refusal(asked)).toMatchObject({ code: 'Unauthorized' });
+  },
+);
 
 const logging = (url: string) => ({ driver: 'loki', options: { 'loki-url': url } });
 

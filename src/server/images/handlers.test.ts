@@ -4,7 +4,7 @@ import { digest, shop } from '../../../test/kit/volumes/backed-up-shop.ts';
 import { sendData } from '../../agent/links/send.ts';
 
 test.each(['listImages', 'listUnusedImages'] as const)(
-  '%s waits for a slow engine, and names a silent host',
+  '%s waits for a slow engine, and names an unresponsive host',
   async (route) => {
     const world = await shop();
     const images = [{ id: digest('a'), names: [], isUsed: false, bytes: 1 }];

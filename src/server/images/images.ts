@@ -157,9 +157,9 @@ export async function cellsWithout(
 }
 
 /**
- * What an update means for images and data.
- * @param after the definition that is to run, with its digest
- * @param pendingImages images that a restore loads first, and that are therefore not missing
+ * Predicts an update's effect on images and data.
+ * @param after the new definition, with its digest
+ * @param pendingImages images that a restore loads first, so they do not count as missing
  */
 export async function imageOutlook(
   context: ApiContext,
@@ -242,7 +242,7 @@ export class CellImageLookup implements ImageLookup {
   readonly #asking: Asking;
   readonly #shareHeld = sharedQuestions<HeldImage | undefined>();
   readonly #shareRegistry = sharedQuestions<RegistryImage>();
-  /** Registries that took too long. */
+  /** Registries that timed out. */
   readonly #slow = new Set<string>();
   /** The last registry result per image, reused by the plan that follows. */
   readonly #said = new Map<string, InRegistry>();

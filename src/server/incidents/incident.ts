@@ -16,7 +16,7 @@ export interface Incident {
   readonly text: string;
   /** The suggested next command. */
   readonly hint?: string;
-  /** What the cause has taken down. */
+  /** The resources affected by the incident. */
   readonly affected: string[];
   /** The keys that its effects would have as separate incidents. */
   readonly covers: string[];

@@ -129,7 +129,7 @@ describe('problems with one cause form one incident', () => {
       found(['route.errors', 'a.test']),
       ['lrp.unhealthy web'],
     ],
-    ['a lost majority', [], { servers: { a: 'follower', b: 'unknown', c: 'unknown' } }, ['quorum.lost']],
+    ['a loss of quorum', [], { servers: { a: 'follower', b: 'unknown', c: 'unknown' } }, ['quorum.lost']],
     [
       'a failed job',
       [failedTask()],
@@ -143,19 +143,19 @@ describe('problems with one cause form one incident', () => {
       ['schedule.blocked noon', 'schedule.failed night'],
     ],
     [
-      'but not a crash beside a lost host',
+      'an unrelated crash is not grouped with a lost host',
       [lostHosts(['b']), lrp('web', [suspect, crashedOn('a')])],
       {},
       ['cell.lost b', 'lrp.unhealthy web'],
     ],
     [
-      'but not a crash beside the full disk of another host',
+      "a crash is not grouped with another host's full disk",
       [lrp('web', [crashedOn('a')])],
       found(['disk.full', 'b:/var']),
       ['disk.full b:/var', 'lrp.unhealthy web'],
     ],
     [
-      'but not errors beside one missing instance',
+      'errors are not grouped with a single missing instance',
       [lrp('web', [running, noRoom]), route('a.test', 'web')],
       found(['route.errors', 'a.test']),
       ['lrp.unhealthy web', 'route.errors a.test'],
@@ -206,15 +206,18 @@ for (const [name, parts, minutes, key, around] of expected) {
 }
 
 test.each<readonly [string, ClusterRecords[]]>([
-  ['an LRP that sleeps or was stopped', [lrp('web', [])]],
-  ['one crash that is over', [lrp('web', [{ ...crashedOn('a', 1), ...running }])]],
-  ['an old loop after a move', [lrp('web', [{ ...crashedOn('a'), ...running, since: builtAt + 600_000 }])]],
+  ['a sleeping or stopped LRP', [lrp('web', [])]],
+  ['a single crash followed by recovery', [lrp('web', [{ ...crashedOn('a', 1), ...running }])]],
   [
-    'crashes during the first up',
+    'a past crash loop, after a move,',
+    [lrp('web', [{ ...crashedOn('a'), ...running, since: builtAt + 600_000 }])],
+  ],
+  [
+    'crashing during the first deployment',
     [lrp('shop_web', [{ ...crashedOn('a'), ...running }]), firstUp('done', builtAt)],
   ],
   [
-    'an old instance that serves in a drain',
+    'an old instance that keeps serving during a drain',
     [lrp('web', [[{ ...running, presence: 'EVACUATING' }, noRoom]])],
   ],
   ['a job that is waiting to be scheduled', [{ tasks: [buildTask({ ...noRoom, schedule: 'night' })] }]],
@@ -223,12 +226,12 @@ test.each<readonly [string, ClusterRecords[]]>([
 
 test.each<readonly [string, ClusterRecords[], object]>([
   [
-    'no room',
+    'a lack of capacity',
     [lrp('web', [noRoom])],
     { severity: 'error', text: expect.stringContaining('web/0 cannot be scheduled') },
   ],
   [
-    'too few',
+    'having too few ready instances',
     [lrp('web', [running, noRoom])],
     { severity: 'warning', title: 'web 1 of 2 ready', afterMs: 120_000 },
   ],
@@ -237,7 +240,11 @@ test.each<readonly [string, ClusterRecords[], object]>([
     [lrp('web', [{ ...running, routable: false, since: builtAt - 60 * minute }])],
     { severity: 'error', afterMs: 20_000, text: expect.stringContaining('its readiness check is failing') },
   ],
-  ['a failed first up', [lrp('shop_web', [crashedOn('a')]), firstUp('failed')], { applications: ['shop'] }],
+  [
+    'a failed first deployment',
+    [lrp('shop_web', [crashedOn('a')]), firstUp('failed')],
+    { applications: ['shop'] },
+  ],
   [
     'an update that the brain paused',
     [lrp('web', [running]), update('web', { pause: back.back })],

@@ -43,7 +43,10 @@ test.each<[string, ClusterRecords[]]>([
 });
 
 test.each<[string, ClusterRecords[]]>([
-  ['failed there by itself', [night(like, failed), task({ ...ended, cellId: 'b', exitCode: 1 })]],
+  [
+    'failed there for an unrelated reason',
+    [night(like, failed), task({ ...ended, cellId: 'b', exitCode: 1 })],
+  ],
   [
     'ran too long there',
     [night(like, failed), task({ ...ended, cellId: 'b', cause: { code: 'task-limit' } })],

@@ -16,7 +16,7 @@ interface Policy {
   readonly isSummary?: true;
 }
 
-/** Nothing is broken yet, and an operator may be about to fix it. */
+/** Delay advisory alerts, since nothing has failed yet and an operator may be about to act. */
 const advice = { afterMs: 15 * minute } as const;
 
 const policies: Readonly<Partial<Record<ProblemCode, Policy>>> = {

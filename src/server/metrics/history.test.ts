@@ -120,7 +120,7 @@ test('aligns the steps of a period that ends now', async () => {
   expect([stepMs, until, until - since]).toEqual([20 * minuteMs, minute(80), 1_440 * minuteMs]);
 });
 
-test('updates, crashes and lost hosts of the LRP are marked, and those of others are not', async () => {
+test("marks only the LRP's own updates, crashes and lost hosts", async () => {
   const event = (type: ClusterEvent['type'], at: number, subject: string, cellId?: string) =>
     [`${at}`, { v: 1, type, at: minute(at), subject, message: '', cellId }] as [string, ClusterEvent];
   const events = new Map([

@@ -18,7 +18,7 @@ async function linesOf(state: ClusterState): Promise<string[]> {
   return text.split('\n').filter((line) => line.startsWith('skep_lrp'));
 }
 
-test('an LRP has one series of each metric, whatever its number of instances', async () => {
+test('exports one series per metric for an LRP, regardless of its instance count', async () => {
   const actual = [0, 1].map((index) =>
     buildActual({ index, cellId: 'a', state: 'RUNNING', routable: true, instanceGuid: `w${index}` }),
   );

@@ -50,7 +50,8 @@ export async function directoriesAtStake(
   signal: AbortSignal,
 ): Promise<string[]> {
   const { state } = context.replica;
-  // A migration often uses the image of its database. Nothing reads what it leaves there.
+  // Skip one-shot services. A migration often uses the database's image, but its anonymous volumes are never read
+  // again.
   if (lrp.completes === 'must') return [];
 
   const all = instancesOf(state, lrp.guid);

@@ -37,15 +37,23 @@ describe('which starts get a snapshot', () => {
     };
   }
   test.each([
-    ['a restart', ['1', '1'], []],
-    ['an update, once for all instances', ['1', '2 u1', '1 u1', '2 u1', '2'], ['1→2']],
-    ['before the command, and not again', ['1', '2 u1 task', '1 u1', '2 u1'], ['1→2']],
-    ['not the rollback', ['1', '2 u1', '1 u1 back', '1'], ['1→2']],
-    ['a second try after a failed command', ['1', '2 u1 task', '2 u2 task'], ['1→2', '1→2']],
-    ['an LRP that was updated while it was stopped', ['1', '3'], ['1→3']],
-    ['not a waived update, nor its command', ['1', '2 u1 task waived', '2 u1 waived', '2 waived'], []],
-    ['not a waived update of a stopped LRP, but the next', ['1', '2 waived', '3 waived'], ['2→3']],
-    ['not a volume that the update adds', ['2 u1 task', '2 u1'], []],
+    ['takes no snapshot for a restart', ['1', '1'], []],
+    ['takes one snapshot per update, for all instances', ['1', '2 u1', '1 u1', '2 u1', '2'], ['1→2']],
+    [
+      'takes the snapshot before the pre-update command, and not again',
+      ['1', '2 u1 task', '1 u1', '2 u1'],
+      ['1→2'],
+    ],
+    ['takes no snapshot for the rollback', ['1', '2 u1', '1 u1 back', '1'], ['1→2']],
+    ['handles a retry after a failed pre-update command', ['1', '2 u1 task', '2 u2 task'], ['1→2', '1→2']],
+    ['handles an LRP that was updated while stopped', ['1', '3'], ['1→3']],
+    [
+      'takes no snapshot for an update that waived it, or for its command',
+      ['1', '2 u1 task waived', '2 u1 waived', '2 waived'],
+      [],
+    ],
+    ["a stopped LRP's waiver does not apply to the next update", ['1', '2 waived', '3 waived'], ['2→3']],
+    ['takes no snapshot of a volume that the update adds', ['2 u1 task', '2 u1'], []],
   ])('%s', (_name, starts, expected) => {
     let volume = buildVolume('data', 'a');
     const taken = starts.map(writing).flatMap((one) => {
@@ -171,7 +179,7 @@ test('the advice after a failed image suggests only available options', () => {
 test.each([
   ['was made before it', -1, 'skep volume restore data'],
   ['was made after it', 1, 'skep volume backups data'],
-  ['is still to come', undefined, 'skep volume backups data'],
+  ['has not been taken yet', undefined, 'skep volume backups data'],
 ])('tailors the advice after a failed update to a latest backup that %s', (_name, offset, words) => {
   const { state, desired } = fixture(1, []);
   const at = 1_000;

@@ -261,7 +261,7 @@ test('follow resolves when the connection closes and rejects when a send fails',
 });
 
 const guids = ['a', 'b', 'c'];
-/** One change of the store. */
+/** An arbitrary change to the store. */
 const change = fc.oneof(
   fc.constantFrom(...guids).map((guid) => ({ ...lrp(guid), ...address(guid) })),
   fc

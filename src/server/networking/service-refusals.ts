@@ -1,4 +1,4 @@
-/** Refuses names and ports that an LRP cannot have. */
+/** Rejects an LRP's unavailable names and ports. */
 
 import { dnsLimits, isInDns, sharedName } from '../../api/volumes/name-clashes.ts';
 import { SkepError } from '../../base/core/errors.ts';

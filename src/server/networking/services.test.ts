@@ -52,8 +52,8 @@ async function answer(
 describe('refuses', () => {
   const db: Partial<DesiredLrp> = { service: { name: 'db', aliases: ['pg'], publish: [tcp(8080)] } };
   test.each<[string, Partial<DesiredLrpInput>, string]>([
-    ['a name of another service', { service: { name: 'db' } }, '"db" is already in use by postgres'],
-    ['an alias of another service', { service: { aliases: ['pg'] } }, '"pg" is already in use by postgres'],
+    ["another service's name", { service: { name: 'db' } }, '"db" is already in use by postgres'],
+    ["another service's alias", { service: { aliases: ['pg'] } }, '"pg" is already in use by postgres'],
     ['the name of an LRP with ports', { service: { name: 'edge' } }, '"edge" is already in use by edge'],
     [
       'a published port',
@@ -70,15 +70,19 @@ describe('refuses', () => {
       { service: { publish: [tcp(443)] } },
       'port 443 is already in use: edge uses it as a host port',
     ],
-    ['a port that Skep chooses', { service: { publish: [tcp(32_767)] } }, 'reserves ports 20000 to 32767'],
-    ['a port of Skep itself', { service: { publish: [tcp(7400)] } }, 'port 7400: it is reserved'],
-    ['a port twice', { service: { publish: [tcp(90), tcp(90)] } }, 'host port 90/tcp is specified twice'],
     [
-      'an exposed port twice',
+      "a port in Skep's dynamic range",
+      { service: { publish: [tcp(32_767)] } },
+      'reserves ports 20000 to 32767',
+    ],
+    ["one of Skep's own ports", { service: { publish: [tcp(7400)] } }, 'port 7400: it is reserved'],
+    ['a duplicate port', { service: { publish: [tcp(90), tcp(90)] } }, 'host port 90/tcp is specified twice'],
+    [
+      'a duplicate exposed port',
       { expose: [{ port: 53 }, { port: 53 }] },
       'exposed port 53/tcp is specified twice',
     ],
-    ['a name with capitals', { service: { name: 'Db' } }, 'may only contain lowercase letters'],
+    ['a name with uppercase letters', { service: { name: 'Db' } }, 'may only contain lowercase letters'],
   ])('%s', async (_what, fields, message) => {
     const edge = buildDesired({ guid: 'edge', fixedPorts: [{ hostPort: 443, containerPort: 443 }] });
     await seed({ desired: [buildDesired({ guid: 'postgres', ...db }), edge] });

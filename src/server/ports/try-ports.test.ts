@@ -48,19 +48,19 @@ async function tryWith(rounds: (number[] | undefined)[]) {
 const both = [29_999, 32_767];
 
 test.each([
-  ['open ports are tried once', [both], { sent: [both], open: 2, closed: [], silent: [] }],
+  ['probes open ports only once', [both], { sent: [both], open: 2, closed: [], silent: [] }],
   [
-    'a host that has lost its notes is not closed',
+    'retries if a host has lost its record of the probes',
     [[], both],
     { sent: [both, both], open: 2, closed: [], silent: [] },
   ],
   [
-    'a port that fails twice is closed',
+    'reports a port as closed after two failures',
     [[29_999], []],
     { sent: [both, [32_767]], open: 1, closed: [32_767], silent: [] },
   ],
   [
-    'without a second answer, nobody knows',
+    'reports a port as unknown if the retry gets no response',
     [[], undefined],
     { sent: [both, both], open: 0, closed: [], silent: ['h2'] },
   ],

@@ -1,4 +1,4 @@
-/** A failover drill runs an application on the hosts that would take over, and gives way to the real thing. */
+/** A failover drill runs an application on its standby hosts. Real syncs and failovers take priority. */
 
 import { secondsText, standbyCopyOf } from '../../api/volumes/standby.ts';
 import { SkepError } from '../../base/core/errors.ts';

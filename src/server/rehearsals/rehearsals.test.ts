@@ -152,7 +152,7 @@ test.each([
 
 test.each([
   ['rehearses it again', { everyMs: 120_000, rehearse: true }, 2],
-  ['ends the refusal with the rehearsals', { everyMs: 60_000 }, 1],
+  ['unblocks the image if it turns rehearsals off', { everyMs: 60_000 }, 1],
 ])('after a failed rehearsal of a newer image, a new setting %s', async (_, setting, rehearsals) => {
   const shop = (more: object) =>
     buildShop([buildService('db', { image: 'db:17.2', watchImage: { autoUpdate: '00:00-24:00', ...more } })]);

@@ -92,7 +92,7 @@ test('a lagging server does not undo a change, and corrects a list sent by anoth
   expect(cell.taken).toEqual(['blue', 'green', 'blue']);
 });
 
-test('a host keeps its routes while its presence is gone, and loses them when another is chosen', async () => {
+test('a host keeps its routes while disconnected, until another edge host is chosen', async () => {
   const { clock, one, cell } = await start('a');
   one.replica.write({ [presenceKey(cellId)]: undefined });
   await clock.advance(5_000);

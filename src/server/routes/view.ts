@@ -1,4 +1,4 @@
-/** Routes and edge hosts as operators see them: the records, with what the hosts report. */
+/** Builds the API views of routes and edge hosts from their records and the hosts' reports. */
 
 import type { EdgeView, RouteView, Traffic } from '../../api/routes/edge-routes.ts';
 import type { EdgeGap } from '../../api/routes/edge-shapes.ts';

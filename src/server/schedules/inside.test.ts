@@ -1,4 +1,4 @@
-/** Jobs inside an instance, when that instance goes away. */
+/** Tests jobs that run inside an instance that stops or is lost. */
 import { expect, test } from 'vitest';
 import {
   ApplicationWorld,

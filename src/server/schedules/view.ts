@@ -1,4 +1,4 @@
-/** What clients see of a schedule. */
+/** Builds the API view of a schedule. */
 import type { RunView, ScheduleView } from '../../api/schedules/schedule-routes.ts';
 import { timeIn } from '../../api/schedules/schedule-text.ts';
 import type { Millis } from '../../model/ids.ts';

@@ -206,7 +206,7 @@ test('a value that can no longer be decrypted can be set again', async () => {
   expect(await set('one')).toMatchObject({ isNew: true, version: 2 });
 });
 
-test('a rollback never gets another secret of the same name', async () => {
+test('a rollback never uses a different secret with the same name', async () => {
   const { client } = fixture.api;
   await run(undefined, 0);
   await client.call('startUpdate', { params: { guid }, body: { change: { secrets: [] } } }, fixture.api);

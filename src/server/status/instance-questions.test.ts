@@ -100,9 +100,13 @@ test.each<[string, Answer, RegExp]>([
     says({ cellId: 'a', at: now, phase: 'crashed', hasPrevious: true }),
     /logs web\/0 --previous$/,
   ],
-  ['has it no more', says({ cellId: 'a', at: now, phase: 'crashed', hasPrevious: false }), /logs -f web\/0$/],
-  ['is too old to say', says([]), /logs web\/0 --previous$/],
-  ['is silent', 'silence', /logs web\/0 --previous$/],
+  [
+    'no longer has its output',
+    says({ cellId: 'a', at: now, phase: 'crashed', hasPrevious: false }),
+    /logs -f web\/0$/,
+  ],
+  ['is too old to report that', says([]), /logs web\/0 --previous$/],
+  ['does not respond', 'silence', /logs web\/0 --previous$/],
 ])('chooses the hint for a crash when the cell %s', async (_name, answer, hint) => {
   const crashes = [{ cellId: 'a' as CellId, at: now }];
   const crashed = buildActual({
@@ -117,8 +121,8 @@ test.each<[string, Answer, RegExp]>([
 });
 
 test.each<[string, Answer | undefined, string]>([
-  ['is silent', 'silence', 'could not get details from host a: the host did not respond within 1.5 s'],
-  ['has no link', undefined, 'could not get details from host a: cell a has no link here'],
+  ['does not respond', 'silence', 'could not get details from host a: the host did not respond within 1.5 s'],
+  ['is not connected', undefined, 'could not get details from host a: cell a has no link here'],
   ['ends the stream', 'end', 'could not get details from host a: the host sent no response'],
   [
     'refuses',
@@ -134,7 +138,7 @@ test.each<[string, Answer | undefined, string]>([
     "could not get details from host a: this Skep version cannot parse the host's response",
   ],
   [
-    'sends no JSON',
+    'sends invalid JSON',
     { channel: 'stdout', text: '{' },
     "could not get details from host a: this Skep version cannot parse the host's response",
   ],

@@ -1,4 +1,7 @@
-/** Asks cells what they are doing with instances. The deadline is short, so a silent cell does not delay the answer. */
+/**
+ * Queries cells for their instances' current activity, with a short timeout so that an unresponsive cell causes no
+ * delay.
+ */
 
 import type { CellQuestion } from '../../api/status/why-groups.ts';
 import { type ActivityAnswer } from '../../api/workloads/instance-activity.ts';

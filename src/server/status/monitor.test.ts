@@ -45,7 +45,12 @@ describe('disk problems', () => {
 
   test.each<readonly [string, hours: number, (at: number) => number, string]>([
     ['fast', 3, (at) => 60 + 10 * at, '70% full, and at this rate will be full in about 3 h'],
-    ['under files that come and go', 9, (at) => 68 + 1.5 * at + ((at * 12) % 3), 'will be full in about 1'],
+    [
+      'while temporary files come and go',
+      9,
+      (at) => 68 + 1.5 * at + ((at * 12) % 3),
+      'will be full in about 1',
+    ],
     ['over days', 40, (at) => 70 + at / 5, '75% full, and at this rate will be full in about 5 d'],
   ])(
     'that fills %s is reported continuously, with the estimated time left',
@@ -108,7 +113,7 @@ describe('route problems', () => {
 
   test.each<readonly [string, Traffic]>([
     ['one burst of errors', (at) => [100, at >= 306 && at < 314 ? 100 : 0]],
-    ['2 % of errors', () => [100, 2]],
+    ['a 2 % error rate', () => [100, 2]],
     ['three errors, and no other request', (at) => (at % 100 === 2 && at < 300 ? [0.5, 0.5] : [0, 0])],
   ])('with %s is not reported', (_name, traffic) => expect(failingAt(900, traffic)).toEqual([]));
 

@@ -352,7 +352,7 @@ test('a nearly full disk appears only in the status line', async () => {
   expect([line(answer), tabs(answer), answer.problems]).toEqual([['! c disk 85%'], '+!+', []]);
 });
 
-test('a service that has had no ready instance for a while comes before a lost host', async () => {
+test('lists a service that stays down before a lost host', async () => {
   const records = { ...lrps({ web: [{ state: 'CLAIMED', cellId: 'a' }] }), ...roster({ b: lost() }) };
   const answer = await ask(records, {}, defaults.startLateMs);
   expect(line(answer)).toEqual(['x web is down', 'x b down']);

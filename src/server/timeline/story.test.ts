@@ -33,7 +33,7 @@ afterAll(() => server.close());
 const ask = (client: Client, name: string, query: object = {}) =>
   client.call('story', { params: { name }, query: { at: server.clock.now(), ...query } }, limits);
 
-test('only those who may change an LRP see the values in its diff, and no event has them', async () => {
+test('shows diff values only to users who can change the LRP, and never in events', async () => {
   const { change } = await ask(operator, 'web');
   expect(change?.by).toContain('otto');
   expect(change?.differences).toContainEqual({ field: 'env PASSWORD', before: 'hunter1', after: 'hunter2' });

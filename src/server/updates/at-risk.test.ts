@@ -9,8 +9,8 @@ const pausedFor = (code: string) => ({ pause: { at: 1, problem: { code, text: ''
 test.each([
   ['the same application', 'shop_web', {}, {}, [1, 1]],
   ['another application', 'blog_web', {}, {}, [0, 0]],
-  ['one that may reach it', 'blog_web', { service: { mayReach: ['shop'] } }, {}, [1, 1]],
-  ['one on its network', 'blog_web', { networks }, {}, [1, 1]],
+  ['a service that may connect to it', 'blog_web', { service: { mayReach: ['shop'] } }, {}, [1, 1]],
+  ['a service on its network', 'blog_web', { networks }, {}, [1, 1]],
   ['a canary', 'shop_web', {}, pausedFor('canary'), [0, 1]],
   ['a service that has failed already', 'shop_web', {}, pausedFor('crashed'), [0, 0]],
 ])('whether a drain and a pause wait for the update of %s', (_name, guid, fields, change, counts) => {

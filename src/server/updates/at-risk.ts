@@ -50,7 +50,7 @@ function changeOf(rollout: Rollout): Change[] {
   return hasFailed ? [] : [{ text: `${name}, which is paused (skep resume ${guid})`, isPaused: true }];
 }
 
-/** What must end before these services pause. Each text follows "waits for". */
+/** Lists the updates that must finish before these services pause. Each text follows "waits for". */
 export const updatesBeforePause = (
   state: ClusterState,
   work: Iterable<{ readonly guid: string }>,

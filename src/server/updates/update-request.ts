@@ -39,7 +39,7 @@ export interface PinnedRequest extends UpdateRequest {
   readonly imageDigest: string | undefined;
   /** Routes that may lose their port, because the caller moves them afterwards. */
   readonly ownRoutes?: readonly string[];
-  /** What those routes will be afterwards. */
+  /** The routes after the update. */
   readonly nextRoutes?: readonly RouteSpec[];
 }
 

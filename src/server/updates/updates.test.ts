@@ -81,7 +81,7 @@ test("attributes version 1 to the LRP's creator", async () => {
 describe('rejects an update without changing anything', () => {
   test.each<[string, UpdateRequest, object]>([
     [
-      'with another definition than was shown',
+      'with a different definition from the one shown',
       { ...second, ifDefinition: 4 },
       { code: 'ResourceConflict', field: 'ifDefinition' },
     ],
@@ -304,7 +304,7 @@ describe('a pre-update command', () => {
     expect(rollout()?.change?.before?.task).toBe('web-before-2');
   });
 
-  test('gets a name of its own when the same definition is tried again', async () => {
+  test('gets a unique name when the same definition is retried', async () => {
     await begin(migrated);
     await seed(taskKey('web-before-2' as TaskGuid), {
       ...task('web-before-2')!,

@@ -201,7 +201,7 @@ function rolloutOf(
   };
 }
 
-/** An instance starts with the old definition until its turn, so those of a stopped service all get their turn at once. */
+/** Replaces all instances of a stopped service at once, since they would otherwise start with the old definition. */
 function withoutOldStarts(rollout: Rollout, before: DesiredLrp, { instances }: DesiredLrp): Rollout {
   const isStaged = (rollout.change?.before ?? rollout.change?.canary) !== undefined;
   if (before.instances > 0 || before.everyCell || instances < 2 || isStaged) return rollout;

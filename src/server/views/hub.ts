@@ -87,7 +87,7 @@ function compile(source: string): RE2JS {
 /** How long to work before yielding to the event loop. */
 const sliceMs = 8;
 const pauseMs = 1;
-/** A list without views is kept for some time, because users go back and forth. */
+/** How long to cache a list after its last view closes, since users often return to it. */
 const lingerMs = 30_000;
 /** How often filters by age run again. */
 const agePassMs = 10_000;
@@ -107,7 +107,7 @@ const rowsMax = 3_000_000;
 /** How many views can be open. A terminal has up to five, and each may cost a millisecond ten times a second. */
 const viewsMax = 256;
 
-/** A list that has views, or had some a moment ago. */
+/** A cached list with current or recent views. */
 interface Held {
   readonly name: string;
   readonly population: Population;
@@ -323,7 +323,7 @@ export class ViewHub {
     this.#work();
   }
 
-  /** Works in short steps until nothing is left. Only one runs at a time. */
+  /** Processes pending work in short slices. Only one such loop runs at a time. */
   #work(): void {
     if (this.#working || this.#closed.signal.aborted) return;
     this.#working = true;

@@ -235,7 +235,7 @@ describe('orders', () => {
     expect(shown('instances', stateReplica({ actual }), { column })).toEqual(['web/0', 'web/2', 'web/1']);
   });
 
-  test('every record of an index is a row', () => {
+  test("lists each of an index's records as a row", () => {
     const running = { state: 'RUNNING', cellId: 'c', routable: true } as const;
     const actual = [
       buildActual({ state: 'CLAIMED', cellId: 'd' }),

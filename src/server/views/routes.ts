@@ -14,7 +14,7 @@ interface Route {
   readonly port: number | null;
 }
 
-/** How many routes of one LRP are shown. */
+/** The maximum number of routes shown per LRP. */
 const routesMax = 256;
 
 /** The routes of an LRP in their order. Each name with its port appears once. */

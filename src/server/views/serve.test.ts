@@ -19,7 +19,7 @@ let hub: ViewHub;
 let client: Socket;
 let served: Promise<void>;
 let figures: LiveMetrics;
-/** What the cell was asked to measure more often. */
+/** The requests to the cell for more frequent sampling. */
 let orders: MeasureOrder[];
 /** Messages that the client has read. */
 let arrived: ViewMessage[];

@@ -30,7 +30,7 @@ interface Current {
   readonly lease: Lease;
 }
 
-/** What the client has already, so that it is not sent again. */
+/** The state last sent to the client, used to skip unchanged data. */
 interface Told {
   readonly seq: number;
   readonly stale: string;

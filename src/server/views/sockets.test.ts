@@ -103,7 +103,7 @@ describe('a view', () => {
   });
 
   test.each<[string, Partial<ViewQuery>, RegExp]>([
-    ['a column that is not there', { sort: { column: 'sate', descending: false } }, /no column "sate"/],
+    ['an unknown column', { sort: { column: 'sate', descending: false } }, /no column "sate"/],
     ['a scope of another kind', { scope: { subject: 'web' } }, /cannot be filtered by subject/],
     ['a huge window', { window: { start: 0, count: 1_000_000 } }, /window\.count: must be at most 500/],
     [
@@ -112,9 +112,9 @@ describe('a view', () => {
       /window\.start: must be at least 0/,
     ],
     ['a long filter', { filter: 'x'.repeat(2_000) }, /filter: must have at most 1000 characters/],
-    ['an expression that grows', { filter: '((a{50}){20}x{200}y)' }, /too large|repeat/],
+    ['a regular expression that expands too far', { filter: '((a{50}){20}x{200}y)' }, /too large|repeat/],
     [
-      'a comparison of no column',
+      'a comparison on an unknown column',
       { filter: 'crashs:>3' },
       /unknown column "crashs" \(did you mean "crashes"\?\)/,
     ],
@@ -309,15 +309,15 @@ describe('hostile clients', () => {
   };
 
   test.each([
-    ['half an object', '{'],
+    ['truncated JSON', '{'],
     ['null', 'null'],
     ['a list', '[]'],
-    ['a query without a query', '{"type":"query"}'],
+    ['a query message without its query field', '{"type":"query"}'],
     [
       'an unknown kind',
       '{"type":"query","seq":7,"query":{"kind":"everything","window":{"start":0,"count":1}}}',
     ],
-    ['60 kB', `{"a":"${'x'.repeat(60_000)}"}`],
+    ['a 60 kB message', `{"a":"${'x'.repeat(60_000)}"}`],
   ])('%s is refused, and the next query is answered', async (_what, text) => {
     const socket = await dial();
     const next = read(socket);

@@ -194,7 +194,7 @@ const operations: Record<string, Operation> = {
     outcomes: { ...outsideVolumes, image: 'kept' },
     inSidecar: never,
   },
-  'a new home of another volume': {
+  'a move of another volume': {
     covers: 'moveVolume moveApplication takeOverVolume restoreVolume restoreAppData useVolumeSet volume-jobs',
     first: withConf,
     run: moveVolume,
@@ -209,7 +209,7 @@ const operations: Record<string, Operation> = {
     },
     outcomes: outsideVolumes,
   },
-  'a new home while it is stopped': {
+  'a move while the service is stopped': {
     first: withConf,
     run: after('stop', moveVolume),
     outcomes: outsideVolumes,

@@ -47,7 +47,7 @@ export async function syncAsGroup(
   const { obstacle, failed } = periodicSyncOf(volumes[0]) ?? {};
 
   try {
-    // A first copy on another host takes as long as it takes.
+    // The first copy to a new host has no deadline.
     if (to !== standbyHostOf(volumes[0])) return await sync(job.signal);
     if (obstacle !== undefined) throw new MustSplit('InsufficientResources', obstacle);
 

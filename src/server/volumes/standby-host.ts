@@ -13,7 +13,7 @@ import type { RunningJob } from './running-job.ts';
 import { tryPreparing } from './standby-preparer.ts';
 import { whyNoTarget, whyOtherOwners, withEarlierStandbys } from './targets.ts';
 
-/** Each cell that is asked whether it could run the LRPs costs an auction. */
+/** Limits the candidates, because checking each cell requires an auction. */
 const askedCellsMax = 8;
 
 export const mayTake = (state: ClusterState, volume: Volume, cellId: CellId): boolean =>
@@ -33,7 +33,7 @@ function rankedHosts(state: ClusterState, volume: Volume): CellId[] {
   );
 }
 
-/** Chooses the cell for the copy. One that could run the users of the volumes comes first. */
+/** Chooses the standby cell, preferring one that could run the volumes' services. */
 export async function chooseCell(
   { context, volumes, call }: RunningJob<'copy'>,
   volume: Volume,

@@ -1,6 +1,6 @@
 /**
- * Makes a complete set the active copy: holds the volumes, waits until their users have stopped, and switches. An
- * undo changes the definition of its LRP in the same transaction, so no definition ever meets the other one's data.
+ * Activates a complete data set: locks the volumes, waits for their containers to stop, and switches. A data rollback
+ * changes the LRP's definition in the same transaction, so no version ever runs on another's data.
  */
 
 import { setName } from '../../api/volumes/volume-text.ts';
@@ -64,7 +64,7 @@ function returnToSnapshot(
   return { ...(set === undefined ? volume : switchWithSizes(volume, set, stoppedAt)), writers };
 }
 
-/** Makes the set that an operator has chosen the active copy. */
+/** Activates a data set chosen by an operator. */
 export const switchKind: JobKind<'switch'> = {
   atOnce: 16,
   async run(job) {

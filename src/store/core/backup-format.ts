@@ -17,9 +17,9 @@ const count = z.number().int().min(0);
 
 export const backupHeaderSchema = z.object({
   clusterId: z.string().min(1),
-  /** The server that wrote it. */
+  /** The server that wrote the backup. */
   server: z.string(),
-  /** Version of the program that wrote it. */
+  /** The Skep version that wrote the backup. */
   version: z.string(),
   /** When the backup was created, in Unix milliseconds by the server's clock. */
   at: z.number(),

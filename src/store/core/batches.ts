@@ -19,7 +19,7 @@ export interface Batch {
   readonly waits: boolean;
 }
 
-/** A generous estimate of what a key or value costs beyond its own bytes. */
+/** A generous estimate of the encoding overhead per key or value. */
 const overheadBytes = 32;
 
 /** Splits the mutations and keeps their order. One that is over the byte limit gets its own batch. */

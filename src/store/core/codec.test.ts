@@ -57,8 +57,8 @@ describe('uses format 2 for fields that an older release would drop', () => {
     ['ports', 'desired', lrpOf({ ports: [80] }), 1],
     ['exposed ports', 'desired', lrpOf({ expose: [{ port: 80 }] }), 2],
     ['a name', 'desired', lrpOf({ service: { name: 'db' } }), 2],
-    ['the usual range of addresses', 'settings', defaultBrainSettings, 1],
-    ['another range', 'settings', settings('10.66.0.0/16'), 2],
+    ['the default address range', 'settings', defaultBrainSettings, 1],
+    ['a custom address range', 'settings', settings('10.66.0.0/16'), 2],
   ])('%s', (_what, kind, value, format) => {
     const text = encode(kind, value);
     expect(JSON.parse(text)).toMatchObject({ v: format });

@@ -10,7 +10,7 @@ import { awaitsCallback } from '../../model/task-callback.ts';
 import type { ActualSlot } from './keys.ts';
 
 export interface ClusterCounts {
-  /** LRPs that should run. */
+  /** The number of LRPs that should be running. */
   readonly lrpsWanted: number;
   readonly instancesDesired: number;
   /** Counts only ordinary records, not suspect or evacuating ones. */
@@ -28,13 +28,13 @@ export interface ClusterCounts {
   readonly suspectsByCell: ReadonlyMap<CellId, number>;
   readonly tasksPending: number;
   readonly tasksRunning: number;
-  /** Tasks that have ended. */
+  /** The number of finished tasks. */
   readonly tasksCompleted: number;
   /** Keys of unplaced tasks. */
   readonly tasksUnplaced: ReadonlySet<string>;
   /** Tasks that failed, or whose callback failed permanently. */
   readonly tasksFailed: ReadonlySet<TaskGuid>;
-  /** Tasks that have ended, and whose callback is still to be sent. */
+  /** Finished tasks with a pending callback. */
   readonly tasksCalling: ReadonlySet<TaskGuid>;
 }
 

@@ -5,10 +5,14 @@ const says = (voters: string): string =>
   `{"level":"info","ts":"x","caller":"raft/raft.go:1","msg":"8e switched to configuration voters=(${voters})"}\n`;
 
 test.each([
-  ['nothing about voters yet', '{"level":"info","msg":"starting"}\n', false],
-  ['an empty list only', says(''), true],
-  ['an empty list, then itself, as every start that succeeds', says('') + says('3425533908852586154'), false],
-  ['itself, and an empty list at the next start', says('342') + says(''), true],
+  ['the log has no voter list yet', '{"level":"info","msg":"starting"}\n', false],
+  ['the log has only an empty voter list', says(''), true],
+  [
+    'an empty voter list is followed by the member itself, as in a normal start',
+    says('') + says('3425533908852586154'),
+    false,
+  ],
+  ['the voter list is empty after a restart', says('342') + says(''), true],
 ])('%s', (_name, log, expected) => expect(hasNoVoters(log)).toBe(expected));
 
 describe('etcd exit', () => {
@@ -72,7 +76,7 @@ describe('etcd exit', () => {
       'etcd exited (exit 1): failed to verify flags: --max-txn-ops must be above 0',
     ],
     [
-      'any, for an option that it does not know',
+      'an unknown flag in any version',
       'flag provided but not defined: -enable-v2\nUsage:\n\n  etcd [flags]\n    Start an etcd server.\n',
       'etcd exited (exit 1): flag provided but not defined: -enable-v2',
     ],

@@ -68,7 +68,7 @@ export class EventLog {
     this.#inOrder = true;
   }
 
-  /** The index of the id, or where it belongs. */
+  /** Returns the ID's index or insertion point. */
   #place(id: string): number {
     const last = this.#ids.at(-1);
     if (last === undefined || last < id) return this.#ids.length;

@@ -223,7 +223,7 @@ describe('claims', () => {
     },
   );
 
-  test('a desired record touches the cells that run it, and no others', () => {
+  test('a change to a desired record affects only the cells that run it', () => {
     const state = new MutableState();
     apply(
       state,
@@ -368,7 +368,7 @@ test('applying changes yields the same state as loading the final snapshot', () 
   );
 });
 
-/** Everything that a state holds, for comparing. */
+/** Returns a state's full content, for comparison. */
 function contentOf(state: MutableState): Record<string, unknown> {
   const { desired: d, actual: a, tasks, cells, domains, servers, leader, events, corrupt } = state;
   const { claimsByCell, tasksByCell } = state;

@@ -121,7 +121,7 @@ export class MutableState extends SimpleRecords implements ClusterState {
     return new Touches(true);
   }
 
-  /** Remembers what this process is about to write, so that it need not be parsed when it comes back. */
+  /** Caches values that this process is about to write, to avoid parsing them when the watch delivers them. */
   expect(mutations: readonly Mutation[]): void {
     this.#own.note(mutations);
   }

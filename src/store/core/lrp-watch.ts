@@ -174,8 +174,8 @@ export class LrpWatch {
   }
 
   /**
-   * Puts the LRP into the one group where it belongs.
-   * @param at when it changed
+   * Moves the LRP to the group for its current health.
+   * @param at the time of the change
    */
   #sort(guid: ProcessGuid, { wanted, missing, count, recoveredAt }: Unhealthy, at: Millis): void {
     const startsSince = this.#starting.get(guid);

@@ -27,7 +27,7 @@ export class OldCluster {
     return this.#servers;
   }
 
-  /** The serial numbers of the certificates of its users. */
+  /** The serial numbers of the old cluster's user certificates. */
   get userSerials(): string[] {
     return [...this.#userSerials];
   }
@@ -84,7 +84,7 @@ export class OldCluster {
       const { serial, roles } = certificateSchema.parse(JSON.parse(value));
       if (!hasHostRole(roles)) this.#userSerials.push(serial);
     } catch {
-      // Nobody could revoke a certificate whose record is damaged, so servers refuse it.
+      // Servers reject a certificate with a corrupt record, since it could not be revoked.
     }
   }
 

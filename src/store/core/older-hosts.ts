@@ -41,8 +41,8 @@ export function refuseOlderHosts(state: ClusterState, capability: Capability, wh
 }
 
 /**
- * An older server drops the new fields of a presence, and the cell sends them again only when they change. True when such a
- * server may have written it, and none is left. `quorum` changes when a server is removed.
+ * Whether an older server, since removed or upgraded, may have dropped new fields from this presence. Cells resend
+ * those only when they change. `quorum` changes when a server is removed.
  */
 export function mayBeCut(state: ClusterState, presence: Versioned<CellPresence>): boolean {
   if (presence.value.writerFormats?.[newestFormat] === true) return false;

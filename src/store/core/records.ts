@@ -1,6 +1,6 @@
 /** The data types of the store's port (store/bbs.ts). */
 
-/** One record as it was read. */
+/** A raw record from the store. */
 export interface StoredRecord {
   readonly key: string;
   readonly value: string;

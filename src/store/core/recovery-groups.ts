@@ -23,7 +23,7 @@ const currentCopyOf = ({ sets, epoch }: Volume) =>
 
 const showHint = (volume: Volume): string => `for details: skep volume show ${volumeText(volume)}`;
 
-/** The volume first, and then those on its host that something mounts together with it. */
+/** Returns the volume, followed by the volumes on its host that are mounted together with it. */
 export function mountSetOf(state: ClusterState, volume: Volume): MountSet {
   const linked = linkedVolumes(state, [volume]).flatMap((id) => volumeOf(state, id) ?? []);
   return [volume, ...linked.filter(({ id, home }) => id !== volume.id && home === volume.home)];
@@ -132,7 +132,7 @@ export function whySeparate(state: ClusterState, volume: Volume): FailoverObstac
   };
 }
 
-/** The mount set that the others are compared with: one of the largest group, or else one that has no problem. */
+/** Chooses the reference mount set: one from the largest group, or else one without problems. */
 function mainSetOf(sets: readonly MountSet[]): MountSet | undefined {
   const rankOf = (set: MountSet): number[] => [
     -sets.filter((other) => other === set || groupIdOf([...set, ...other]) !== undefined).length,

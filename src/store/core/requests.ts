@@ -12,7 +12,7 @@ type About = Pick<ClusterEvent, 'type' | 'subject' | 'cause'>;
 export interface Requests {
   /** The ID of the request that last changed this resource. Undefined if none did recently. */
   of(kind: Kind, name: string, now: Millis): string | undefined;
-  /** The request that has led to an event of the brain or of a cell. */
+  /** Returns the ID of the request that caused a brain or cell event. */
   behind(event: About, now: Millis): string | undefined;
 }
 

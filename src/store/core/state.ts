@@ -21,7 +21,7 @@ import type { KeysInOrder } from './sorted-keys.ts';
 import type { ActualSlots, Versioned } from './versioned.ts';
 import type { VolumeState } from './volume-records.ts';
 
-/** Where the record of an instance is. */
+/** Identifies an instance's record. */
 export interface ActualPlace {
   readonly guid: ProcessGuid;
   readonly index: number;

@@ -10,7 +10,7 @@ import type { RecordOf } from './kinds.ts';
 import { FlagsOfKinds, type SimpleKind } from './simple-records.ts';
 import type { ClusterState, Touched } from './state.ts';
 
-/** The shared sets of one index. -1 stands for the LRP itself. They must not be changed. */
+/** Shared, immutable single-index sets. -1 means the LRP itself. */
 const firstShared = -1;
 const shared: readonly ReadonlySet<number>[] = Array.from(
   { length: 16 },
@@ -27,7 +27,7 @@ export function addIndex(
   if (indexes === undefined) marked.set(guid, shared[index - firstShared] ?? new Set([index]));
   else if (indexes.has(index)) return;
   else if (indexes.size === 1) marked.set(guid, new Set(indexes).add(index));
-  // A set with more than one index belongs to this map alone.
+  // Sets with several indexes are not shared, so they can be mutated.
   else (indexes as Set<number>).add(index);
 }
 

@@ -65,7 +65,7 @@ const cellsOf = (volume: Volume | undefined): CellId[] =>
     ? []
     : [volume.home ?? [], [...volume.sets, ...unfinishedCopies(volume)].map(({ cellId }) => cellId)].flat();
 
-/** What decides whether, where and on which data the users of a volume run. */
+/** Serialises the fields that determine whether, where and on which data a volume's containers run. */
 const termsOf = (volume: Volume | undefined): string =>
   volume === undefined
     ? ''

@@ -4,8 +4,8 @@ import type { Clock, Timer } from '../../base/clock.ts';
 import { type Connection, dial, isConnected, type StoreCredentials, type StoreMaterial } from './grpc.ts';
 
 /**
- * Each service has its own connection. On a shared one, a watch with 60,000 changes delayed the extension of the
- * leader's lease until the lease ended.
+ * Each gRPC service gets its own connection, because a watch with 60,000 changes can delay lease renewals on a shared
+ * one until the lease expires.
  */
 export type Service = 'KV' | 'Lease' | 'Watch' | 'Maintenance';
 

@@ -38,7 +38,7 @@ export class EtcdLeases {
       () => ({ id: leaseId }),
       policy,
     );
-    // etcd rounds down what is left. It reports `granted` as 0 when the lease has ended.
+    // etcd rounds the remaining time down, and reports `granted` as 0 for an expired lease.
     return granted === 0 ? 0 : Math.max(0, granted - left - 1) * 1_000;
   }
 

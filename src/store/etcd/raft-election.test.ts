@@ -218,7 +218,7 @@ describe('follows Raft', () => {
 });
 
 describe('when Raft’s leader has no agent', () => {
-  test('another server stands in, and yields when the agent is back', async () => {
+  test('another server takes over, and steps down when the agent returns', async () => {
     const a = agent('a');
     await clock.advanceUntil(() => a.leads, limitMs);
     const b = agent('b');

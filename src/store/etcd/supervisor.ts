@@ -98,7 +98,7 @@ class Supervision implements EtcdSupervisor {
   #health: EtcdHealth = { state: 'starting', reason: 'etcd has not been started yet' };
   #failure: SkepError | undefined;
   #process: EtcdProcess | undefined;
-  /** Where the log of the running process begins. */
+  /** The log offset at which the current process started. */
   #logStart = 0;
   /** Whether the first-start marker has been removed. */
   #hasServed = false;
@@ -392,7 +392,7 @@ class Supervision implements EtcdSupervisor {
     try {
       if (await rotateLog(this.#options.dataDir, defaults.etcdLogMaxBytes)) this.#logStart = 0;
     } catch (error) {
-      // A full disk must not end the supervision. The log only grows meanwhile.
+      // Keep supervising if the disk is full. The log just stays unrotated.
       this.#options.log.warn('etcd.log_not_rotated', { reason: messageOf(error) });
     }
   }

@@ -68,7 +68,7 @@ test('a larger value is drawn higher', () => {
 describe('draws nothing when a chart is not possible', () => {
   test.each([
     ['too narrow', 10, 10, theme, chart],
-    ['too low', 60, 3, theme, chart],
+    ['too short', 60, 3, theme, chart],
     ['no UTF-8', 60, 12, themeOf('ascii', paletteOf('dark', 8), asciiGlyphs), chart],
     ['one value', 60, 12, theme, { ...chart, series: [{ name: 'x', values: [1], colour: 1 as const }] }],
     ['no series', 60, 12, theme, { ...chart, series: [] }],

@@ -1,4 +1,4 @@
-/** One row of the table of actions. */
+/** The type of an entry in the action table. */
 import type { PageKind } from './subject.ts';
 
 export interface Action {

@@ -377,7 +377,7 @@ export type ActionId = keyof typeof table;
 export const actions: Readonly<Record<ActionId, Action>> = table;
 export const actionIds = Object.keys(table) as readonly ActionId[];
 
-/** What every page with a cursor can do. */
+/** The navigation actions of every page with a cursor. */
 export const moving: readonly ActionId[] = ['up', 'down', 'pageUp', 'pageDown', 'top', 'bottom'];
 
 /** Actions for sorting a list. */
@@ -392,7 +392,7 @@ export const sorting: readonly ActionId[] = [
   'sortMemory',
 ];
 
-/** What every list can do with its rows and columns. */
+/** The row and column actions of every list. */
 export const tabling: readonly ActionId[] = [
   'faults',
   'mark',

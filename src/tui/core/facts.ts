@@ -1,4 +1,4 @@
-/** What the feeds of a page have sent so far. */
+/** The data received from a page's feeds. */
 
 import type { StatsSample } from '../../api/cells/stats-shapes.ts';
 import type { ViewMessage, ViewRow } from '../../api/views/view-shapes.ts';

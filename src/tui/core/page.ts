@@ -236,7 +236,7 @@ export interface ConsoleRequest {
   readonly full?: boolean | undefined;
 }
 
-/** What the operator can change while the UI runs. Those marked "Saved" are written to the state file. */
+/** Settings that can change while the UI runs. Those marked "Saved" are written to the state file. */
 export interface Settings {
   readonly readOnly: boolean;
   /** If set, logs, charts and explanations show this point in time, and changes are disabled. */

@@ -8,10 +8,10 @@ import type { Page } from './page.ts';
 import type { Resource } from './resources/resource.ts';
 import type { InstanceSubject, MetricSubject, Subject, Target } from './subject.ts';
 
-/** Which rows a list shows at first. */
+/** A list's initial query. */
 export interface ListRequest {
   readonly kind: ViewKind;
-  /** Limits the list: instances of an LRP or on a cell, events of one subject. Absent: no limit. */
+  /** Restricts the list to an LRP's or cell's instances, or to one subject's events. */
   readonly scope?: NonNullable<ViewQuery['scope']> | undefined;
   /** The text after `/`. */
   readonly filter?: string | undefined;
@@ -39,7 +39,10 @@ export interface PageFactories {
   raw(subject: Subject): Page;
   /** An LRP with its instances and their cells, or a cell with its LRPs. Absent: all LRPs. */
   tree(subject?: Subject): Page;
-  /** Why the subject does not run, or why it runs where it runs. For a cell: what cannot be placed there. */
+  /**
+   * Explains why the subject is not running, or why it runs where it does. For a cell, lists the work that cannot be
+   * placed there.
+   */
   why(subject: Subject): Page;
   /** Like `why`, but for any kind of resource. */
   reasons(resource: Resource): Page;

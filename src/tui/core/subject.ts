@@ -1,7 +1,4 @@
-/**
- * What a page or a dialog is about: a cell, an LRP, an instance or a task. Names are written as in commands and
- * events.
- */
+/** The subject of a page or dialog: a cell, LRP, instance or task, named as in commands and events. */
 import type { SeriesKind } from '../../api/metrics/history-shapes.ts';
 import type { Scalar } from '../../api/views/view-shapes.ts';
 

@@ -12,7 +12,7 @@ export interface Viewport {
 /** How many rows stay visible above and below the cursor, if there are any. */
 const marginRows = 2;
 
-/** Corrects the position: the cursor is on a row and visible, and no line stays empty below the last row. */
+/** Clamps the viewport so that the cursor is on a visible row, with no empty lines below the last row. */
 export function settled({ at, top }: Viewport, count: number, visible: number): Viewport {
   const place = Math.max(0, Math.min(at, count - 1));
   const margin = Math.max(0, Math.min(marginRows, Math.floor((visible - 1) / 2)));
@@ -48,7 +48,7 @@ export function moved(
 
 interface Seen {
   readonly top: number;
-  /** How many rows fit. */
+  /** The number of visible rows. */
   readonly visible: number;
   /** How many rows pass the filter. */
   readonly matched: number;

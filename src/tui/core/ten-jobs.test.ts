@@ -52,28 +52,34 @@ const jobs: readonly Job[] = [
     done: (app) => [calls(app), 1],
   },
   {
-    job: 'the log of a crash',
+    job: "view a crashed instance's log",
     from: instanceAt('CRASHED'),
     keys: 'l',
     k9s: 1,
     done: ({ model }) => [model.stack.at(-1)?.page.kind, 'logs'],
   },
   {
-    job: 'why it does not run',
+    job: 'find out why a service is not running',
     from: instanceAt('UNPLACED'),
     keys: 'W',
     k9s: 2,
     done: (app) => [crumb(app)?.startsWith('why'), true],
   },
   {
-    job: 'a filter',
+    job: 'filter a list',
     from: web,
     keys: '/web\r',
     k9s: 5,
     done: ({ model }) => [model.stack.at(-1)?.page.filter, 'web'],
   },
   { job: 'sort by age', from: web, keys: 'A', k9s: 1, done: (app) => [sortedBy(app), ['since']] },
-  { job: 'who uses the CPU', from: web, keys: 'C', k9s: 1, done: (app) => [sortedBy(app), ['cpu']] },
+  {
+    job: 'find what uses the most CPU',
+    from: web,
+    keys: 'C',
+    k9s: 1,
+    done: (app) => [sortedBy(app), ['cpu']],
+  },
 ];
 
 test.each(jobs)('$job', ({ from, keys, confirmation = '', k9s, done }) => {

@@ -27,7 +27,7 @@ export interface TextSpec {
   readonly more?: Readonly<Partial<Record<ActionId, PageAction>>> | undefined;
   /** Hint overrides for keys whose effect depends on the data. */
   hintWords?(facts: Facts): Page['hintWords'];
-  /** What the page is about, for completion after `:`. */
+  /** The names of the page's subjects, for completion after `:`. */
   readonly names?: readonly string[] | undefined;
 }
 

@@ -16,7 +16,7 @@ function filtered(text: string, cut?: number): string {
 
 const cases: readonly (readonly [string, string, string])[] = [
   ['plain text', 'ls -l é 漢字\r\n', 'ls -l é 漢字\r\n'],
-  ['colours and moves', '\x1b[1;31mred\x1b[0m\x1b[2;5H', '\x1b[1;31mred\x1b[0m\x1b[2;5H'],
+  ['colours and cursor movement', '\x1b[1;31mred\x1b[0m\x1b[2;5H', '\x1b[1;31mred\x1b[0m\x1b[2;5H'],
   ['private modes', '\x1b[?1049h\x1b[?25l', '\x1b[?1049h\x1b[?25l'],
   ['character sets', '\x1b(0qq\x1b(B', '\x1b(0qq\x1b(B'],
   ['a title', '\x1b]0;vi\x07x', '\x1b]0;vi\x07x'],
@@ -33,8 +33,8 @@ const cases: readonly (readonly [string, string, string])[] = [
   ['a repeat of a wide character', '漢\x1b[2b', '漢漢漢'],
   ['C1 controls', 'a\u009b31mb\u0090x', 'a31mbx'],
   ['a C1 control in a title', '\x1b]0;a\u009cb\u009b99999Lc\x07', '\x1b]0;ab99999Lc\x07'],
-  ['a sequence that is broken off', '\x1b[31\x18x', 'x'],
-  ['a control inside of a sequence', '\x1b[3\n1mx', '\n\x1b[31mx'],
+  ['a truncated sequence', '\x1b[31\x18x', 'x'],
+  ['a control character inside a sequence', '\x1b[3\n1mx', '\n\x1b[31mx'],
   ['letters with the lead byte of C1', 'café ±', 'café ±'],
 ];
 

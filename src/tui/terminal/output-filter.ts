@@ -167,7 +167,7 @@ export class OutputFilter {
       else this.#state = 'ground';
       return;
     }
-    // ESC without a backslash begins a sequence of its own.
+    // An ESC that is not followed by a backslash starts a new sequence.
     this.#state = 'escape';
     this.#escape(byte);
   }

@@ -166,7 +166,7 @@ test("closing kills all of the session's processes, even those that ignore SIGHU
   expect(events.map(({ type }) => type)).toEqual(['console.opened', 'console.closed']);
 });
 
-test('an instance that stops ends its consoles with the reason', async () => {
+test("closes an instance's consoles with a reason when it stops", async () => {
   const brief = await runContainer('sleep', '3600');
   newConsoles(brief);
   const console = open(['sh']);

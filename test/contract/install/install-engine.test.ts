@@ -24,15 +24,11 @@ afterEach(() => rmSync(folder, { recursive: true }));
 
 test.each([
   ['Docker', { docker }, 'docker Docker 20.10'],
-  ['Docker, with Podman beside it', { docker, podman }, 'docker Docker 20.10'],
+  ['Docker, with Podman also installed', { docker, podman }, 'docker Docker 20.10'],
   ['Podman', { podman }, 'podman Podman 4.3.1'],
-  ['Podman, where Docker does not answer', { docker: dockerAway, podman }, 'podman Podman 4.3.1'],
-  ["Podman, with Docker's name", { docker: podmanDocker, podman }, 'podman Podman 4.3.1'],
-  [
-    "Podman, whose socket nobody serves, with Docker's name",
-    { docker: podmanDocker, podman: podmanAway },
-    '',
-  ],
+  ['Podman, when Docker does not respond', { docker: dockerAway, podman }, 'podman Podman 4.3.1'],
+  ['Podman installed as docker', { docker: podmanDocker, podman }, 'podman Podman 4.3.1'],
+  ['Podman installed as docker, with an inactive socket', { docker: podmanDocker, podman: podmanAway }, ''],
 ])('%s', async (_, commands, found) => {
   for (const [name, text] of Object.entries(commands)) {
     writeFileSync(join(folder, name), `#!/bin/sh\n${text}\n`);
@@ -57,12 +53,22 @@ test.each([
 
 test.each([
   ['a host that never had Docker gets live-restore', ':', '', '{ "live-restore": true }'],
-  ['settings of the user stay', 'mkdir etc; echo mine >etc/daemon.json', '', 'mine'],
-  ['a host with earlier data, maybe of a Swarm, gets none', 'mkdir -p data/swarm', '', 'none'],
-  ['an empty disk for its data does not count', 'mkdir data', '', '{ "live-restore": true }'],
-  ['a Docker of the user gets none', 'have() { [ "$1" = dockerd ]; }', '', 'none'],
-  ['the removal of Docker removes it', ':', 'remove_docker_settings', 'none'],
-  ['the removal keeps an edited file', ':', 'echo mine >etc/daemon.json; remove_docker_settings', 'mine'],
+  ["the user's settings are kept", 'mkdir etc; echo mine >etc/daemon.json', '', 'mine'],
+  [
+    'a host with existing Docker data, possibly from a Swarm, does not get live-restore',
+    'mkdir -p data/swarm',
+    '',
+    'none',
+  ],
+  ['an empty data disk does not count as existing data', 'mkdir data', '', '{ "live-restore": true }'],
+  [
+    'a Docker that the user installed does not get live-restore',
+    'have() { [ "$1" = dockerd ]; }',
+    '',
+    'none',
+  ],
+  ['uninstalling Docker removes the setting', ':', 'remove_docker_settings', 'none'],
+  ['uninstalling keeps an edited file', ':', 'echo mine >etc/daemon.json; remove_docker_settings', 'mine'],
 ])('%s', (_, before, after, settings) => {
   const script = `
     RUN=. LOG=./log WORK=. DRY_RUN=1

@@ -33,11 +33,11 @@ const snap = docker('/var/snap/docker/common/var-lib-docker Ubuntu Core 22');
 const check = (...words: string[]) => sh(installer, '--check', '--install-docker', ...words);
 
 test.skipIf(because(noRoot)).each([
-  ['a usual host', usual, [], undefined],
-  ['SELinux that enforces', enforcing, [], /SELinux is in enforcing mode.*\n.*--allow-selinux/],
-  ['SELinux if the user insists', enforcing, ['--allow-selinux'], undefined],
-  ['SELinux for the command alone', enforcing, ['cli'], undefined],
-  ['SELinux that only logs', { ...usual, 'sys/fs/selinux/enforce': '0' }, [], undefined],
+  ['a typical host', usual, [], undefined],
+  ['SELinux in enforcing mode', enforcing, [], /SELinux is in enforcing mode.*\n.*--allow-selinux/],
+  ["SELinux with the user's override", enforcing, ['--allow-selinux'], undefined],
+  ['SELinux with a CLI-only install', enforcing, ['cli'], undefined],
+  ['SELinux in permissive mode', { ...usual, 'sys/fs/selinux/enforce': '0' }, [], undefined],
   ['a snap', snap, [], /Docker is installed as a snap.*\n.*snap remove docker/],
   ['a snap with its data elsewhere', docker('/mnt/docker Ubuntu Core 24'), [], /as a snap/],
   ['a snap that is not on the PATH', { 'bin/docker': 'exit 1', 'snap/docker/current': '' }, [], /as a snap/],

@@ -11,7 +11,7 @@ const parts = fileURLToPath(new URL('../../../packaging/install', import.meta.ur
 const script = 'CONFIG=agent.yaml DATA=. RUN= STATE=; . "$0/agent.sh"; . "$0/choices.sh"; set_as_cell';
 
 test.each([
-  ['a founder', '', undefined, false],
+  ['the first server', '', undefined, false],
   ['a server that has joined', '', true, false],
   ['a server that the cluster has removed', '', false, true],
   ['a cell', 'server: auto', undefined, true],

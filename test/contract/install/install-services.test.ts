@@ -79,19 +79,19 @@ describe('networking packages', () => {
   ];
 
   it.each<[string, Readonly<Record<string, string>>, string[]]>([
-    ['are there', {}, []],
+    ['are already installed', {}, []],
     [
-      'are installed, those that are missing',
+      'are installed if missing',
       { COMMANDS: 'ip conntrack apt-get' },
       [...installs('nftables dnsmasq-base iptables'), 'note: installed nftables dnsmasq-base iptables'],
     ],
     [
-      'are only named by a dry run',
+      'are only listed in a dry run',
       { COMMANDS: 'apt-get', DRY_RUN: '1' },
       ['change: apt-get install nftables dnsmasq-base conntrack iproute2 iptables'],
     ],
     [
-      'do not stop a host without a network',
+      'do not block installation on an offline host',
       { COMMANDS: 'nft ip conntrack iptables apt-get', OFFLINE: '1' },
       [
         ...installs('dnsmasq-base'),
@@ -99,16 +99,16 @@ describe('networking packages', () => {
       ],
     ],
     [
-      'do not stop a host without apt-get',
+      'do not block installation without apt-get',
       { COMMANDS: 'ip conntrack iptables dnsmasq' },
       [
         'change: apt-get install nftables',
         'note: service networking will not work on this host until you install nftables',
       ],
     ],
-    ['are not for a host alone', { COMMANDS: '', ADDRESS: '127.0.0.1' }, []],
-    ['are not for a host without containers', { COMMANDS: '', ROLE: 'server' }, []],
-    ['are not for Podman', { COMMANDS: '', ENGINE: 'podman' }, []],
+    ['are skipped on a loopback-only host', { COMMANDS: '', ADDRESS: '127.0.0.1' }, []],
+    ['are skipped on a host without containers', { COMMANDS: '', ROLE: 'server' }, []],
+    ['are skipped with Podman', { COMMANDS: '', ENGINE: 'podman' }, []],
   ])('%s', (_, settings, expected) => {
     expect(run('service_packages', settings)).toEqual(expected);
   });

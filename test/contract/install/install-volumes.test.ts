@@ -1,4 +1,4 @@
-/** What install.sh --purge does with the volumes of a host. */
+/** Tests how install.sh --purge handles a host's volumes. */
 import { execFileSync } from 'node:child_process';
 import { existsSync, mkdirSync, mkdtempSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -54,7 +54,7 @@ test.each([
 
 test.each([
   ['inside the data directory', 'data/data-volumes', true],
-  ['inside it, and an older release has removed the note', 'data/a/b/c/d/e/f', false],
+  ['inside the data directory, after an older release removed the marker', 'data/a/b/c/d/e/f', false],
   ['on another disk', 'disk', true],
 ])('a second purge lists and keeps the volumes %s', async (_name, place, hasNote) => {
   const root = mkdtempSync(join(tmpdir(), 'skep-purge-'));

@@ -134,7 +134,7 @@ test.each([
   ['syslog', 'a line', ['a'], 'the receiver did not read the lines within 60 s'],
   [
     'syslog',
-    'more than the buffers take',
+    'more than the buffers hold',
     [huge, huge, huge],
     'the receiver did not read the lines within 60 s',
   ],

@@ -46,7 +46,7 @@ const pidOf = (which: string): number => Number(readFileSync(join(folder, 'dns',
 /** Queries from this address go to the server of the view `shop`. */
 const shopAddress = '127.0.0.7';
 
-/** Does what the router does when the port of a view changes. */
+/** Updates the routing as the router does when a view's port changes. */
 async function routeShop(): Promise<void> {
   const element = `{ ${shopAddress} : ${names.portOf(containers.shop, range)} }`;
   await run('nft', [`flush map ip skep name-ports; add element ip skep name-ports ${element}`]);

@@ -48,7 +48,7 @@ function placesOf(cellId: string) {
   };
 }
 
-test('a container has the address, the names and the ports that were chosen for it', async () => {
+test('a container gets its assigned address, names and ports', async () => {
   const { engine, choose } = placesOf('cell-1');
   const { network, address } = await choose(`${containers.clusterId}.shop`);
   expect((await engine.networks({ signal })).ours).toEqual([network]);

@@ -87,10 +87,10 @@ test('connects with a trusted client certificate', async () => {
 });
 
 test.each([
-  ['another CA is believed', () => ({ caFile: file('other-ca.pem'), ...client() })],
-  ['no certificate is shown', () => ({ caFile: file('ca.pem') })],
+  ['a different CA is trusted', () => ({ caFile: file('other-ca.pem'), ...client() })],
+  ['no client certificate is presented', () => ({ caFile: file('ca.pem') })],
   [
-    'one of another CA is shown',
+    'a certificate from another CA is presented',
     () => ({ caFile: file('ca.pem'), certFile: file('stranger.pem'), keyFile: file('stranger.key') }),
   ],
 ])('fails to read when %s', async (_what, files) => {

@@ -273,11 +273,15 @@ describe('forward authentication', () => {
   it.each([
     ['is slow', 'silent slowHead slowBody slowRest', /did not respond in time\.\s+504$/],
     [
-      'answers nonsense',
+      'sends an invalid response',
       'nonsense nothing status999 switches halfHead halfBody halfChunks',
       /is unavailable.*502$/s,
     ],
-    ['answers without end', 'endlessHead endlessBody endlessRest endlessHints', /is unavailable.*50[24]$/s],
+    [
+      'sends an endless response',
+      'endlessHead endlessBody endlessRest endlessHints',
+      /is unavailable.*50[24]$/s,
+    ],
   ])('denies access when it %s', async (_what, cookies, refusal) => {
     const visit = async (cookie: string) =>
       expect(await curl(`-w '%{http_code}' ${as(cookie, 'quick.shop.test')}`), cookie).toMatch(refusal);

@@ -92,8 +92,8 @@ test("cannot reach the host's loopback, and leaks no secret in the error", async
 });
 
 test.each([
-  ['never answers', ''],
-  ['never ends its head', 'x'],
+  ['never responds', ''],
+  ['never finishes its headers', 'x'],
 ])('retries a receiver that %s, then gives up', async (_what, drip) => {
   let [requests, open] = [0, 0];
   const server = createServer((socket) => {

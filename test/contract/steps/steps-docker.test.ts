@@ -1,4 +1,4 @@
-/** Trees of steps in real containers. Those that need the test's server use the network of the host. */
+/** Tests step trees in real containers. Those that need the test server use the host network. */
 
 import { execFileSync } from 'node:child_process';
 import { afterAll, beforeAll, expect, test } from 'vitest';

@@ -1,4 +1,4 @@
-/** What every adapter of the Bbs port must do: writing, reading and leases. `bbs-follow.contract.ts` has the watch. */
+/** The contract for Bbs adapters: writes, reads and leases. `bbs-follow.contract.ts` covers watches. */
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
 import type { Bbs, CallOptions, Mutation } from '../../../src/store/bbs.ts';
 import { record } from '../../kit/recording-observer.ts';

@@ -103,7 +103,7 @@ afterAll(async () => {
   rmSync(directory, { recursive: true });
 }, 300_000);
 
-test('a pause ends with its work', () =>
+test('resumes the containers as soon as the work finishes', () =>
   measure(
     'no work',
     async () =>

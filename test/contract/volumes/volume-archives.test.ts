@@ -65,12 +65,12 @@ function archiveOf(...entries: tar.Headers[]): Promise<Buffer> {
 
 test.skipIf(because(noRoot)).each([
   [
-    'of a plain host are shifted',
+    'from a host without remapping are shifted',
     1_000,
     ['201000:400000', '200070:400071', '200070:400071', '200005:400000'],
   ],
-  ['of an equal host stay', 200_000, ['200000:0', '70:71', '70:71', '5:0']],
-  ['of a host with another range stay', 100_000, ['100000:0', '70:71', '70:71', '5:0']],
+  ['from a host with the same range are kept', 200_000, ['200000:0', '70:71', '70:71', '5:0']],
+  ['from a host with another range are kept', 100_000, ['100000:0', '70:71', '70:71', '5:0']],
 ])('with userns-remap the owners in an archive %s', async (_what, uid, owners) => {
   cell.remappedTo = { uid: 200_000, gid: 400_000 };
   const outside = join(cell.data, 'ledger');
@@ -162,8 +162,8 @@ test('an import reports an entry that escapes the volume', async () => {
 test.each<[string, (whole: Buffer) => Uint8Array]>([
   ['nothing', () => Buffer.alloc(0)],
   ['text', () => Buffer.alloc(2_000, 'no tar ')],
-  ['a tar that ends in a file', (whole) => whole.subarray(0, 1_024)],
-  ['a tar that ends after a file of zeros', (whole) => whole.subarray(0, 2_560)],
+  ['a tar truncated in the middle of a file', (whole) => whole.subarray(0, 1_024)],
+  ['a tar truncated after a file of zeros', (whole) => whole.subarray(0, 2_560)],
   ['a tar.gz without its checksum', (whole) => gzipSync(whole).subarray(0, -4)],
 ])('rejects an import of %s and leaves no data set', async (_, spoil) => {
   await expect(importing(spoil(await archiveOf({ name: 'a' }, { name: 'b' })))).rejects.toThrow(

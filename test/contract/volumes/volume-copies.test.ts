@@ -341,7 +341,7 @@ describe('transfers', () => {
       'the receiver cannot listen',
       ({ b }) => vi.spyOn(b.sockets, 'listen').mockRejectedValue(new Error('not here')),
     ],
-    ['the socket ends before a run', (cells) => afterDial(cells, (socket) => socket.close())],
+    ['the socket closes before the transfer', (cells) => afterDial(cells, (socket) => socket.close())],
   ])('are relayed through the server when %s', async (_, hinder) => {
     const cells = await filled();
     hinder(cells);

@@ -173,7 +173,7 @@ describe('exec rejects', () => {
       3,
       /"web" has no instance 7: valid indexes: 0 to 1/,
     ],
-    ['an index that is none', 'web/x', 2, /"x"/],
+    ['an invalid index', 'web/x', 2, /"x"/],
   ])('%s', async (_name, target, code, message) => {
     const result = await cluster.skep(['exec', target, '--', 'true']);
     expect(result.code, result.stderr).toBe(code);

@@ -8,7 +8,7 @@ import {
   sendDeadlineMs,
 } from '../../../src/server/alerts/channels/sender.ts';
 
-/** What a receiver does with a message. */
+/** How the fake receiver responds to a message. */
 export type Behaviour =
   | { readonly does: 'accept'; readonly afterMs?: number }
   | { readonly does: 'refuse'; readonly retryAfterMs?: number }

@@ -98,7 +98,7 @@ export class ApplicationWorld {
    * The `VOLUME`s of each image, or undefined if no cell has the image. Unlisted images are present and declare none.
    */
   readonly imageVolumes = new Map<string, string[] | undefined>();
-  /** What each instance reports of its `VOLUME`s. */
+  /** The `VOLUME` contents that each instance reports. */
   imageFolders: ImageDirectories | undefined;
   /** Data that the cells retain from exited containers. */
   readonly keptData: KeptData[] = [];

@@ -43,7 +43,7 @@ export function specOf({ spec, findings }: Translation): ApplicationSpec {
 export const lineOf = ({ line, severity, key, text }: Finding): string =>
   `${line} ${severity} ${key}: ${text}`;
 
-/** What a plan compares when no secret gets a new value. */
+/** Returns the parts of a spec that a plan compares, assuming that no secret changes. */
 export function whatRuns({ services, volumes, secrets, ...rest }: ApplicationSpec): unknown {
   const byName = (a: { name: string }, b: { name: string }) => a.name.localeCompare(b.name);
   return {

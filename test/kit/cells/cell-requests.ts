@@ -59,7 +59,7 @@ export const crashed = (instanceGuid = 'i-1') => ({
 });
 export const stopped = (instanceGuid = 'i-1') => ({ guid: 'web', index: 0, instanceGuid });
 
-/** One server, as its cells see it. */
+/** A server's cell-facing request handlers. */
 export class CellRequests {
   readonly clock: VirtualClock = virtualClock();
   readonly bbs: MemoryBbs = memoryBbs({ clock: this.clock });

@@ -140,7 +140,7 @@ function processesOf(root: string): string[] {
     });
 }
 
-/** What a copy of the checkout needs to be built, installed and packed. */
+/** The files that a copy of the checkout needs for building, installing and packing. */
 const parts = [
   'package.json',
   'package-lock.json',

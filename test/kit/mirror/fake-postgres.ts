@@ -12,7 +12,7 @@ export interface FakePrimary {
   /** Only the checkpointer changes this. */
   commitsWait: boolean;
   written: number;
-  /** What other sessions can read. */
+  /** The commit position that other sessions can see. */
   visible: number;
   confirmed: number;
 }

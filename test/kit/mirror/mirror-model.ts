@@ -52,7 +52,7 @@ export interface World {
   isAltered: boolean;
   /** A temporary outside event is in effect. */
   isDisturbed: boolean;
-  /** An extension's own state, which it replaces rather than changes, and what it has found. */
+  /** A model extension's immutable state, and any violation that it found. */
   extended?: unknown;
   violation?: string;
 }

@@ -1,4 +1,4 @@
-/** The kernel of a network namespace, for code that runs outside of it. */
+/** Gives code outside a network namespace access to that namespace's kernel adapter. */
 import { createInterface } from 'node:readline';
 import { fileURLToPath } from 'node:url';
 import { SkepError } from '../../../src/base/core/errors.ts';

@@ -126,7 +126,7 @@ export class RouterWorld {
     });
   }
 
-  /** These neighbours do not answer this host. */
+  /** Makes these neighbours unresponsive to this host. */
   fallSilent(...cells: readonly string[]): void {
     this.#neighbours.unanswered = cells as readonly CellId[];
     this.#neighbours.silent = new Set(this.#neighbours.unanswered);

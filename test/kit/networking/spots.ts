@@ -1,4 +1,4 @@
-/** Clients on the hosts of a rig and in their containers, for tests of what reaches what. */
+/** Clients on a rig's hosts and in their containers, for connectivity tests. */
 import { type ChildProcess, spawn } from 'node:child_process';
 import { fileURLToPath } from 'node:url';
 import type { CliResult } from '../e2e-cluster.ts';

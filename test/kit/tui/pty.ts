@@ -10,7 +10,7 @@ export interface TestTerminal {
   readonly pid: number;
   type(keys: string): void;
   resize(columns: number, rows: number): void;
-  /** Everything that was written, control sequences and all. */
+  /** The raw output, including control sequences. */
   output(): string;
   /** Returns the visible lines without trailing spaces. */
   screen(): Promise<string>;

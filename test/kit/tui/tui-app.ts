@@ -31,7 +31,7 @@ process.env['TZ'] = 'UTC';
 export interface TuiApp {
   readonly model: AppModel;
   readonly pages: PageFactories;
-  /** What the shell was asked to do, oldest first. */
+  /** The requested side effects, oldest first. */
   readonly effects: readonly ShellEffect[];
   /** Presses keys in turn. After each, delivers the server's responses and any delayed messages. */
   press(...names: string[]): void;

@@ -74,7 +74,7 @@ export async function expectWhole(world: BackupWorld): Promise<void> {
 export const markRestored = (world: BackupWorld): Promise<void> =>
   world.put(restoredKey, { v: 1, from: 'backup', at: world.clock.now(), asOf: 1, revision: 1, keepUntil: 0 });
 
-/** Makes the target look as release 0.3.0 leaves it. */
+/** Reverts the target to the format that 0.3.0 writes. */
 export function removeNotes(world: BackupWorld): void {
   const stored = world.target.all.get(store) ?? expect.unreachable();
   stored.snapshots = stored.snapshots.filter(({ files }) => !('note.json' in files));

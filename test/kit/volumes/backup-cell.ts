@@ -35,7 +35,7 @@ export const files = volumeFiles(clock);
 export const cell = {
   root: '',
   data: '',
-  /** What the container does just before it is paused. */
+  /** A hook that runs just before the container is paused. */
   lastWrite: (): void => undefined,
   commands: [] as string[],
   isPaused: false,

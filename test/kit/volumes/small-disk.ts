@@ -17,7 +17,7 @@ import { join } from 'node:path';
 import { eventually } from '../wait.ts';
 
 export interface SmallDisk {
-  /** Where it is mounted. */
+  /** The mount point. */
   readonly path: string;
   /** Fills the disk completely, including the last block of `path` if given. */
   fill(path?: string): void;

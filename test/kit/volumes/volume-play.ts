@@ -46,7 +46,7 @@ export const volumeTexts = (...volumes: Volume[]): Record<string, string> =>
 
 export const nfs = { name: 'local', options: { type: 'nfs', o: 'addr=nas', device: ':/shop' } };
 
-/** Each step gives the brain less time than a sweep, so only a change can have woken it. */
+/** Each step is shorter than the brain's sweep interval, so only a change can have triggered it. */
 export async function volumePlay(records: ClusterRecords, ...volumes: Volume[]) {
   const cells = ['a', 'b', 'c'].map((id) => volumeCell(id));
   const bench = await brainBench(onTestFinished, { cells, raw: volumeTexts(...volumes), ...records });

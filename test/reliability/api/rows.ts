@@ -1,4 +1,4 @@
-/** Row 150: third-party tools use the API through its OpenAPI document. */
+/** Scenario 150: third-party tools use the API through its OpenAPI document. */
 import { execFileSync, spawnSync } from 'node:child_process';
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';

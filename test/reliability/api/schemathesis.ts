@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import type { OpenApi, Operation } from '../../../scripts/reference/openapi.ts';
 import type { Notes } from '../notes.ts';
 
-/** Runs a program from the virtualenv, in the row's directory and the cluster's network. */
+/** Runs a program from the virtualenv, in the scenario's directory and the cluster's network. */
 export type RunTool = (name: string, args: readonly string[]) => { status: number | null; output: string };
 
 export interface Target {

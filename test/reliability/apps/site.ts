@@ -1,4 +1,4 @@
-/** What the WordPress and Gitea clients have in common. */
+/** Code shared by the WordPress and Gitea clients. */
 import type { Kind, State, Write } from './ledger.ts';
 
 export interface Site {

@@ -1,5 +1,5 @@
 /**
- * Checks that the desired state, the API and the engines agree after recovery. Polled at the end of each row until it
+ * Checks that the desired state, the API and the engines agree after recovery. Polled at the end of each scenario until it
  * passes or times out.
  */
 

@@ -192,25 +192,25 @@ describe('agreement', () => {
 
   test('holds', () => expect(differences([web], [row], [container])).toEqual([]));
   test.each([
-    ['nothing runs', [web], [row], [], 'web/0: 0 containers run, 1 wanted'],
+    ['reports a missing container', [web], [row], [], 'web/0: 0 containers run, 1 wanted'],
     [
-      'a second copy',
+      'reports a duplicate container',
       [web],
       [row],
       [container, { ...container, host: 'h2' }],
       'web/0: 2 containers run on h1, h2, 1 wanted',
     ],
-    ['one too many', [], [], [container], 'web/0: 1 containers run on h1, 0 wanted'],
-    ['no record', [web], [], [container], 'web/0: 0 records, 1 wanted'],
+    ['reports an unwanted container', [], [], [container], 'web/0: 1 containers run on h1, 0 wanted'],
+    ['reports a missing record', [web], [], [container], 'web/0: 0 records, 1 wanted'],
     [
-      'another cell',
+      'reports a record that names the wrong cell',
       [web],
       [{ ...row, cellId: 'h2' }],
       [container],
       'web/0: the API says h2 a, it runs on h1 a',
     ],
     [
-      'another state',
+      'reports a record in the wrong state',
       [web],
       [{ ...row, state: 'CLAIMED' }],
       [container],

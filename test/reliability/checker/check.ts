@@ -1,4 +1,4 @@
-/** Runs all invariant checks and returns the violations as one list. Called after each row. */
+/** Runs all invariant checks and returns the violations as one list. Called after each scenario. */
 import { lostWrites } from './acknowledged.ts';
 import { doubleClaims } from './claims.ts';
 import { causeless } from './containers.ts';

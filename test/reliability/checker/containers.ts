@@ -15,7 +15,7 @@ export interface ContainersFound {
   readonly violations: readonly string[];
   readonly starts: number;
   readonly ends: number;
-  /** Starts of an index that ran before, whatever the cause. */
+  /** The number of times that an index was started again, for any reason. */
   readonly restarts: number;
 }
 

@@ -1,4 +1,4 @@
-/** Rows that run the engine contract tests against the other engines listed in the manual. */
+/** Scenarios that run the engine contract tests against the other engines listed in the manual. */
 
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';

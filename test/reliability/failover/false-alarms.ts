@@ -1,4 +1,4 @@
-/** Row 162: disturbances that must cause neither a failover nor fencing, and the one case that does fence. */
+/** Scenario 162: disturbances that must cause neither a failover nor fencing, and the one case that does fence. */
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Playable } from '../definition.ts';
 import { attempt, type } from '../hosts/laptop.ts';

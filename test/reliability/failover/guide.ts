@@ -1,4 +1,4 @@
-/** Row 163: follows docs/guides/high-availability.md with the npm package, on three bare hosts. */
+/** Scenario 163: follows docs/guides/high-availability.md with the npm package, on three bare hosts. */
 import { readFileSync, writeFileSync } from 'node:fs';
 import type { Playable } from '../definition.ts';
 import { blocksOf } from '../getting-started/page.ts';

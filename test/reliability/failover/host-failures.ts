@@ -1,4 +1,4 @@
-/** Rows 160 and 161: each host in turn fails, and the application recovers without a command. */
+/** Scenarios 160 and 161: each host in turn fails, and the application recovers without a command. */
 import type { VolumeView } from '../../../src/api/volumes/volume-routes.ts';
 import type { Playable } from '../definition.ts';
 import { attempt, type } from '../hosts/laptop.ts';

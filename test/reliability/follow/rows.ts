@@ -1,5 +1,5 @@
 /**
- * Row 107: three servers deploy from a Git repository behind a real sshd. They run on rig hosts, because a rehearsal
+ * Scenario 107: three servers deploy from a Git repository behind a real sshd. They run on rig hosts, because a rehearsal
  * needs service addresses.
  */
 

@@ -1,5 +1,5 @@
 /**
- * Part of row 100. Checks that git, ssh and the checkout reader work under the systemd unit's restrictions. Row 107
+ * Part of scenario 100. Checks that git, ssh and the checkout reader work under the systemd unit's restrictions. Scenario 107
  * covers Git deployments themselves.
  */
 

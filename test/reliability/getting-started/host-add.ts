@@ -1,4 +1,4 @@
-/** Row 100: runs the README's two setup commands from a checkout, followed by failures. */
+/** Scenario 100: runs the README's two setup commands from a checkout, followed by failures. */
 
 import { writeFileSync } from 'node:fs';
 import { checkout } from '../../kit/install/install.ts';

@@ -1,5 +1,5 @@
 /**
- * Row 81: runs the commands in docs/start/getting-started.md against three bare hosts, from a laptop with the npm
+ * Scenario 81: runs the commands in docs/start/getting-started.md against three bare hosts, from a laptop with the npm
  * package.
  */
 

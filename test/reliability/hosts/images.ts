@@ -7,7 +7,7 @@ import { fileOn, must, shell, usualRig } from './rig.ts';
 export const imageOf = (name: string): string => `skep-test/${name}:1`;
 
 async function make(script: string, name: string): Promise<string> {
-  // Use the runner's network, because the row's may not reach Debian's package archive.
+  // Use the runner's network, because the scenario's may not reach Debian's package archive.
   const words = [`--net=/proc/${process.ppid}/ns/net`, 'sh', join(checkout, 'scripts', script), name];
   const env = { ...process.env, DOCKER_HOST: `unix://${fileOn('h1', 'run/docker.sock')}` };
   const { code, stdout, stderr } = await run('nsenter', words, { env, deadlineMs: 600_000 });

@@ -26,7 +26,7 @@ export async function decides(row: Row, command: string): Promise<string> {
   return question;
 }
 
-/** Removes the LRPs of a row, and then its volumes. */
+/** Removes a scenario's LRPs, and then its volumes. */
 export async function clearAway(guids: readonly string[], volumes: readonly string[]): Promise<void> {
   for (const guid of guids) await must('h1', `skep rm ${guid} --yes`);
   for (const volume of volumes)

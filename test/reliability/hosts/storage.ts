@@ -1,4 +1,4 @@
-/** Provides volume disks on the hosts for the database rows. */
+/** Provides volume disks on the hosts for the database scenarios. */
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { must, rootOf, shell } from './rig.ts';

@@ -1,4 +1,4 @@
-/** The hosts of row 93: h1 has crun and gVisor, h2 has userns-remap, and on h3 an ordinary user runs Podman. */
+/** The hosts of scenario 93: h1 has crun and gVisor, h2 has userns-remap, and on h3 an ordinary user runs Podman. */
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { foundCluster } from '../../kit/host-cluster.ts';

@@ -1,4 +1,4 @@
-/** The commands that row 93 runs on h1. docs/reference/containers.md has the table of results. */
+/** The commands that scenario 93 runs on h1. docs/reference/containers.md has the table of results. */
 import { hostScript, user } from './hosts.ts';
 
 export interface Probe {

@@ -1,4 +1,4 @@
-/** Row 93: crun, gVisor, Docker's userns-remap and a cell without root, on three hosts of their own. */
+/** Scenario 93: crun, gVisor, Docker's userns-remap and a rootless cell, on three dedicated hosts. */
 
 import { execFileSync } from 'node:child_process';
 import { chmodSync, cpSync, mkdirSync, mkdtempSync, rmSync } from 'node:fs';

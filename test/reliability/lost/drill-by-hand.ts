@@ -1,4 +1,4 @@
-/** Row 132: an interactive restore drill on two spare hosts, from a laptop that has only SSH access. */
+/** Scenario 132: an interactive restore drill on two spare hosts, from a laptop that has only SSH access. */
 import { writeFileSync } from 'node:fs';
 import { stripVTControlCharacters } from 'node:util';
 import { allEnded } from '../../../src/base/all-ended.ts';

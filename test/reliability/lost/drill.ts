@@ -1,4 +1,4 @@
-/** Part of row 130: a drill on a spare host while the cluster is live. */
+/** Part of scenario 130: a drill on a spare host while the cluster is live. */
 import { attempt, laptop, type } from '../hosts/laptop.ts';
 import { addressOf, must, shell } from '../hosts/rig.ts';
 import type { Notes } from '../notes.ts';

@@ -1,4 +1,4 @@
-/** Rows 130 and 131: a cluster is restored from backup onto new hosts, from a different laptop. */
+/** Scenarios 130 and 131: a cluster is restored from backup onto new hosts, from a different laptop. */
 import { execFileSync } from 'node:child_process';
 import { existsSync, readFileSync } from 'node:fs';
 import { eventually } from '../../kit/wait.ts';
@@ -11,7 +11,7 @@ import { drill } from './drill.ts';
 import { checkShop, giveNames, loseLaptop, openShop, placeOrders, secret, visit } from './shop.ts';
 
 const passphrase = 'five words that nobody guesses';
-/** A backup at 03:00 would change the target while a row is checking it. */
+/** A backup at 03:00 would change the target while a scenario is checking it. */
 const noNightly = '--schedule never';
 
 /** Maps the guide's host names to rig hosts. */

@@ -1,4 +1,4 @@
-/** The application of rows 130 and 131, and the machine `nas` that keeps its backups. */
+/** The application of scenarios 130 and 131, and the machine `nas` that keeps its backups. */
 import { appendFileSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { eventually } from '../../kit/wait.ts';
@@ -123,7 +123,7 @@ export async function loseLaptop(kept: readonly string[]): Promise<void> {
 }
 
 /**
- * @param before what a client got at the time of the backup
+ * @param before the responses at the time of the backup
  * @param from when the hosts were lost
  */
 export async function checkShop(

@@ -1,4 +1,4 @@
-/** Rows 171 and 172: the first sections of the recovery guide, and the database guide. */
+/** Scenarios 171 and 172: the first sections of the recovery guide, and the database guide. */
 
 import { execFileSync } from 'node:child_process';
 import { readFileSync } from 'node:fs';

@@ -1,4 +1,4 @@
-/** Row 106: `skep host add --mesh` on bare systemd hosts, followed by maintenance from a laptop outside the mesh. */
+/** Scenario 106: `skep host add --mesh` on bare systemd hosts, followed by maintenance from a laptop outside the mesh. */
 
 import { writeFileSync } from 'node:fs';
 import type { MeshPath } from '../../../src/api/mesh/path-routes.ts';

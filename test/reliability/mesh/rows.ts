@@ -1,4 +1,4 @@
-/** Row 104: a Compose application on a mesh of two public hosts and two behind NAT. */
+/** Scenario 104: a Compose application on a mesh of two public hosts and two behind NAT. */
 
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
@@ -37,7 +37,7 @@ export const meshRow: Playable = {
 
 async function playMesh(notes: Notes): Promise<void> {
   await install(releaseFile());
-  // The row is slow, so continue after a failure and report every failing part.
+  // The scenario is slow, so continue after a failure and report every failing part.
   for (const part of [layout, traffic, outerAddresses, relayLost, badLines, reboots, revoked])
     await part(notes).catch((error: unknown) => notes.holds(`${part.name} ends`, false, messageOf(error)));
 }

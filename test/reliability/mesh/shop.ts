@@ -1,5 +1,5 @@
 /**
- * The application of row 104: `web` on each host, and `db` behind NAT. Their responses contain a marker to search for.
+ * The application of scenario 104: `web` on each host, and `db` behind NAT. Their responses contain a marker to search for.
  */
 import { writeFileSync } from 'node:fs';
 import { testImage } from '../../kit/e2e-cluster.ts';

@@ -1,4 +1,7 @@
-/** The hosts of row 104, installed as docs/reference/mesh.md says: h1 and h2 are public, and h3 and h4 are 60 ms away behind NAT. */
+/**
+ * The hosts for scenario 104, installed as in docs/reference/mesh.md: h1 and h2 are public, and h3 and h4 are behind
+ * NAT with 60 ms of latency.
+ */
 
 import { cpSync, mkdirSync, writeFileSync } from 'node:fs';
 import type { MeshPath } from '../../../src/api/mesh/path-routes.ts';

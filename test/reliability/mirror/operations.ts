@@ -1,4 +1,4 @@
-/** Row 180: everyday operations on a mirrored database, on bare hosts in a mesh behind ufw. */
+/** Scenario 180: everyday operations on a mirrored database, on bare hosts in a mesh behind ufw. */
 import { writeFileSync } from 'node:fs';
 import { hostCluster } from '../../kit/host-cluster.ts';
 import { databaseFile, MirroredShop, postgresImage } from '../../kit/mirror/database.ts';

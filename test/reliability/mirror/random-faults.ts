@@ -1,4 +1,4 @@
-/** Rows 181 to 187: random faults and outside changes against a mirrored database, in batches that can be run and resumed separately. */
+/** Scenarios 181 to 187: random faults and outside changes against a mirrored database, in batches that can be run and resumed separately. */
 import { cpSync, mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';

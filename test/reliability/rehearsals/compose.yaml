@@ -1,4 +1,4 @@
-# HOME_CELL says where the data lies. SQL is the migration, and GREETING a file that only the new version has.
+# HOME_CELL is the host with the data. SQL is the migration, and GREETING is a file that only the new version has.
 x-client: &client
   image: skep-test/postgres:1
   stop_grace_period: 1s
@@ -17,7 +17,7 @@ services:
     ports: ['${PORT}:5432']
     healthcheck:
       test: [CMD, pg_isready, -h, 127.0.0.1]
-      # So often that a check starts just when the pause does.
+      # Frequent enough that a check starts at the same moment as the pause.
       interval: 500ms
       timeout: 20s
       retries: 200

@@ -1,4 +1,4 @@
-/** Row 109: drills of a backup of PostgreSQL, with real restic. One passes, and two fail. */
+/** Scenario 109: PostgreSQL backup drills with real restic. One passes, and two fail. */
 
 import type { Volume } from '../../../src/model/volume.ts';
 import { eventually } from '../../kit/wait.ts';

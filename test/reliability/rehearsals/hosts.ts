@@ -1,5 +1,5 @@
 /**
- * The hosts of rows 108 and 109. h1 stores its volumes on ext4, and h2 on XFS. The rig's client acts as the outside
+ * The hosts of scenarios 108 and 109. h1 stores its volumes on ext4, and h2 on XFS. The rig's client acts as the outside
  * world, with a name server, a web server and the alert webhook.
  */
 

@@ -1,4 +1,4 @@
-/** Row 108: a PostgreSQL migration that fails only on real data. The live service stays up throughout. */
+/** Scenario 108: a PostgreSQL migration that fails only on real data. The live service stays up throughout. */
 
 import type { Rehearsal } from '../../../src/model/rehearsal.ts';
 import { eventually } from '../../kit/wait.ts';

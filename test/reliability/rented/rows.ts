@@ -1,4 +1,4 @@
-/** Rows 140 and 141: `skep host add` on hosts with firewalls behind 1:1 NAT, with a mesh and in a private network. */
+/** Scenarios 140 and 141: `skep host add` on hosts with firewalls behind 1:1 NAT, with a mesh and in a private network. */
 import { testImage } from '../../kit/e2e-cluster.ts';
 import { eventually } from '../../kit/wait.ts';
 import type { Playable } from '../definition.ts';

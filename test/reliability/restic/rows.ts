@@ -1,4 +1,4 @@
-/** Row 51: the contract tests of backups, with the restic of each Debian suite. It needs no hosts. */
+/** Scenario 51: the contract tests of backups, with the restic of each Debian suite. It needs no hosts. */
 
 import { execFileSync, spawnSync } from 'node:child_process';
 import { mkdtempSync, readFileSync, rmSync } from 'node:fs';

@@ -1,4 +1,4 @@
-/** Row 82: faults trigger alerts to a mail server and a webhook. The row prints each email. */
+/** Scenario 82: faults trigger alerts to a mail server and a webhook. The scenario prints each email. */
 
 import { within } from '../../kit/wait.ts';
 import { type Hook, type Receivers, startReceivers, urls } from '../hosts/alert-receivers.ts';
@@ -18,7 +18,7 @@ const serves = `sh -c 'trap exit TERM; sleep 100000 & wait'`;
 interface Scene {
   readonly row: Row;
   readonly receivers: Receivers;
-  /** The messages that the row has waited for. */
+  /** The messages that the scenario expected. */
   readonly expected: Set<Hook>;
 }
 

@@ -1,4 +1,4 @@
-/** Row 43: the five services in ../shop run from their Compose file while customers place orders. */
+/** Scenario 43: the five services in ../shop run from their Compose file while customers place orders. */
 import { randomBytes } from 'node:crypto';
 import { cpSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';

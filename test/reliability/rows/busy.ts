@@ -1,4 +1,4 @@
-/** Row 50: heavily overloaded hosts are not mistaken for dead, and every command reports its outcome. */
+/** Scenario 50: heavily overloaded hosts are not mistaken for dead, and every command reports its outcome. */
 import { loadavg } from 'node:os';
 import type { ActualLrp } from '../../../src/model/actual-lrp.ts';
 import { hosts } from '../hosts/cluster.ts';

@@ -1,4 +1,4 @@
-/** Rows 10 to 13, 22 and 28: hosts that run containers are lost, cut off, or come back. */
+/** Scenarios 10 to 13, 22 and 28: hosts with containers are lost, partitioned or reconnected. */
 
 import { signalAgent, startAgent } from '../hosts/cluster.ts';
 import { powerCutAt, rig, shell } from '../hosts/rig.ts';

@@ -1,5 +1,5 @@
 /**
- * Rows 41 and 42: a database is repeatedly failed over, moved and restored while it writes a ledger. Two databases run
+ * Scenarios 41 and 42: a database is repeatedly failed over, moved and restored while it writes a ledger. Two databases run
  * concurrently, one on XFS and one on ext4.
  */
 import { messageOf } from '../../../src/base/core/errors.ts';

@@ -1,4 +1,4 @@
-/** Rows 31 and 44: the disk of the leader's host is full, or slow. */
+/** Scenarios 31 and 44: the disk of the leader's host is full, or slow. */
 import { availableParallelism } from 'node:os';
 import { runShortProgram } from '../../../src/base/short-program.ts';
 import { eventually } from '../../kit/wait.ts';
@@ -15,7 +15,7 @@ done; dd if=/dev/zero bs=4k oflag=append conv=notrunc of=${filler} 2>/dev/null |
 
 /**
  * Uses up etcd's preallocated space. At over 100 MB, that is too much to write through the API of a busy cluster. The
- * row's watches see only the small key, and would report a revision without it as a gap.
+ * scenario's watches see only the small key, and would report a revision without it as a gap.
  */
 async function writeMuch(row: Row, server: string, isOver: () => boolean): Promise<void> {
   const words = [...storeOptions(row.lab.cluster.store, [server]), 'txn'];

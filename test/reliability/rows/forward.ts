@@ -1,4 +1,4 @@
-/** Row 103: psql and pg_dump on a user's machine through `skep forward`, and a dump through `skep cp`. */
+/** Scenario 103: psql and pg_dump on a user's machine through `skep forward`, and a dump through `skep cp`. */
 import { spawn } from 'node:child_process';
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';

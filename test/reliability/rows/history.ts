@@ -1,4 +1,4 @@
-/** Row 89: `skep why --at` explains an out-of-memory kill after the containers are gone. The row prints each report. */
+/** Scenario 89: `skep why --at` explains an out-of-memory kill after the containers are gone. The scenario prints each report. */
 import { timeWord } from '../../../src/api/timeline/story-command.ts';
 import type { ClusterEvent } from '../../../src/model/event.ts';
 import { eventually } from '../../kit/wait.ts';

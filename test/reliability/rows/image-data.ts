@@ -1,4 +1,4 @@
-/** Row 53: PostgreSQL stores its data in the image's `VOLUME`, once inside a mounted volume and once with no mount. */
+/** Scenario 53: PostgreSQL stores its data in the image's `VOLUME`, once inside a mounted volume and once with no mount. */
 
 import { eventually } from '../../kit/wait.ts';
 import { imageOf, loadImage } from '../hosts/images.ts';

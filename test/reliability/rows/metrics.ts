@@ -1,4 +1,4 @@
-/** Row 90: metric history for a container that burns CPU and runs out of memory, for its volume and for a route. */
+/** Scenario 90: metric history for a container that burns CPU and runs out of memory, for its volume and for a route. */
 import { spawnSync } from 'node:child_process';
 import { Readable } from 'node:stream';
 import { fileURLToPath } from 'node:url';

@@ -1,4 +1,4 @@
-/** Row 70: nginx with `resolver` finds its own application's `db` on another host, despite faults on nginx's host. */
+/** Scenario 70: nginx with `resolver` finds its own application's `db` on another host, despite faults on nginx's host. */
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { eventually } from '../../kit/wait.ts';

@@ -1,4 +1,4 @@
-/** Row 71: real containers on a host with a small MTU. One forges frames while the agent is stopped. */
+/** Scenario 71: real containers on a host with a small MTU. One forges frames while the agent is stopped. */
 import { arp, datagram, frameListeners, type Station, sendFrames } from '../../kit/networking/frames.ts';
 import { webServer } from '../../kit/networking/web-lrps.ts';
 import { startAgent, stopAgent } from '../hosts/cluster.ts';

@@ -1,4 +1,4 @@
-/** Row 40: PostgreSQL keeps a ledger through everything that can happen to its volume. */
+/** Scenario 40: PostgreSQL keeps a ledger through everything that can happen to its volume. */
 import { outside, type Period, timeAfter } from '../checker/periods.ts';
 import { signalAgent, startAgent } from '../hosts/cluster.ts';
 import { imageOf, loadImage } from '../hosts/images.ts';

@@ -1,4 +1,4 @@
-/** Row 30: what servers report as current while they are partitioned. */
+/** Scenario 30: what servers report as current while they are partitioned. */
 
 import { systemClock } from '../../../src/base/node/system-clock.ts';
 import { wsDial } from '../../../src/base/node/ws-socket.ts';

@@ -1,4 +1,4 @@
-/** Rows 66 and 67: long requests and writes through ten updates, with the HAProxy of this machine and of Debian 13. */
+/** Scenarios 66 and 67: long requests and writes through ten updates, with the HAProxy of this machine and of Debian 13. */
 import { execFile } from 'node:child_process';
 import { once } from 'node:events';
 import { globSync, writeFileSync } from 'node:fs';
@@ -24,7 +24,7 @@ const publishedPort = 8066;
 const versions = ['--http1.1', '--http2'];
 
 /**
- * `/cgi-bin/work?SECONDS-ID` reports its arrival to the row, and responds after SECONDS. SIGTERM stops everything
+ * `/cgi-bin/work?SECONDS-ID` reports its arrival to the scenario, and responds after SECONDS. SIGTERM stops everything
  * immediately. httpd closes each connection, so it must send `Connection: close`; otherwise a GET could reuse a closing
  * connection and get a 502.
  */
@@ -188,7 +188,7 @@ exec $libraries/ld-linux-* --library-path $libraries --argv0 "$0" ${usr}/sbin/ha
 
 async function installHaproxy3(): Promise<void> {
   const unpack = join(project, 'test/rig/unpack.sh');
-  // The row runs in the rig's network, which cannot reach Debian's archive.
+  // The scenario runs in the rig's network, which cannot reach Debian's archive.
   const outside = `--net=/proc/${process.ppid}/ns/net`;
   await execute('nsenter', [outside, unpack, unpacked, 'trixie', 'haproxy'], { timeout: 600_000 });
   for (const host of servers) {

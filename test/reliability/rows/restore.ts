@@ -1,4 +1,4 @@
-/** Rows 6 and 32: the store is lost on every server and restored on one, with all hosts up and with some down. */
+/** Scenarios 6 and 32: the store is lost on every server and restored on one, with all hosts up and with some down. */
 import { hosts, servers, startAgent, stopAgent } from '../hosts/cluster.ts';
 import { addressOf, must } from '../hosts/rig.ts';
 import { watchStore } from '../hosts/store-watch.ts';
@@ -30,7 +30,7 @@ export async function joinAgain(server: string, first = 'h1'): Promise<void> {
   await startAgent(server);
 }
 
-/** Watches the new store, and clears the row's recorded revisions because they belong to the old one. */
+/** Watches the new store, and clears the scenario's recorded revisions because they belong to the old one. */
 function beginAnew(row: Row): void {
   row.lab.store = watchStore(row.lab.cluster.store, servers, 1);
   for (const write of row.writes) Object.assign(write, { revision: undefined });

@@ -1,4 +1,4 @@
-/** Rows 37 to 39, and 68: clients request a route at the public address. The three servers are the edge hosts. */
+/** Scenarios 37 to 39, and 68: clients request a route at the public address. The three servers are the edge hosts. */
 import type { DesiredLrpInput } from '../../../src/model/desired-lrp.ts';
 import type { ProcessGuid } from '../../../src/model/ids.ts';
 import type { LoadReport } from '../../kit/networking/connection-load.ts';

@@ -1,4 +1,4 @@
-/** Rows 1 to 4, 19 and 29: the servers and their store are partitioned or lose power. */
+/** Scenarios 1 to 4, 19 and 29: the servers and their store are partitioned or lose power. */
 import { messageOf, SkepError } from '../../../src/base/core/errors.ts';
 import { eventually } from '../../kit/wait.ts';
 import { servers, signalAgent, startAgent } from '../hosts/cluster.ts';

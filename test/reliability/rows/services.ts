@@ -1,5 +1,5 @@
 /**
- * Rows 35 and 36: clients open a new connection per request while the instances are moved, restarted or lost. They
+ * Scenarios 35 and 36: clients open a new connection per request while the instances are moved, restarted or lost. They
  * connect by name from containers, and to the published port from outside.
  */
 import type { DesiredLrpInput } from '../../../src/model/desired-lrp.ts';
@@ -39,7 +39,7 @@ async function serve(row: Row, instances: number): Promise<Service> {
   return { visitor, web: await desire(row, 'web', { instances, ...webServer(80), service }, instances) };
 }
 
-/** Both rows take down this host's containers, so it runs no client. */
+/** Both scenarios take down this host's containers, so it runs no client. */
 const victim = 'h5';
 
 /** @param from the hosts whose published ports are used */

@@ -1,4 +1,4 @@
-/** Row 0: the manual's commands, run verbatim, create a cluster that is encrypted throughout. */
+/** Scenario 0: the manual's commands, run verbatim, create a cluster that is encrypted throughout. */
 
 import { run } from '../../kit/e2e-cluster.ts';
 import { eventually } from '../../kit/wait.ts';

@@ -1,5 +1,5 @@
 /**
- * Row 92: Compose files with `network_mode: "service:…"` run unchanged: nginx in front of an app, and a VPN-style
+ * Scenario 92: Compose files with `network_mode: "service:…"` run unchanged: nginx in front of an app, and a VPN-style
  * setup.
  */
 import { mkdirSync, writeFileSync } from 'node:fs';

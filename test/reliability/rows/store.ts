@@ -1,4 +1,4 @@
-/** Rows 5, 7, 20, 21, 25 and 27: faults in the store, its members and its readers, and a Skep upgrade. */
+/** Scenarios 5, 7, 20, 21, 25 and 27: faults in the store, its members and its readers, and a Skep upgrade. */
 
 import { request } from 'node:https';
 import type { Socket as TcpSocket } from 'node:net';

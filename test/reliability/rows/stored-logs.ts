@@ -1,4 +1,4 @@
-/** Row 87: a container writes numbered lines as fast as it can. The cell stores each once, or marks a gap. */
+/** Scenario 87: a container writes numbered lines as fast as it can. The cell stores each once, or marks a gap. */
 import { readdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { type LogGap, parseEntries } from '../../../src/agent/logs/core/log-entry.ts';

@@ -1,4 +1,4 @@
-/** Rows 33 and 34: instances are replaced under load, and new definitions fail in various ways. */
+/** Scenarios 33 and 34: instances are replaced under load, and new definitions fail in various ways. */
 import type { DesiredLrpInput, UpdatedFields } from '../../../src/model/desired-lrp.ts';
 import type { CellId, ProcessGuid } from '../../../src/model/ids.ts';
 import { type HttpLoad, readyOf, startHttpLoad } from '../../kit/routes/http-load.ts';

@@ -1,4 +1,4 @@
-/** Runs rows that share hosts in a separate process, and cleans up afterwards. */
+/** Runs scenarios that share hosts in a separate process, and cleans up afterwards. */
 import { spawn, spawnSync } from 'node:child_process';
 import { once } from 'node:events';
 import { existsSync, mkdtempSync, readFileSync, writeFileSync } from 'node:fs';
@@ -16,11 +16,11 @@ export interface BatchOptions {
   onPlayed(row: ListedRow, played: Played): void;
 }
 
-/** Only guards against hangs. The longest row, the soak test, takes over two hours. */
+/** Only guards against hangs. The longest scenario, the soak test, takes over two hours. */
 const rowDeadlineMs = 150 * 60_000;
 const testbedFile = join(rigDirectory, 'testbed');
 
-/** Runs at least the first row unless interrupted. Throws if the hosts cannot be created. */
+/** Runs at least the first scenario unless interrupted. Throws if the hosts cannot be created. */
 export async function runBatch(rows: readonly ListedRow[], options: BatchOptions): Promise<void> {
   const { testbed } = rows[0] as ListedRow;
   if (!options.keep || !wasKept(testbed)) await removeHosts();
@@ -43,7 +43,7 @@ async function removeHosts(): Promise<void> {
   await rig('down');
 }
 
-/** Returns the first row that failed. The worker stops after a row aborts. */
+/** Returns the first scenario that failed. The worker stops after a scenario aborts. */
 async function runWorker(
   prefix: readonly string[],
   rows: readonly ListedRow[],
@@ -63,7 +63,7 @@ async function runWorker(
     for (const row of rows) {
       const from = Date.now();
       const line = await lines.next();
-      // Discard the results of an interrupted row.
+      // Discard the results of an interrupted scenario.
       if (options.signal.aborted) break;
       deadline.refresh();
       const played = line.done === true ? died(row, from, await exited) : (JSON.parse(line.value) as Played);

@@ -1,8 +1,8 @@
-/** Pure functions that select and batch rows, and list the packages they need. */
+/** Pure functions that select and batch scenarios, and list the packages they need. */
 import type { ListedRow } from '../definition.ts';
 import type { Results } from './table.ts';
 
-/** Selects rows by name or number, in list order. No arguments selects all rows. */
+/** Selects scenarios by name or number, in list order. No arguments selects all scenarios. */
 export function selectRows(rows: readonly ListedRow[], words: readonly string[]): ListedRow[] {
   const fits = ({ id, name }: ListedRow, word: string): boolean => word === name || word === String(id);
   const unknown = words.filter((word) => !rows.some((row) => fits(row, word)));
@@ -15,7 +15,7 @@ export function selectRows(rows: readonly ListedRow[], words: readonly string[])
 export const withoutResult = (rows: readonly ListedRow[], results: Results, commit: string): ListedRow[] =>
   rows.filter(({ id }) => results.get(id)?.commit !== commit);
 
-/** The first row, and those that share its hosts. */
+/** The first scenario, and those that share its hosts. */
 export const nextBatch = (rows: readonly ListedRow[]): ListedRow[] =>
   rows.filter(({ testbed }, at) => at === 0 || (testbed.isShared === true && testbed === rows[0]?.testbed));
 

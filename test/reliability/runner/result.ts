@@ -1,4 +1,4 @@
-/** Pure functions that format a row's measurements for the manual and the report. */
+/** Pure functions that format a scenario's measurements for the manual and the report. */
 import type { RowDescription } from '../definition.ts';
 import type { Measurement } from '../notes.ts';
 
@@ -6,7 +6,7 @@ export interface Played {
   readonly id: number;
   readonly seconds: number;
   readonly measurements: readonly Measurement[];
-  /** The error that aborted the row. */
+  /** The error that aborted the scenario. */
   readonly failure: string | undefined;
 }
 
@@ -27,7 +27,7 @@ export function summarize({ headline }: RowDescription, { measurements, failure 
   if (failure !== undefined) return failed('the row broke off');
   if (measurements.length === 0) return failed('the row checked nothing');
   if (headline === undefined) return { result: `all ${measurements.length} checks pass`, budget: 'all' };
-  // On a tie, pick the last, because its totals cover the whole row.
+  // On a tie, pick the last, because its totals cover the whole scenario.
   const [worst] = measurements
     .filter(({ what }) => headline.test(what))
     .reverse()
@@ -36,7 +36,7 @@ export function summarize({ headline }: RowDescription, { measurements, failure 
   return { result: cell(`${worst.what}: ${worst.value}`), budget: worst.limit };
 }
 
-/** Every measurement of a row, as Markdown. */
+/** Every measurement of a scenario, as Markdown. */
 export function report({ id, name, fault }: RowDescription, played: Played): string {
   const lines = played.measurements.map(
     ({ what, value, limit, isMet, detail = '' }) =>

@@ -9,7 +9,7 @@ export interface Recorded extends Summary {
   readonly commit: string;
 }
 
-/** Keyed by row number. */
+/** Keyed by scenario number. */
 export type Results = ReadonlyMap<number, Recorded>;
 
 const head =

@@ -1,4 +1,4 @@
-/** `worker.ts SEED ROW…` runs rows inside their testbed, and prints each result as a JSON line on stdout. */
+/** `worker.ts SEED ROW…` runs scenarios inside their testbed, and prints each result as a JSON line on stdout. */
 import { messageOf } from '../../../src/base/core/errors.ts';
 import { usualRig } from '../hosts/rig.ts';
 import { rows } from '../list.ts';
@@ -16,7 +16,7 @@ for (const row of selectRows(rows, names)) {
   let failure: string | undefined;
   try {
     await row.play(notes, Number(seed));
-    // A row that checked nothing itself must not pass because of this check.
+    // This check alone must not make a scenario pass.
     if (notes.measurements.length > 0)
       await checkQuiet(notes, row.testbed.quietHosts ?? (await listRigHosts(usualRig)), row.expectedNoise);
   } catch (error) {
@@ -26,8 +26,8 @@ for (const row of selectRows(rows, names)) {
   const seconds = Math.round((Date.now() - notes.startedAt) / 1_000);
   const played: Played = { id: row.id, seconds, measurements: notes.measurements, failure };
   await new Promise((written) => process.stdout.write(`${JSON.stringify(played)}\n`, written));
-  // The hosts may be in any state now, so the next row gets new ones.
+  // The hosts may be in any state now, so the next scenario gets new ones.
   if (failure !== undefined) break;
 }
-// Watchers and an aborted row's clients would keep this process alive. The runner kills the process group.
+// Watchers and an aborted scenario's clients would keep this process alive. The runner kills the process group.
 process.exit(0);

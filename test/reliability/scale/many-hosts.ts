@@ -1,4 +1,4 @@
-/** Row 190: the same operations on 3 and on 30 hosts, each with its own agent and Docker daemon. */
+/** Scenario 190: the same operations on 3 and on 30 hosts, each with its own agent and Docker daemon. */
 import { readFileSync } from 'node:fs';
 import type { Playable } from '../definition.ts';
 import { nextVersion, releaseFile } from '../hosts/releases.ts';

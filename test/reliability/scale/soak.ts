@@ -1,4 +1,4 @@
-/** Row 191: two hours of continuous work on three hosts, with a terminal UI open. */
+/** Scenario 191: two hours of continuous work on three hosts, with a terminal UI open. */
 import { copyFileSync, writeFileSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { messageOf } from '../../../src/base/core/errors.ts';

@@ -1,4 +1,4 @@
-# The application of row 43. The row writes DB_PASSWORD into .env beside this file.
+# The application for scenario 43, which writes DB_PASSWORD to the .env next to this file.
 services:
   proxy:
     image: skep-test/nginx:1

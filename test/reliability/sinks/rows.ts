@@ -1,4 +1,4 @@
-/** Row 88: two real rsyslog servers on loopback, one TCP and one TLS, receive every line despite restarts. */
+/** Scenario 88: two real rsyslog servers on loopback, one TCP and one TLS, receive every line despite restarts. */
 
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';

@@ -1,5 +1,5 @@
 /**
- * Row 120: a cell rejoins a mesh after a long outage, and `skep host add` repairs a revoked cell and an expired
+ * Scenario 120: a cell rejoins a mesh after a long outage, and `skep host add` repairs a revoked cell and an expired
  * context.
  */
 

@@ -1,4 +1,4 @@
-/** Row 113: jobs, backups and updates beside a real PostgreSQL, on one host with systemd and Debian's docker-registry. */
+/** Scenario 113: jobs, backups and updates beside a real PostgreSQL, on one host with systemd and Debian's docker-registry. */
 import { cpSync } from 'node:fs';
 import { within } from '../../kit/wait.ts';
 import type { Playable } from '../definition.ts';

@@ -1,5 +1,5 @@
 /**
- * Row 112: the last release, built from its commit, runs an application. It is upgraded to this checkout and then
+ * Scenario 112: the last release, built from its commit, runs an application. It is upgraded to this checkout and then
  * rolled back.
  */
 import { mkdtempSync, rmSync } from 'node:fs';

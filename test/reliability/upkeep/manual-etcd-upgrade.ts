@@ -1,4 +1,4 @@
-/** Row 115: the doctor's etcd advice on a cluster that was installed by hand, whose servers have no signing key. */
+/** Scenario 115: the doctor's etcd advice on a cluster that was installed by hand, whose servers have no signing key. */
 import type { Examination } from '../../../src/cli/run/examine.ts';
 import { checkout } from '../../kit/install/install.ts';
 import { eventually } from '../../kit/wait.ts';

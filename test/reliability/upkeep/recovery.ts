@@ -1,5 +1,5 @@
 /**
- * Rows 110 and 111: the two emergency procedures in docs/guides/disaster-recovery.md, on hosts set up with `skep host
+ * Scenarios 110 and 111: the two emergency procedures in docs/guides/disaster-recovery.md, on hosts set up with `skep host
  * add`.
  */
 import { testImage } from '../../kit/e2e-cluster.ts';

@@ -1,4 +1,4 @@
-/** Rows 101 and 102: `skep host reboot` and `skep host rm`, run from a laptop. */
+/** Scenarios 101 and 102: `skep host reboot` and `skep host rm`, run from a laptop. */
 
 import type { Servers } from '../../../src/api/auth/server-shapes.ts';
 import type { Status } from '../../../src/api/status/status-shapes.ts';

@@ -1,4 +1,4 @@
-/** Row 114: etcd and package updates on a mixed Debian 12 and 13 cluster, new server addresses, and the way back to etcd 3.4. */
+/** Scenario 114: etcd and package updates on a mixed Debian 12 and 13 cluster, new server addresses, and the way back to etcd 3.4. */
 import type { Servers } from '../../../src/api/auth/server-shapes.ts';
 import type { Status } from '../../../src/api/status/status-shapes.ts';
 import type { Examination } from '../../../src/cli/run/examine.ts';

@@ -1,5 +1,5 @@
 /**
- * Row 105: h1 creates a mesh with systemd and wireguard-go. The QEMU host uses Debian's kernel WireGuard and joins from
+ * Scenario 105: h1 creates a mesh with systemd and wireguard-go. The QEMU host uses Debian's kernel WireGuard and joins from
  * behind NAT. Both are set up by install.sh.
  */
 

@@ -1,4 +1,4 @@
-/** Rows 55 to 59, on one host with Debian's own kernel: power cuts that lose the page cache, cgroup v2 and networkd. */
+/** Scenarios 55 to 59, on one host with Debian's own kernel: power cuts that lose the page cache, cgroup v2 and networkd. */
 
 import { readFileSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -98,7 +98,8 @@ export const acknowledged: Playable = {
   outcome: 'Containers can use all three afterwards',
   async play(notes) {
     const [loadFirst, loadSecond] = [await imageFile('first', tmpdir()), await imageFile('second', tmpdir())];
-    // In this order no step syncs what an earlier one wrote. No container has used the second image: that would sync it.
+    // In this order, no step flushes an earlier one's writes. The second image stays unused, since running it would
+    // flush it.
     await must(`${loadFirst}
       skep run writer skep-test/first:1 -v data:/seed -- /bin/sh -c 'echo row >>/seed/rows; sync /seed/rows; sleep 99999'
       ${until(30, 'grep -qs row /var/lib/skep/volumes/*/data/rows')}
@@ -177,4 +178,4 @@ export const networkd: Playable = {
   },
 };
 
-/** All of these rows require `installed` to run first. */
+/** All of these scenarios require `installed` to run first. */

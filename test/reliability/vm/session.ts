@@ -1,11 +1,11 @@
-/** Rows that share the host in QEMU. */
+/** Scenarios that share the host in QEMU. */
 import type { Playable } from '../definition.ts';
 import { outputOf } from './host.ts';
 import { installed } from './rows.ts';
 
 let isInstalled = false;
 
-/** Row 55 creates the host and installs Skep, so it also runs before the first row in each process. */
+/** Scenario 55 creates the host and installs Skep, so it also runs before the first scenario in each process. */
 export const withInstalledVm = (row: Playable): Playable => ({
   ...row,
   async play(notes, seed) {

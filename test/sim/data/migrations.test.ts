@@ -84,7 +84,7 @@ test('after a restore, the plan reports the migration as completed, and a restar
 });
 
 test.each([
-  ['the backup knows of it', false],
+  ['the backup records it', false],
   ['a cell has reported it since the restore', true],
 ])('repeating a missed rename does not rerun a migration when %s', async (_when, isForgotten) => {
   const shop = await Shop.open();

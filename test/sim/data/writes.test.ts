@@ -25,5 +25,5 @@ test.each(seeds)('seed %i loses no write, and repeats no migration', async (seed
   reads += shop.writes.reads;
 });
 
-// A checker that no longer recognises the databases would find nothing wrong.
+// Guards against a checker that passes because it no longer recognises the databases.
 afterAll(() => expect(reads).toBeGreaterThan(0));

@@ -27,17 +27,17 @@ test.each([
     ['a', `web:1@${digest('a')}`, `docker.io/library/web@${digest('a')}`],
   ],
   ['without a tag', pulled('a', 1, 'web'), stored('a', ['web:latest']), ['a', 'web', 'web:latest']],
-  ['gone already', pulled('a', 1, 'web:1'), stored('b', ['web:1']), undefined],
+  ['already removed', pulled('a', 1, 'web:1'), stored('b', ['web:1']), undefined],
   ['used by a container', pulled('a', 1, 'web:1'), stored('a', ['web:1'], { isUsed: true }), undefined],
-  ['somebody tagged it', pulled('a', 1, 'web:1'), stored('a', ['web:1', 'web:mine']), undefined],
+  ['tagged by a user', pulled('a', 1, 'web:1'), stored('a', ['web:1', 'web:mine']), undefined],
   [
-    'pulled from elsewhere too',
+    'also pulled from another repository',
     pulled('a', 1, 'web:1'),
     stored('a', ['web:1', `hub.example.org/web@${digest('a')}`]),
     undefined,
   ],
   [
-    'somebody tagged what had no tag',
+    'pulled untagged, then tagged by a user',
     pulled('a', 1, `web@${digest('a')}`),
     stored('a', ['web:latest', `web@${digest('a')}`]),
     undefined,
@@ -53,9 +53,9 @@ test('never removes an image that Skep did not pull', () => {
 const three = [stored('a', ['web:1']), stored('b', ['web:2']), stored('c', ['web:3'])];
 
 test.each([
-  ['nobody needs them', [], ['a', 'b', 'c']],
-  ['one of them is needed', ['web:2'], ['a', 'c']],
-  ['all are needed', ['web:1', 'web:2', 'web:3'], []],
+  ['none of the images is needed', [], ['a', 'b', 'c']],
+  ['one of the images is needed', ['web:2'], ['a', 'c']],
+  ['all images are needed', ['web:1', 'web:2', 'web:3'], []],
 ])('%s', (_, needed, ids) => {
   expect(imagesToRemove(three, new Set(needed))).toEqual(ids);
 });

@@ -46,7 +46,7 @@ export function unusedImages(
     });
 }
 
-/** Whether an image gets this name when Skep pulls it as `asked`. */
+/** Whether pulling `asked` also gives the image this name. */
 function comesWith(asked: string, name: string): boolean {
   if (splitImage(name).digest !== undefined) return repositoryOf(name) === repositoryOf(asked);
   const { name: repository, tag, digest } = splitImage(asked);

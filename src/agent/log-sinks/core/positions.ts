@@ -20,7 +20,7 @@ interface Unconfirmed {
   readonly hasDeleted: boolean;
 }
 
-/** A cell learns of a new sink within this time. */
+/** The maximum time for a new sink to reach a cell. */
 const slackMs = 10_000;
 
 export class Positions {

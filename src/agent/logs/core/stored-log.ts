@@ -22,7 +22,7 @@ export type LogSource = z.infer<typeof sourceSchema>;
 export const hasOwner = ({ kind, guid, instanceGuid }: LogSource): boolean =>
   kind !== 'task' || guid !== instanceGuid;
 
-/** The name of a log, and of its directory. */
+/** Returns a log's key, which is also its directory name. */
 export function logKey({ instanceGuid, sidecar }: LogSource): string {
   const safe = (name: string): string => name.replace(/[^\w-]/g, (char) => `%${char.charCodeAt(0)}%`);
   return sidecar === undefined ? safe(instanceGuid) : `${safe(instanceGuid)}.${safe(sidecar)}`;
@@ -35,7 +35,7 @@ export const logNoteSchema = z.object({
   containerId: z.string().optional(),
   /** The position after the closed files. */
   next: z.number(),
-  /** Where the collector continues after the closed files. */
+  /** The collector's resume position after the closed files. */
   cursor: z.string(),
   /** Earliest and latest timestamps across all closed files, including deleted ones. */
   firstAt: z.number(),

@@ -38,7 +38,7 @@ export interface SearchJob {
   readonly cellId: string;
 }
 
-/** The part of a log that is sent. */
+/** The range of a log to return. */
 interface Part {
   readonly log: SearchedLog;
   /** The position after the last entry to include, since the agent keeps writing during the search. */

@@ -230,7 +230,7 @@ class Walk {
     return { isFailed: true, error: 'Codependent step exited', step: ended?.at(-1)?.name };
   }
 
-  /** The runs, downloads and uploads among these steps that have begun. */
+  /** Returns the run, download and upload steps that have started. */
   #begun(nodes: readonly Node[]): Node[] {
     const begun = nodes.filter(({ number }) => this.progress[number] !== undefined);
     return begun.flatMap((node) => (isLeaf(node.step) ? node : this.#begun(node.children)));

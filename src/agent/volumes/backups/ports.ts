@@ -58,7 +58,7 @@ export interface OpenRepository {
 }
 
 export interface Repositories {
-  /** Throws when the settings of the cell do not allow the target. */
+  /** Throws if the cell's settings do not allow the target. */
   open<T>(repository: Repository, signal: AbortSignal, use: (open: OpenRepository) => Promise<T>): Promise<T>;
 }
 

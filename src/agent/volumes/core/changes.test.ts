@@ -29,9 +29,13 @@ test.each<[string, Record<string, string>, object]>([
   ['nothing', {}, {}],
   ['a write', { 'a/f': 'a/f 3 60' }, { files: ['a/f'] }],
   ['a removal', { 'a/': 'a/ 2 60', 'a/f': '' }, { busy: ['a'], gone: ['a/f'] }],
-  ['a new name', { 'a/': 'a/ 2 60', 'a/f': 'a/h 3 60' }, { files: ['a/h'], busy: ['a'], gone: ['a/f'] }],
-  ['a file for a directory', { 'b/': 'b 5 60', 'b/f': '' }, { files: ['b'], busy: [''], gone: ['b'] }],
-  ['a directory for a file', { top: 'top/ 7 60' }, { busy: ['', 'top'], gone: ['top'] }],
+  ['a rename', { 'a/': 'a/ 2 60', 'a/f': 'a/h 3 60' }, { files: ['a/h'], busy: ['a'], gone: ['a/f'] }],
+  [
+    'a directory replaced by a file',
+    { 'b/': 'b 5 60', 'b/f': '' },
+    { files: ['b'], busy: [''], gone: ['b'] },
+  ],
+  ['a file replaced by a directory', { top: 'top/ 7 60' }, { busy: ['', 'top'], gone: ['top'] }],
 ])('an incremental listing detects %s', (_, edits, changes) => {
   const listing = listingOf(edited(edits), { before, since: 50 });
   expect(described(changesBetween(held, listing))).toEqual({ files: [], busy: [], gone: [], ...changes });

@@ -47,7 +47,7 @@ test('returns no proof until every file has been read', () => {
   expect(prove(directory, undefined, { isLive: true, settledAt: 4_000 }).text).toBeUndefined();
 });
 
-test('a file is read again only when it may have changed', () => {
+test('rereads a file only if it may have changed', () => {
   const { memory, text } = prove();
   const mapped = new Set(['2']);
   expect(prove(directory, new NumberTable(memory.bytes), {}, 8)).toMatchObject({ text, read: [] });

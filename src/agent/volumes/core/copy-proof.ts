@@ -50,7 +50,7 @@ export interface Sample {
 /** Limits the samples of one volume by the total length of their paths. */
 const sampleChars = 2_000;
 
-/** What one directory adds to the proof. */
+/** One directory's contribution to the proof. */
 interface Part {
   sum: number;
   fingerprint: number;

@@ -46,7 +46,7 @@ test.each([
   ['as many files as the disk has inodes', 2_000_000, 8_000, 100_000, false],
   ['few files', 3_000, 12, 100_000, false],
   ['many photos', 300_000, 900_000, 10_000_000, false],
-  ['many small files on a disk with little room', 300_000, 1_200, 4_000, false],
+  ['many small files on a nearly full disk', 300_000, 1_200, 4_000, false],
 ])('decides whether to make a local copy before backing up %s', (_, entries, usedMb, freeMb, isWorth) => {
   expect(
     isWorthACopy([{ entries, diskBytes: usedMb * mb }], { freeBytes: freeMb * mb, freeInodes: 2_000_000 }),

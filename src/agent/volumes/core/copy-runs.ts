@@ -3,7 +3,7 @@ import type { Changes } from './changes.ts';
 import { type Content, hasHoles } from './copy-content.ts';
 import { filesOf, type Listing, type Totals, totalsOf } from './listing.ts';
 
-/** One run of the copying program. */
+/** One invocation of the copier. */
 export interface CopyRun {
   /** Files and directories to copy. A trailing slash includes a directory's entries. Defaults to everything. */
   readonly paths?: readonly string[] | undefined;

@@ -19,19 +19,34 @@ const joins = { volumeId: 'v', setId: 's1', below: 'data' };
 
 test.each<[string, NotedVolume[], Partial<Parameters<typeof inheritance>[1]>, string[]]>([
   [
-    'the newest of each directory',
+    'the newest anonymous volume for each path',
     [note('b', { leftAt: 2 }), note('a'), note('c', { target: '/c' })],
     {},
     ['b', 'c'],
   ],
-  ['nothing while the last container runs', [note('a'), note('b', { leftAt: undefined })], {}, []],
-  ['nothing of other instances', [note('a', { index: 1 }), note('b', { kind: 'task' })], {}, []],
-  ['nothing after an update', [note('a')], { definition: 'e/2' }, []],
-  ['its own after a failed update', [note('a'), note('b', { definition: 'e/2', leftAt: 2 })], {}, ['a']],
-  ['nothing after it ran elsewhere', [note('a')], { hasRunElsewhere: true }, []],
-  ['nothing that became a volume', [note('a', { fate: 'taken' })], {}, []],
-  ['what joins, also after an update', [note('a', { joins })], { definition: 'e/2', sets: ['s1'] }, ['a']],
-  ['nothing that joins the data from before a restore', [note('a', { joins })], { sets: ['s2'] }, []],
+  [
+    'no volumes while the previous container is running',
+    [note('a'), note('b', { leftAt: undefined })],
+    {},
+    [],
+  ],
+  ['no volumes from other instances', [note('a', { index: 1 }), note('b', { kind: 'task' })], {}, []],
+  ['no volumes after an update', [note('a')], { definition: 'e/2' }, []],
+  [
+    'its own volumes after a failed update',
+    [note('a'), note('b', { definition: 'e/2', leftAt: 2 })],
+    {},
+    ['a'],
+  ],
+  ['no volumes after the instance ran elsewhere', [note('a')], { hasRunElsewhere: true }, []],
+  ['no volumes that were converted to named ones', [note('a', { fate: 'taken' })], {}, []],
+  [
+    'a volume being merged into a named one, even after an update',
+    [note('a', { joins })],
+    { definition: 'e/2', sets: ['s1'] },
+    ['a'],
+  ],
+  ['no volume being merged into data from before a restore', [note('a', { joins })], { sets: ['s2'] }, []],
 ])('a new container gets %s', (_, notes, change, expected) => {
   const heir = { ...user, instanceGuid: 'new', sets: [], hasRunElsewhere: false, ...change };
   expect(names(inheritance(notes, heir))).toEqual(expected);

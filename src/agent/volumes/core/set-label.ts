@@ -33,7 +33,7 @@ export const setLabelSchema = z.object({
   isSealed: z.boolean().optional(),
   /** Identifies the files of a follower's data directory. */
   directoryId: z.string().optional(),
-  /** It was a follower until something else changed its files. Only an operator activates or removes it. */
+  /** Marks a former follower whose files were modified externally. Only an operator can activate or remove it. */
   isAltered: z.boolean().optional(),
   writtenBy: z.array(diskWriterSchema).optional(),
   /** When this file was written, in ms since 1970. Renaming the volume does not change it. */

@@ -39,7 +39,7 @@ test.each([
   ['extends', web('extends: { file: ../private, service: a }')],
   ['a mounted file', web('volumes: [./out:/a:ro]')],
   ['a mounted directory', web('volumes: [../:/a:ro]')],
-  ['a file below a link', web('volumes: [./above/private:/a:ro]')],
+  ['a file under a symlink', web('volumes: [./above/private:/a:ro]')],
   ['a link in a mounted directory', web('volumes: [./www:/a:ro]')],
   ['a config', web('configs: [a]', 'configs: { a: { file: out } }')],
 ])('%s cannot point outside the repository', async (_what, text) => {
@@ -107,7 +107,7 @@ test('reports an env file error with its repository path', async () => {
 
 test.each([
   ['is required', 'environment: { A: "${DB_PASSWORD:?}" }'],
-  ['stands beside another mistake', 'environment: { A: "${DB_PASSWORD}" }\n    env_file: gone'],
+  ['appears alongside another error', 'environment: { A: "${DB_PASSWORD}" }\n    env_file: gone'],
 ])('suggests a secret instead of the shell for an unset variable that %s', async (_what, service) => {
   const { refused, findings } = await read({ 'compose.yaml': web(service) });
   expect(refused).toContain('skep secret set shop_DB_PASSWORD');

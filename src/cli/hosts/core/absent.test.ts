@@ -23,28 +23,33 @@ const cluster = (more: Partial<ClusterHosts>): ClusterHosts => ({
 });
 
 test.each([
-  ['it is there', valid, { seen: ['b'] }, 'keep'],
+  ['the host is connected', valid, { seen: ['b'] }, 'keep'],
   [
-    'it is there, and a restored store lacks its certificate',
+    'the host is connected, but a restored store lacks its certificate',
     valid,
     { seen: ['b'], certificates: [] },
     'keep',
   ],
-  ['a host with a good certificate is down', valid, {}, 'reconnect'],
-  ['a server with a good certificate is away', valid, { servers: ['b'] }, 'keep'],
-  ['its certificate has expired', expired, { certificates: row({ notAfter: 50 }) }, 'rejoin'],
-  ['it was revoked', valid, { certificates: row({ revokedAt: 1 }) }, 'rejoin'],
-  ['it was revoked long ago', expired, { certificates: [] }, 'rejoin'],
+  ['a host with a valid certificate is down', valid, {}, 'reconnect'],
+  ['a server with a valid certificate is down', valid, { servers: ['b'] }, 'keep'],
+  ["the host's certificate has expired", expired, { certificates: row({ notAfter: 50 }) }, 'rejoin'],
+  ['the host was revoked', valid, { certificates: row({ revokedAt: 1 }) }, 'rejoin'],
+  ['the host was revoked long ago', expired, { certificates: [] }, 'rejoin'],
   [
-    'it has missed a new CA',
+    'the host missed a CA rotation',
     valid,
     { certificates: row({ authorityName: 'previous' }) },
     'rejoin certificates',
   ],
-  ['the cluster lists another key', valid, { certificates: row({ serial: '2' }) }, 'rejoin certificates'],
-  ['a user has its name', expired, { certificates: row({ serial: '2', roles: ['admin'] }) }, 'rejoin'],
-  ['a server cannot return', expired, { servers: ['b'] }, 'rejoin servers'],
-  ['an earlier run was cut', undefined, { certificates: [] }, 'rejoin'],
+  [
+    'the cluster has a different key for the host',
+    valid,
+    { certificates: row({ serial: '2' }) },
+    'rejoin certificates',
+  ],
+  ["a user has the host's name", expired, { certificates: row({ serial: '2', roles: ['admin'] }) }, 'rejoin'],
+  ["a server's certificate has expired", expired, { servers: ['b'] }, 'rejoin servers'],
+  ['an earlier run was interrupted', undefined, { certificates: [] }, 'rejoin'],
 ])('%s', (_name, own, more, expected) => {
   const { action, revokes = '' } = mendingOf(host, own, cluster(more));
   expect(`${action} ${revokes}`.trim()).toBe(expected);

@@ -107,13 +107,13 @@ const privately = new Map(spread.map(({ destination }, at) => [destination, `10.
 
 test.each([
   ['public addresses', spread, undefined, usual, true],
-  ['one public host, which cannot get it later', spread.slice(2), undefined, usual, true],
+  ['a single public host, since a mesh cannot be added later', spread.slice(2), undefined, usual, true],
   ['public addresses and --no-mesh', spread, undefined, { ...usual, mesh: false }, false],
   ['public hosts with a private network', spread, undefined, { ...usual, addresses: privately }, false],
   ['private addresses', some(3), undefined, usual, false],
   ['private addresses and --mesh', some(3), undefined, { ...usual, mesh: true }, true],
-  ['a cluster without one', spread, clusterOf(['a']), usual, false],
-  ['a cluster with one', some(1), { ...clusterOf(['a']), hasMesh: true }, usual, true],
+  ['an existing cluster without a mesh', spread, clusterOf(['a']), usual, false],
+  ['an existing cluster with a mesh', some(1), { ...clusterOf(['a']), hasMesh: true }, usual, true],
 ])('decides whether to use a mesh: %s', (_, hosts, cluster, options, hasMesh) =>
   expect(planHosts(hosts, cluster, options).hasMesh).toBe(hasMesh),
 );

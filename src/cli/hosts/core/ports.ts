@@ -121,7 +121,7 @@ export function innerTriesOf(peers: readonly Peer[]): Try[] {
   });
 }
 
-/** The lines that each host has printed. */
+/** The output lines from each host. */
 export type Heard = ReadonlyMap<Peer, ReadonlySet<string>>;
 
 /** `filtered`: packets reach the host but are not accepted. `blocked`: no packets arrive. */

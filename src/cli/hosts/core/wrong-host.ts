@@ -25,7 +25,7 @@ export function wrongHost(
   if (name === '' || cluster === '') return 'a host that is not in any cluster';
   if (cluster !== known.clusterId) return `${name} in another cluster`;
   if (known.names.includes(given) && name !== given) return `${name} instead of ${given}`;
-  // A host that has left keeps its settings, and another one may have its name by now.
+  // A removed host keeps its settings, and its name may have been reused.
   const current = known.trusted.filter((one) => one.name === name);
   const isEarlier = current.length > 0 && !current.some((one) => one.serial === serial);
   return isEarlier ? `a former host named ${name}, not the current one` : undefined;

@@ -116,10 +116,10 @@ test('status and journal warn before a certificate expires', async () => {
 
 const windows = (text: string) => `\ufeff${text.replaceAll('\n', '\r\n')}`;
 test.each([
-  ['joined files with CRLF and BOM', [windows(leaf) + windows(key)]],
+  ['concatenated files with CRLF and BOM', [windows(leaf) + windows(key)]],
   ['UTF-16', [Buffer.from(windows(leaf), 'utf16le'), Buffer.from(windows(key), 'utf16le').swap16()]],
   ['DER', [new X509Certificate(leaf).raw, createPrivateKey(key).export({ type: 'sec1', format: 'der' })]],
-  ['text from a mail', [`Grüße\n${(leaf.trim() + key).replaceAll('\n', ' \n\n  ')}`]],
+  ['text pasted from an email', [`Grüße\n${(leaf.trim() + key).replaceAll('\n', ' \n\n  ')}`]],
 ])('add reads %s', async (_, contents) => {
   expect((await add(...contents)).err).toContain("The issuer's certificate is missing");
   await route('shop.test');

@@ -26,11 +26,15 @@ const broken: PathFacts = {
 };
 
 test.each<[string, Partial<PathFacts>, CellId | undefined]>([
-  ['a new peer gets its chance', { used: 'unknown', direct: 'unknown' }, undefined],
+  ['a new peer gets time to connect directly', { used: 'unknown', direct: 'unknown' }, undefined],
   ['no direct path', {}, r1],
-  ['the peer does not reach the first relay', { sight: sight({ misses: [r1] }) }, r2],
+  ['the peer cannot reach the first relay', { sight: sight({ misses: [r1] }) }, r2],
   ['no relay reaches the peer', { sight: sight({ misses: [r1, r2] }) }, undefined],
-  ['the relay dies, and no server answers', { via: r1, relays: relays('broken'), sight: undefined }, r2],
+  [
+    'the relay fails while no server is reachable',
+    { via: r1, relays: relays('broken'), sight: undefined },
+    r2,
+  ],
   ['the relay is revoked', { via: 'gone' as CellId, used: 'works' }, r1],
   ['the first relay is back', { via: r2, used: 'works' }, r2],
   [
@@ -43,14 +47,14 @@ test.each<[string, Partial<PathFacts>, CellId | undefined]>([
     { via: r1, used: 'works', direct: 'works', sight: sight({ reachesYou: true }) },
     undefined,
   ],
-  ['only this end has found it yet', { via: r1, used: 'works', direct: 'works' }, r1],
+  ['only this end has found the direct path', { via: r1, used: 'works', direct: 'works' }, r1],
   [
-    'the agent of the peer is down',
+    "the peer's agent is down",
     { via: r1, used: 'works', direct: 'works', sight: sight({ isFresh: false, reachesYou: true }) },
     r1,
   ],
   [
-    'it is down, and has left another relay',
+    "the peer's agent is down, and last used another relay",
     { direct: 'works', sight: sight({ isFresh: false, via: r2 }) },
     r2,
   ],

@@ -43,6 +43,6 @@ test('does not mistake an error or empty response for an empty ACL', () => {
   ]);
 });
 
-test('no line of a payload can become a command', () => {
+test('a payload cannot inject commands', () => {
   expect(withPayload('set', '# 1\nchain\r\n\r\n \nkey\n\n')).toBe('set <<\nchain\nkey\n');
 });

@@ -15,7 +15,7 @@ export interface HeldCertificate {
 export interface CertificateFiles {
   /** HAProxy's crt-list file. */
   readonly list: string;
-  /** An ACL of the hosts of routes that have a certificate. */
+  /** An ACL that lists the route host names with a certificate. */
   readonly secured: string;
   /** An ACL that no rule uses. It records which certificates a worker has loaded, even across agent restarts. */
   readonly stamps: string;
@@ -34,7 +34,7 @@ export interface Certificates extends CertificateLines {
 
 export interface Command {
   readonly line: string;
-  /** What follows the line: a text, or the content of a certificate's file. */
+  /** The payload after the command line: text, or a certificate file's content. */
   readonly payload?: { readonly text: string } | { readonly file: string };
   /** Matches a successful response, since HAProxy has no status codes. Anything else is a failure. */
   readonly success: RegExp;

@@ -1,4 +1,4 @@
-/** The ports of an edge host, and how HAProxy finds the route of a request or a connection. */
+/** Generates an edge host's HAProxy frontends, which match requests and connections to routes. */
 import type { EdgeList } from '../../../api/routes/edge-shapes.ts';
 import {
   anyHost,
@@ -57,7 +57,7 @@ export function frontends(entrance: Entrance): string[] {
     'use_backend %[var(txn.route)]',
     `default_backend ${isInFront ? oldProxy[scheme] : 'no-route'}`,
   ];
-  // A reload must not close a connection on which a request may be on its way.
+  // A reload must not close a connection that may have a request in flight.
   const serve = (scheme: Scheme): Line[] => [
     'option idle-close-on-response',
     noteClient,

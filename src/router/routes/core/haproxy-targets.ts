@@ -29,7 +29,7 @@ export const serviceServer = 'service';
 const asName = (text: string): string =>
   text.replace(/[^A-Za-z0-9.-]/g, (sign) => `_${sign.charCodeAt(0).toString(16)}`);
 
-/** The names of all sections of a route begin with this and a colon. */
+/** The prefix, before a colon, of all of a route's section names. */
 export const routeId = (route: RouteSpec): string => asName(routeName(route));
 
 export const hasSlots = ({ sticky, perInstance }: RouteSpec): boolean =>

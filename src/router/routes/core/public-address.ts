@@ -7,7 +7,7 @@ import type { AddressDuty, WantedAddress } from '../../../model/public-address.t
 import { edgePortsOf } from '../../../model/route.ts';
 
 export interface HostNetwork {
-  /** The address by which the cluster knows this host. */
+  /** This host's cluster address. */
   readonly own: string;
   readonly addresses: readonly { readonly name: string; readonly local: string; readonly bits: number }[];
   readonly defaultRoutes: readonly { readonly dev?: string; readonly gateway?: string }[];

@@ -57,7 +57,7 @@ const cellsArbitrary = fc.array(cellFields, { minLength: 1, maxLength: 10 }).map
   ),
 );
 
-/** Each process has rules, a size, a priority and ports of its own, as an LRP has. */
+/** Like an LRP, each generated process has its own rules, size, priority and ports. */
 const workArbitrary: fc.Arbitrary<Work[]> = fc
   .array(
     fc.record({

@@ -213,7 +213,7 @@ describe('refusals', () => {
     const full = buildAuctionCell('A', { used: { memoryMb: 0, diskMb: 0, containers: 100 } });
     expect(messages(auction([full], [need(1, 1)]))).toEqual(['insufficient resources: containers']);
   });
-  test('count the cells that each filter dropped and name the nearest with what it lacks', () => {
+  test('count the cells that each filter rejected, and name the closest match and what it lacks', () => {
     const down = buildAuctionCell('D', { unusable: 'docker does not answer' });
     const [item] = auction([cellA, cellB, down], [need(600, 95)]).unplaced;
     expect(item?.refusal).toEqual({

@@ -438,7 +438,7 @@ function refuse(run: Auction, layout: Layout, work: Work, live: readonly Filter[
 /** Workloads with equal requirements share one explanation, so thousands of refusals cost no more than one. */
 function refusalOf(run: Auction, work: Work, live: readonly Filter[]): Refusal {
   const home = work.kind === 'lrp' ? (work.home ?? '') : '';
-  // Rules about neighbours depend on the LRP and on what was placed before.
+  // Affinity rules depend on the LRP and on earlier placements.
   const isAlone = live.every((filter) => filter === freeDevices || needFilters.includes(filter));
   const about = isAlone ? '' : `${work.guid}|${home}|${work.rules.sameCellAs ? run.placements.length : ''}`;
   const key = `${classKey(work)}|${needKey(work.resources)}|${work.needs?.text}|${work.storage?.text}|${about}`;

@@ -32,7 +32,7 @@ interface ScoreContext {
   readonly weights: ScoreWeights;
 }
 
-/** @param position a cell that the work may go to */
+/** @param position an eligible cell */
 export function scoredCell(context: ScoreContext, work: Work, position: number): ScoredCell {
   const { pool, layout, spread, weights } = context;
   const { cellId, zone } = pool.cells[position] as Pool['cells'][number];

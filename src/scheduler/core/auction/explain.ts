@@ -88,7 +88,7 @@ export function explainRefusal({ cells, pool, work, live }: RefusedWork): Refusa
   );
 }
 
-/** Other cells may have what the home of its volume lacks, so the reason must name the volume. */
+/** Name the volume in the reason, since other cells may have what its home lacks. */
 function atHome(cause: RefusalCause, work: Work, lacks: string): RefusalCause {
   const home = work.storage?.home;
   if (home === undefined || home.cellId !== ownCellOf(work) || cause.code === 'cell-start-limit')
@@ -99,7 +99,7 @@ function atHome(cause: RefusalCause, work: Work, lacks: string): RefusalCause {
 function filterCause(filter: Filter | undefined, work: Work, detail: string): RefusalCause {
   if (filter === undefined) return { code: 'none' };
   const cellId = ownCellOf(work);
-  // Other cells may well have what its own cell lacks.
+  // The instance is tied to this cell, although others may have what it lacks.
   return cellId !== undefined && needFilters.includes(filter)
     ? { code: 'own-cell', cellId, said: detail }
     : filter.cause(work, detail);
@@ -109,7 +109,7 @@ function filterCause(filter: Filter | undefined, work: Work, detail: string): Re
 export interface CellLack {
   /** Resources available to a new container. */
   readonly free: Resources;
-  /** What is missing besides memory. */
+  /** The missing resources other than memory. */
   readonly others: readonly string[];
   /** Suggested fixes for the rules that the cell fails. */
   readonly changes: readonly string[];
@@ -196,7 +196,7 @@ function missingOf({ shortage }: Obstacles): Pick<NonNullable<Refusal['nearest']
   return amounts.length === 0 ? {} : { missing: Object.fromEntries(amounts) };
 }
 
-/** What an operator would have to do so that this cell can take the work. */
+/** Describes the change that would let this cell run the workload. */
 function changeText({ seat, obstacles }: Near, work: Work): string {
   const { failed, shortage, startsTooMany } = obstacles;
   const parts = failed.map((filter) => filter.lack(seat, work).change);

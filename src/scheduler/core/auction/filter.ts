@@ -19,7 +19,7 @@ export interface Seat {
   homeOfNew(key: string): CellId | undefined;
 }
 
-/** What a cell lacks, and what to do about it. */
+/** An unmet requirement and its fix. */
 export interface Lack {
   readonly lacks: string;
   readonly change: string;

@@ -1,6 +1,6 @@
 /**
- * The placement rules. Each filter says whether a cell passes, and if not, what it lacks and what would change that.
- * The auction and its explanations use the same filters.
+ * The placement filters, shared by the auction and its explanations. Each tests a cell, and describes any unmet
+ * requirement and its fix.
  */
 
 import type { AuctionCell, Work } from '../../../model/auction.ts';

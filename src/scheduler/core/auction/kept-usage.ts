@@ -79,7 +79,7 @@ export class KeptUsage {
     return [...this.#kept.values()].map((kept) => cellOf(state, kept));
   }
 
-  /** Whether something became free since the last call, so that refused work may fit now. */
+  /** Whether capacity was freed since the last call, so that unplaced work may now fit. */
   takeGrown(): boolean {
     const grew = this.#grew;
     this.#grew = false;
@@ -145,7 +145,7 @@ export class KeptUsage {
       this.#grew ||= cellOf(state, kept).unusable === undefined;
   }
 
-  /** The usual case: the store has exactly the claim that was decided, so nothing needs to be compared. */
+  /** Fast path: whether the stored claim is exactly the one that was decided. */
   #isAsDecided(state: ClusterState, kept: Kept, key: string, claim: Claim): boolean {
     if (this.#isRedefined || claim.guid === undefined || kept.claims.get(key) !== claim) return false;
     return state.claimsByCell.get(kept.presence.cellId)?.get(key)?.record.value.state === 'CLAIMED';

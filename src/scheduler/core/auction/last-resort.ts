@@ -9,7 +9,7 @@ import type { CellId, Millis, ProcessGuid } from '../../../model/ids.ts';
 import { cellWithData } from '../../../model/image-data.ts';
 import type { ClusterState } from '../../../store/core/state.ts';
 
-/** The cells on which one LRP keeps crashing, and how often it did. */
+/** The cells on which an LRP keeps crashing, with the crash counts. */
 export function faultyCellsOf(
   state: Pick<ClusterState, 'actual'>,
   guid: ProcessGuid,

@@ -75,7 +75,7 @@ export function classKey(work: Work): string {
   ]);
 }
 
-/** The usual case: the work has no placement rules. */
+/** Whether the workload has no placement rules, which is the common case. */
 function isPlain({ os, arch, tags, runtime, volumeDrivers, spreadBy, constraints }: PlacementRules): boolean {
   return (
     tags.length === 0 &&

@@ -99,7 +99,7 @@ export function freeAt(pool: Pool, position: number): Resources {
   };
 }
 
-/** A cell on which this auction has placed nothing. */
+/** Returns a cell's state before this auction has placed anything on it. */
 export function seatOfCell(cell: AuctionCell): Seat {
   return {
     cell,
@@ -129,7 +129,7 @@ function fillOf(pool: Pool, position: number): number {
   });
 }
 
-/** How much an amount adds to the score of a cell. */
+/** Returns the score that these resources would add to a cell. */
 export function added(pool: Pool, position: number, amount: Resources): number {
   return fill(amount, pool.units[position] as Resources);
 }

@@ -13,7 +13,7 @@ export interface ScoreWeights {
 /** Diego's own defaults. */
 export const diegoWeights: ScoreWeights = { starting: 0.25, locality: 1_000, binPack: 0 };
 
-/** How much one unit of each resource adds to how full a cell is. */
+/** Returns the utilisation that one unit of each resource adds to a cell. */
 export function fillPerUnit(capacity: Resources): Resources {
   return {
     memoryMb: perUnit(capacity.memoryMb),

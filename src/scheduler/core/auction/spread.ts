@@ -28,7 +28,7 @@ interface InLayout {
   readonly stacks: (Stack | undefined)[];
 }
 
-/** How many instances of one LRP share the cells of one leaf. */
+/** The distribution of an LRP's instances over a leaf's cells. */
 interface Stack {
   /** The minimum instance count of any cell in the leaf. */
   least: number;

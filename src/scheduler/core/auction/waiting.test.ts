@@ -43,9 +43,9 @@ test.each([
 });
 
 test.each<[string, ClusterRecords, boolean]>([
-  ['nothing special', {}, true],
-  ['its cell is back', { cells: ['lost'] }, false],
-  ['it is not wanted', { desired: [buildDesired({ instances: 0 })] }, false],
+  ['the ordinary case', {}, true],
+  ['its cell has reconnected', { cells: ['lost'] }, false],
+  ['it is no longer desired', { desired: [buildDesired({ instances: 0 })] }, false],
   [
     'it has mounts',
     { desired: [buildDesired({ mounts: [{ kind: 'volume', volume: 'data', path: '/data' }] })] },

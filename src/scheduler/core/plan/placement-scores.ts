@@ -160,7 +160,7 @@ function summarise(hereId: CellId, here: RankedCell | undefined, ranked: readonl
   return `${hereId} is still the best host. Compared with ${second.cellId}: ${advantage(here, second)}`;
 }
 
-/** Why the auction prefers one cell to another: the first difference, in the order in which it compares. */
+/** Explains why the auction prefers one cell, using the first criterion on which they differ. */
 function advantage(winner: RankedCell, loser: RankedCell): string {
   if (loser.crashes !== undefined && winner.crashes === undefined) {
     return `the instance crashed ${loser.crashes} times on ${loser.cellId} in the last five minutes`;

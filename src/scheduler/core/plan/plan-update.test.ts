@@ -63,7 +63,7 @@ test('with enough capacity, each replacement starts alongside its old instance',
 });
 
 test.each<[string, Fixture, string[]]>([
-  ['no room', { room: { c1: 100, c2: 150 }, on: ['c1', 'c2'] }, ['0 c1 no-room', '1 c2 no-room']],
+  ['a lack of capacity', { room: { c1: 100, c2: 150 }, on: ['c1', 'c2'] }, ['0 c1 no-room', '1 c2 no-room']],
   [
     'a host port',
     {

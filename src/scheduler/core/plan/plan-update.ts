@@ -56,7 +56,7 @@ export interface PlayedUpdate {
   readonly cells: ReadonlyMap<CellId, AuctionCell>;
 }
 
-/** One index, with what runs there now. */
+/** An index and its current instance. */
 interface Old {
   readonly work: LrpWork;
   /** The index has no instance yet. */

@@ -81,7 +81,7 @@ function roomFor(cell: AuctionCell, need: Resources, name: ResourceName): number
   return Math.floor(free / taken);
 }
 
-/** What every cell lacks when it is as full as possible. */
+/** Describes the resource that every cell lacks once fully packed. */
 function lackIn(cells: readonly AuctionCell[], need: Resources): string {
   if (cells.length === 0) return 'no schedulable hosts remain';
   const short = resourceNames.filter((name) =>

@@ -43,7 +43,7 @@ export function waitsForImage(state: ClusterState, lrp: ActualLrp): boolean {
   return running !== undefined && imagesToRun(running).some((image) => slow?.includes(image));
 }
 
-/** A decision about an instance, or when to look at it again. */
+/** A decision about an instance, or the time to recheck it. */
 export interface ReplacementHealth {
   readonly decision?: LrpDecision | undefined;
   readonly dueAt?: Millis | undefined;

@@ -84,7 +84,7 @@ export function nextTurns(work: Work): Next | RolloutProblem {
   const ends = going.map(({ fate }) => fate.dueAt ?? Infinity).filter((at) => at > now);
   const dueAt = Math.min(isFull ? Infinity : settledAt, ...ends);
   return {
-    // A clock that was set back must not make a turn longer.
+    // Do not extend a replacement's timeout if the clock was set back.
     turns: [...kept.map((turn) => ({ ...turn, since: Math.min(turn.since, now) })), ...chosen],
     crowdedSince,
     // A new definition may fit where the old one did not. So each instance of an update tries to start first.
@@ -143,7 +143,7 @@ function howBroken({ crashReason, crashCause }: ActualLrp): string {
   return `${hasStarted(crashCause?.code) ? 'crashed' : 'failed to start'}: ${inside}`;
 }
 
-/** While the command before an update runs, nothing is replaced. */
+/** Blocks replacements while the pre-update command runs. */
 function preparing({ state, rollout }: Work): Next | RolloutProblem | undefined {
   const command = commandOf(state, rollout);
   if (command?.kind === 'failed') return command.problem;
@@ -275,7 +275,7 @@ function candidatesOf(work: Work): Candidates {
 function isWatched({ state, rollout }: Work, { ordinary }: ActualSlots): boolean {
   const lrp = ordinary?.value;
   if (lrp === undefined) return false;
-  // A restart has nothing to replace where nothing runs.
+  // A restart skips indexes that have no container.
   if (rollout.change === undefined) return lrp.state === 'CLAIMED';
   // A rollback does not wait for instances that were not running before the update.
   if (rollout.change.back !== undefined && lrp.rollout !== markOf(rollout)) return false;

@@ -1,4 +1,4 @@
-/** The command before an update has a time limit, and ends together with its update. */
+/** Tests that the pre-update command has a time limit and ends with its update. */
 import { describe, expect, test } from 'vitest';
 import { buildTask } from '../../../../test/kit/builders.ts';
 import { LrpPlay } from '../../../../test/kit/cli/lrp-play.ts';

@@ -34,8 +34,8 @@ function answer(play: LrpPlay, failure?: string): LrpPlay {
 const failedOf = (play: LrpPlay) => play.state.definitions.get(web)?.get(2)?.value.failed;
 
 describe.each([
-  ['by its policy', { noOverlap: true }, 9],
-  ['for lack of room', { stopFirst: true }, 1],
+  ['because of its policy', { noOverlap: true }, 9],
+  ['for lack of capacity', { stopFirst: true }, 1],
 ])('a single instance that stops first %s', (_, change, room) => {
   test('keeps serving during a long download', () => {
     const play = waiting(change, room);

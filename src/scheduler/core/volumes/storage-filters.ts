@@ -60,13 +60,13 @@ const hostFolders: Filter = {
   },
 };
 
-/** Its home, or the one that this auction has just chosen for one of its new volumes. */
+/** The workload's home, or the one that this auction just chose for one of its new volumes. */
 const homeAt = (seat: Seat, { storage }: Work) =>
   storage?.home?.cellId ?? storage?.kin.map((key) => seat.homeOfNew(key)).find((home) => home !== undefined);
 
 const volumeHome: Filter = {
   name: 'volume',
-  // No change on another cell helps.
+  // Changing another cell would not help.
   effort: () => 100,
   applies: ({ storage }) => storage !== undefined && storage.volumes.length > 0,
   passes: (seat, work) => (homeAt(seat, work) ?? seat.cell.cellId) === seat.cell.cellId,

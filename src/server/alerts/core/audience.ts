@@ -12,7 +12,7 @@ export function wants(channel: AlertChannel, { code, subject, severity, applicat
   return channel.applications.length === 0 || channel.applications.some((one) => applications.includes(one));
 }
 
-/** The clocks of servers may differ by this much. */
+/** The allowed clock skew between servers. */
 const skewMs = 600_000;
 
 /** Ignores mutes dated in the future, which come from a wrong clock and could last for years. */

@@ -90,7 +90,7 @@ function summary(first: Outgoing, all: readonly Outgoing[], origin: Origin): Out
 }
 
 export interface Allowance {
-  /** How many messages the channel may get now. */
+  /** The channel's remaining rate limit tokens. */
   readonly tokens: number;
   /** The ID of the last failed message. Others are tried first, in case the receiver rejects only this one. */
   readonly failedId: string | undefined;

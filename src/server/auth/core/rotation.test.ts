@@ -100,16 +100,21 @@ const at = (phase: Trust['phase'], epoch = 2): Trust => ({
 });
 
 test.each([
-  ['no change', undefined, [host('a', 0)], 'nothing'],
-  ['an old one', at('steady'), [host('a', 0)], 'nothing'],
-  ['a cell that lacks it', at('spread'), [host('a', 1), host('b', 2)], 'wait'],
+  ['no rotation', undefined, [host('a', 0)], 'nothing'],
+  ['a finished rotation', at('steady'), [host('a', 0)], 'nothing'],
+  ['a cell that lacks the new CA', at('spread'), [host('a', 1), host('b', 2)], 'wait'],
   ['a host that is down', at('spread'), [host('a', 1, { isAlive: false }), host('b', 2)], 'reissue'],
-  ['a server that is away', at('spread'), [host('a', 1, { isServer: true, isAlive: false })], 'wait'],
-  ['all of them', at('spread'), [host('a', 2), host('b', 3, { isServer: true })], 'reissue'],
-  ['all renewed', at('reissue'), [host('a', 2)], 'finish'],
-  ['one that has not', at('reissue'), [host('a', 2), host('b', 0)], 'wait'],
-  ['a server that holds on', at('retire'), [host('a', 1, { isServer: true })], 'wait'],
-  ['a cell that lacks the end', at('retire'), [host('a', 1), host('b', 2, { isServer: true })], 'end'],
+  ['a server that is down', at('spread'), [host('a', 1, { isServer: true, isAlive: false })], 'wait'],
+  ['the new CA on all hosts', at('spread'), [host('a', 2), host('b', 3, { isServer: true })], 'reissue'],
+  ['all certificates renewed', at('reissue'), [host('a', 2)], 'finish'],
+  ['one certificate not yet renewed', at('reissue'), [host('a', 2), host('b', 0)], 'wait'],
+  ['a server that still trusts the old CA', at('retire'), [host('a', 1, { isServer: true })], 'wait'],
+  [
+    'a cell that still trusts the old CA',
+    at('retire'),
+    [host('a', 1), host('b', 2, { isServer: true })],
+    'end',
+  ],
 ] as const)('chooses the next step with %s', (_what, trust, hosts, step) => {
   expect(nextStep(trust, hosts)).toBe(step);
 });

@@ -45,13 +45,13 @@ test('uses the target that needs more instances', () => {
 });
 
 test.each<[string, Moment]>([
-  ['an edge host is silent', { silentEdges: ['h2'] }],
+  ['an edge host does not report', { silentEdges: ['h2'] }],
   ['it has no route', { routes: [] }],
-  ['an update continues', { isReplacing: true }],
-  ['the instances that would stay are broken', { readyBelow: 0 }],
+  ['an update is in progress', { isReplacing: true }],
+  ['the remaining instances would be unhealthy', { readyBelow: 0 }],
   ['WebSockets are open', { open: 1_000 }],
   ['the leader is new', { isNewLeader: true }],
-  ['the leader does not look', { isPaused: true }],
+  ['the leader is stalled', { isPaused: true }],
 ])('nothing changes when every four minutes %s', (_name, moment) => {
   expect(told({ min: 0 }, 4, (second) => (second % 240 < 20 ? moment : {}))).toEqual([]);
 });

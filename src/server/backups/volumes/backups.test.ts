@@ -88,7 +88,7 @@ const ended = (outcome: 'done' | 'failed', time: string) => ({
 });
 
 test.each<[string, Volume, string | undefined]>([
-  ['after it was set', volumeWith({}), '03-03T03:00'],
+  ['after it was configured', volumeWith({}), '03-03T03:00'],
   ['after the last one', volumeWith({}, ended('done', '03-05T03:01')), '03-06T03:00'],
   ['an hour after a failure', volumeWith({}, ended('failed', '03-05T03:01')), '03-05T04:01'],
   ['never without a schedule', volumeWith({ schedule: 'never' }, ended('failed', '03-05T03:01')), undefined],
@@ -98,7 +98,7 @@ test.each<[string, Volume, string | undefined]>([
 });
 
 test.each<[string, Volume, string | undefined]>([
-  ['a directory of the home', volumeWith({ localTo: a }), 'the same host as the volume (host-a)'],
+  ["a directory on the volume's host", volumeWith({ localTo: a }), 'the same host as the volume (host-a)'],
   ['a network disk', volumeWith({}), undefined],
   ['a directory that a move left behind', volumeWith({ localTo: b }), 'a directory on host-b'],
   ['a server that the volume has moved to', volumeWith({ target: 'sftp:u@10.0.0.1:/b' }), 'the same host'],

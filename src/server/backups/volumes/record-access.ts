@@ -6,7 +6,7 @@ import type { ApiContext, Call } from '../../context.ts';
 import { putEvent, write } from '../../write.ts';
 import { requireReader } from './points.ts';
 
-/** The caller gets nothing until the event log says who asked. */
+/** Records the caller in the event log before any data is returned. */
 export async function recordAccess(
   context: ApiContext,
   call: Call,

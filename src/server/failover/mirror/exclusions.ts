@@ -1,4 +1,4 @@
-/** Gives up followers whose data no longer matches the primary's, and says why. */
+/** Drops followers whose data has diverged from the primary's, and records why. */
 
 import { withoutRetired } from '../../../api/mirror/fallback.ts';
 import type { Exclusion, FollowerStatus } from '../../../api/mirror/protocol.ts';

@@ -1,4 +1,4 @@
-/** Gives periodic copies to a database that cannot be mirrored, and looks after the last follower that it had. */
+/** Falls back to periodic copies for a database that cannot be mirrored, and manages its last follower. */
 
 import { withFallback, withRetiredSettled } from '../../../api/mirror/fallback.ts';
 import type { PrimaryStatus } from '../../../api/mirror/protocol.ts';

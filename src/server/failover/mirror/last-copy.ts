@@ -1,4 +1,6 @@
-/** Seals the copy of a database that the primary no longer has. Its host then reports it, and a person decides. */
+/**
+ * Seals the copy of a database that is missing from the primary. Its host then reports it for an operator to decide.
+ */
 
 import { withoutRetired } from '../../../api/mirror/fallback.ts';
 import type { Volume } from '../../../model/volume.ts';

@@ -21,14 +21,14 @@ const kept = { image: 'web:2' };
 
 test.each<[string, Partial<OutlookFacts>, string[]]>([
   ['nothing is wrong', { after: pinned, found: { digest: imageDigest, platforms: [arm64, x64] } }, []],
-  ['all cells have the same', { held: held({ a: has('1'), b: has('1'), c: undefined }) }, []],
+  ['all cells have the same image', { held: held({ a: has('1'), b: has('1'), c: undefined }) }, []],
   [
-    'cells have different ones',
+    'cells have different images',
     { held: held({ a: has('1'), b: has('2'), c: has('1') }) },
     ['hosts have different images named web:2: a, c | b'],
   ],
   [
-    'many cells have different ones',
+    'many cells have different images',
     {
       held: held({
         ...Object.fromEntries(['a', 'b', 'c', 'd', 'e', 'f', 'g'].map((id) => [id, has('1')])),
@@ -38,44 +38,44 @@ test.each<[string, Partial<OutlookFacts>, string[]]>([
     ['hosts have different images named web:2: a, b, c, d, e and 2 more | z'],
   ],
   [
-    'nobody has it',
+    'no cell has the image',
     { held: held({ a: undefined }), found: { reason: 'manifest unknown' } },
     ['image web:2 is not on any host, and is not available from its registry: manifest unknown'],
   ],
   [
-    'no cell answers',
+    'no cell responds',
     { held: held({}), found: { reason: 'silent' } },
     [
       'could not get image web:2 from the registry: silent. Instances can start only on a host that has the image or can pull it. To see which hosts have it: skep image ls',
     ],
   ],
   [
-    'two kinds of store have the same, and an older cell too',
+    'both image stores and an older cell have the same image',
     { held: held({ a: has('1', { fingerprint: 'f' }), b: has('2', { fingerprint: 'f' }), c: has('1') }) },
     [],
   ],
   [
-    'two kinds of store have different ones',
+    'the two image stores have different images',
     { held: held({ a: has('1', { fingerprint: 'f' }), b: has('2', { fingerprint: 'g' }) }) },
     ['hosts have different images named web:2: a | b'],
   ],
   [
-    'the registry is away, and a cell has it',
+    'the registry is unreachable, but a cell has the image',
     { held: held({ a: has('1') }), found: { reason: 'silent' } },
     [],
   ],
   [
-    'no cell has its CPU',
+    "no cell matches the image's architecture",
     { after: pinned, found: { digest: imageDigest, platforms: [arm64] } },
     ['image web:2 is built for linux/arm64, but the hosts are linux/x64'],
   ],
   [
-    'no cell has the CPU of what was loaded',
+    "no cell matches a loaded image's architecture",
     { held: held({ a: has('1', { platform: arm64 }) }) },
     ['image web:2 is built for linux/arm64, but the hosts are linux/x64'],
   ],
   [
-    'nobody says what runs now',
+    'the hosts running the service do not respond',
     { after: pinned, running: [undefined] },
     [
       'the hosts running web did not respond. If the service has data in an anonymous volume, the new instances will start without that data. To check, run the command again when the hosts are reachable',

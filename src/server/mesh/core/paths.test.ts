@@ -23,25 +23,25 @@ test.each<[string, MeshFixture, string[]]>([
   ['a relay between two hosts behind NAT', {}, []],
   ['a host that has just died', { paths: lostH2 }, []],
   ['a host that died long ago', { paths: cutH2, hosts: { h2: { ageMs: 60_000 } } }, []],
-  ['an endpoint that nobody reaches', { paths: cutH2 }, ['error mesh.port h2']],
+  ['an unreachable endpoint', { paths: cutH2 }, ['error mesh.port h2']],
   [
-    'an endpoint whose host only gets out',
+    'an endpoint that only allows outbound traffic',
     { paths: { 'h2 h3': through('h1'), 'h2 h4': through('h1') } },
     ['warning mesh.port h2'],
   ],
   [
-    'an office that lets no UDP out',
+    'a network that blocks outbound UDP',
     { paths: { 'h1 h4': noAnswer, 'h2 h4': noAnswer, 'h3 h4': noAnswer } },
     ['error mesh.port h4'],
   ],
   ['no relay', { paths: { 'h3 h4': noAnswer } }, ['error mesh.path h3:h4']],
-  ['a narrow line', { paths: { 'h3>h1': { largestPacket: 1232 } } }, ['error mesh.mtu h1:h3']],
+  ['a link with a small MTU', { paths: { 'h3>h1': { largestPacket: 1232 } } }, ['error mesh.mtu h1:h3']],
   [
     'a host without its interface',
     { paths: cutH2, hosts: { h2: { driver: undefined, trouble: 'wg is missing' } } },
     ['error mesh.host h2'],
   ],
-  ['a key that is refused', { hosts: { h3: { trouble: 'h4 has this key' } } }, ['warning mesh.host h3']],
+  ['a rejected key', { hosts: { h3: { trouble: 'h4 has this key' } } }, ['warning mesh.host h3']],
 ])('%s', (_what, fixture, expected) => {
   const found = pathProblems(pathMap(fixture), new Set(['h1', 'h2', 'h3']));
   expect(found.map(({ severity, code, subject }) => `${severity} ${code} ${subject}`)).toEqual(expected);

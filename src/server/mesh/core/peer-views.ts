@@ -1,4 +1,4 @@
-/** Turns the reports of all hosts into what one host needs to choose its paths. */
+/** Condenses all hosts' reports into the data that one host needs to choose its paths. */
 import type { PeerView } from '../../../api/mesh/mesh-list.ts';
 import { type HeardReport, type PeerReport, reportFreshMs } from '../../../api/mesh/mesh-report.ts';
 import { splitPort } from '../../../model/address.ts';

@@ -47,7 +47,7 @@ test.each([
   ['is suspect, because its host may still serve', { presence: 'SUSPECT' }, true],
   ['is evacuating', { presence: 'EVACUATING' }, true],
   ['fails its check', { routable: false }, false],
-  ['turns clients away', { turnedAwayAt: 5 }, false],
+  ['is draining connections', { turnedAwayAt: 5 }, false],
   ['must stop', { retire: { reason: 'scaled', since: 5 } }, false],
   ['starts', { state: 'CLAIMED' }, undefined],
   ['has crashed', { state: 'CRASHED' }, undefined],

@@ -75,15 +75,15 @@ test('an instance name resolves to only that instance', () => {
 });
 
 test.each<[string, string, Partial<TraceFacts>, RegExp]>([
-  ['a name that nobody has', 'cache:6379', {}, /^no service cache not found in application Shop/],
+  ['an unknown name', 'cache:6379', {}, /^no service cache not found in application Shop/],
   [
     'an LRP without ports',
     'worker:80',
     {},
     /service worker exposes no ports\. To expose one: skep update worker --expose PORT/,
   ],
-  ['a name of another application', 'db:5432', { from: 'web' }, /with that name: db\.shop\.skep\.internal/],
-  ['no right', 'db.shop:5432', { from: 'web' }, /^no containers in application web are not allowed/],
+  ['a name in another application', 'db:5432', { from: 'web' }, /with that name: db\.shop\.skep\.internal/],
+  ['access denied', 'db.shop:5432', { from: 'web' }, /^no containers in application web are not allowed/],
   [
     'a port that nothing serves',
     'db:99',
@@ -91,7 +91,7 @@ test.each<[string, string, Partial<TraceFacts>, RegExp]>([
     /^no no instance exposes port 99\/tcp; available ports: 5432\/tcp/,
   ],
   [
-    'a port of a Compose file',
+    'a port in a Compose application',
     'db:99',
     { services: [{ ...db, guid: 'Shop_db' as ProcessGuid }] },
     /\| add the port to the Compose file: expose: \[99\/tcp\]$/,
@@ -110,7 +110,7 @@ test.each<[string, string, Partial<TraceFacts>, RegExp]>([
     /^no shop-db\/0 is unreachable: service networking is not available on its host, host-0/,
   ],
   [
-    'a host that is late',
+    'a host with outdated rules',
     'db:5432',
     { lateCells: ['host-9' as CellId] },
     /^no connections from host-9 may go/,

@@ -22,20 +22,24 @@ describe('removing', () => {
     ],
     ['the only one', voters(true), /only server/],
     [
-      'a living one while another is silent',
+      'a healthy one while another is unresponsive',
       voters(true, true, false),
       /^\S+ is unresponsive or disconnected\. .* 1 of 2 servers would be healthy, but quorum requires 2/,
     ],
-    ['one of two that answer', voters(true, false), /0 of 1 servers would be healthy, but quorum requires 1/],
+    [
+      'one of only two that respond',
+      voters(true, false),
+      /0 of 1 servers would be healthy, but quorum requires 1/,
+    ],
   ])('rejects removing a server: %s', (_what, there, message) => {
     expect(() => refuseRemoving({ ...removal, voters: there })).toThrow(message);
   });
 
   it.each([
-    ['a dead one of three', voters(false, true, true), {}],
+    ['a dead server out of three', voters(false, true, true), {}],
     ['one of four', voters(true, true, true, true), {}],
     ['one of three with force', voters(true, true, true), { force: true }],
-    ['one of three with another host at hand', voters(true, true, true), { isCovered: true }],
+    ['one of three if a replacement host is available', voters(true, true, true), { isCovered: true }],
     ['a learner', voters(true, true, true), { isLearner: true }],
     ['one of two', voters(true, true), {}],
   ])('allows removing %s', (_what, there, more) => {
@@ -52,11 +56,11 @@ describe('adding', () => {
   const able = { isServer: false, serving: { can: true } };
 
   it.each([
-    ['a server', { ...able, isServer: true }, 3, /already a server/],
-    ['a host that is away', undefined, 3, /host h9 is not connected/],
-    ['a host that cannot', { isServer: false, serving: { can: false, reason: 'no etcd' } }, 3, /no etcd/],
+    ['an existing server', { ...able, isServer: true }, 3, /already a server/],
+    ['a host that is down', undefined, 3, /host h9 is not connected/],
+    ['an ineligible host', { isServer: false, serving: { can: false, reason: 'no etcd' } }, 3, /no etcd/],
     ['a host with an older agent', { isServer: false, serving: undefined }, 3, /too old/],
-    ['an eighth one', able, 7, /already has the maximum of 7 servers/],
+    ['an eighth server', able, 7, /already has the maximum of 7 servers/],
   ])('rejects adding a server: %s', (_what, candidate, count, message) => {
     expect(() => refuseAdding('h9', candidate, count)).toThrow(message);
   });

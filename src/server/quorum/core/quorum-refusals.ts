@@ -56,7 +56,7 @@ export interface Removal {
   readonly isLearner: boolean;
   /** Allows a removal that lowers fault tolerance, but never one that loses quorum. */
   readonly force: boolean;
-  /** Another host takes its place, or there are more servers than wanted. */
+  /** Whether another host will replace the server, or there is a surplus of servers. */
   readonly isCovered: boolean;
 }
 

@@ -1,4 +1,4 @@
-/** What an application restore reverts and what it leaves. The reliability tests cover volumes. */
+/** Tests which changes an application restore reverts. The reliability tests cover volumes. */
 
 import { expect, test } from 'vitest';
 import {

@@ -2,9 +2,9 @@ import { expect, test } from 'vitest';
 import { drillThatCounts } from './last-drill.ts';
 
 test.each([
-  ['a pass keeps a failure that came while it ran', false, true, 10, 'stored'],
+  ['a pass keeps a failure recorded while it ran', false, true, 10, 'stored'],
   ['a pass clears a failure from before it began', false, true, 25, 'ended'],
-  ['a failure replaces a pass that came while it ran', true, false, 10, 'ended'],
+  ['a failure replaces a pass recorded while it ran', true, false, 10, 'ended'],
   ['a pass replaces a pass', true, true, 10, 'ended'],
 ])('%s', (_, hadPassed, hasPassed, begunAt, counts) => {
   const stored = { at: 20, hasPassed: hadPassed, text: 'stored' };

@@ -26,21 +26,25 @@ const fine: CalmFacts = {
 };
 
 test.each<readonly [what: string, change: Partial<CalmFacts>, expected: readonly string[]]>([
-  ['all is well', {}, ['all 15 services running']],
-  ['one LRP', { wanted: 1 }, ['1 service running']],
-  ['some start', { starting: 2 }, ['13 of 15 services running, 2 starting']],
-  ['all sleep', { wanted: 0, known: 2, asleep: 2 }, ['2 services, 2 asleep']],
-  ['all are stopped', { wanted: 0, known: 2 }, ['2 services, all stopped']],
-  ['nothing running yet', { wanted: 0, known: 0 }, ['5 hosts are ready; no services yet']],
+  ['summarises a healthy cluster', {}, ['all 15 services running']],
+  ['summarises a single service', { wanted: 1 }, ['1 service running']],
+  ['summarises services that are starting', { starting: 2 }, ['13 of 15 services running, 2 starting']],
+  ['summarises services that are all asleep', { wanted: 0, known: 2, asleep: 2 }, ['2 services, 2 asleep']],
+  ['summarises services that are all stopped', { wanted: 0, known: 2 }, ['2 services, all stopped']],
+  ['summarises an empty cluster', { wanted: 0, known: 0 }, ['5 hosts are ready; no services yet']],
   [
-    'a loss would hurt',
+    'names the services that losing a host would stop',
     { survives },
     ['all 15 services running', 'losing host-e would stop metrics and search'],
   ],
   [
-    'a loss would hurt less',
+    'counts the instances that losing a host would leave unschedulable',
     { survives: { ...survives, worstCells: survives.worstCells.slice(0, 1) } },
     ['all 15 services running', 'losing host-a would leave 4 instances unschedulable'],
   ],
-  ['a single host', { survives: { ...survives, cellCount: 1 } }, ['all 15 services running']],
+  [
+    'summarises a single-host cluster',
+    { survives: { ...survives, cellCount: 1 } },
+    ['all 15 services running'],
+  ],
 ])('%s', (_what, change, expected) => expect(calmTexts({ ...fine, ...change })).toEqual(expected));

@@ -4,7 +4,7 @@ import type { Survives } from '../../../api/status/plan-shapes.ts';
 import { plural } from '../../../base/core/text.ts';
 
 export interface CalmFacts {
-  /** LRPs that should run. */
+  /** The number of LRPs that should be running. */
   readonly wanted: number;
   readonly known: number;
   readonly starting: number;

@@ -1,4 +1,4 @@
-/** Where an outage began, and when it ended. */
+/** Finds the start and end of an outage. */
 import { defaults } from '../../../model/defaults.ts';
 import type { ClusterEvent } from '../../../model/event.ts';
 import { eventFacts, isFailedTask } from '../../../model/event-facts.ts';

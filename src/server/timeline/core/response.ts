@@ -1,4 +1,4 @@
-/** The sentences about what Skep did after an incident, and how long the outage took. */
+/** Describes Skep's response to an incident, and the outage's duration. */
 import { atText } from '../../../api/moments.ts';
 import { clipped, someOf } from '../../../base/core/text.ts';
 import { spanOf, times } from '../../../base/core/words.ts';

@@ -88,7 +88,7 @@ function after({ current, old }: Slots, event: ClusterEvent, name: string): Slot
   if (event.type === 'instance.recovered') return { current: old?.state === 'running' ? old : next };
   if (event.type === 'instance.retired') {
     if (code === 'killed') return { current, old };
-    // An LRP with one instance on every cell leaves a drained cell for good.
+    // An every-cell instance is not replaced when its cell is drained.
     if (isForcedOut(event) && code !== 'drained' && !isOld)
       return { old, current: { name, state: 'stopped', since: event.at, cellId: event.cellId, event } };
     // A cell gives no cause when its instance takes over from a suspect one.

@@ -35,7 +35,7 @@ export interface ViewFilter {
   matches(row: FilterRow, now: number): boolean;
 }
 
-/** What is wrong, and where. */
+/** Describes an invalid filter. */
 export interface FilterRefusal {
   readonly message: string;
   readonly hint: string;

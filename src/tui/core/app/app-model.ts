@@ -72,7 +72,7 @@ export interface AppModel {
   readonly isUnnamed?: boolean | undefined;
   /** The roles in the operator's certificate, if there is one. */
   readonly roles?: readonly Role[] | undefined;
-  /** All contexts that the operator has. */
+  /** The names of all available contexts. */
   readonly contexts: readonly string[];
   readonly connection: Connection;
   readonly status?: Status | undefined;
@@ -157,7 +157,7 @@ export interface AppStep {
   readonly effects: readonly ShellEffect[];
 }
 
-/** What app.ts needs to know about pages, keys and commands. */
+/** The pages, keys and commands that app.ts depends on. */
 export interface AppParts {
   readonly pages: PageFactories;
   keysOf(action: ActionId): readonly string[];

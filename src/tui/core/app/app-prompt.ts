@@ -6,7 +6,7 @@ import { type AppModel, type AppParts, type Prompt, pageOf } from './app-model.t
 
 const historyMax = 200;
 
-/** The model after a key, and what the page or the app must do now. */
+/** The result of a key press: the new model, and any action for the page or app. */
 export interface PromptTurn {
   readonly model: AppModel;
   /** The page must use this filter from now on. */

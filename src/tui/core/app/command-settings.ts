@@ -23,7 +23,7 @@ export interface CommandInput {
 export interface Command {
   /** The first name is shown in help. The rest are aliases. */
   readonly names: readonly string[];
-  /** What may follow the name: `[NAME] [/filter]`. */
+  /** The argument syntax, such as `[NAME] [/filter]`. */
   readonly takes: string;
   readonly help: string;
   /** The flags that the command takes here. With other flags, the real `skep` command runs in a pane. */

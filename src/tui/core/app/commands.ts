@@ -28,7 +28,7 @@ function parseLine(text: string): Line {
   return { words: [word.replace(/^:/, '').toLowerCase(), ...words], filter };
 }
 
-/** What the first words of a line mean. */
+/** The command that a line's first words resolve to. */
 type Meaning =
   | { readonly kind: 'ui'; readonly command: Command; readonly length: 1 | 2 }
   | { readonly kind: 'shell'; readonly verb: readonly string[]; readonly length: 1 | 2 }
@@ -108,7 +108,7 @@ function runCommand(
   }
 }
 
-/** The line has flags that only the real `skep` command knows. */
+/** Whether the line has flags that only the CLI supports. */
 const hasOtherFlags = ({ flags = [] }: Command, words: readonly string[]): boolean =>
   words.some((word) => word.startsWith('-') && !flags.includes(word));
 

@@ -9,7 +9,7 @@ type Item = Headline['items'][number];
 
 export const headlineOf = (status: Status): Headline => sentLine(status) ?? counted(status);
 
-/** A verdict made from the counts alone. */
+/** Builds a headline from the status counts alone. */
 function counted({ lrps, cells, leader, problems }: Status): Headline {
   const lost = cells.lost ?? 0;
   const troubles: readonly (readonly [count: number, level: Level, text: string])[] = [

@@ -41,7 +41,7 @@ export const applicationsPage = (filter: string): Page =>
     filter,
   );
 
-/** A page about one application. */
+/** Creates a detail page for one application. */
 const pageAbout = (
   name: string,
   spec: Omit<RowsSpec<ApplicationView>, 'kind' | 'want' | 'content'>,

@@ -59,7 +59,7 @@ export interface PaneScreen extends PaneView {
 }
 export type PaneScreens = (id: PaneId) => PaneScreen | undefined;
 
-/** What the shell must do for the panes. */
+/** The side effects that the panes can request. */
 export type WorkspaceEffect =
   | { readonly do: 'input'; readonly panes: readonly PaneId[]; readonly bytes: string }
   | { readonly do: 'paste'; readonly panes: readonly PaneId[]; readonly text: string }
@@ -78,7 +78,7 @@ export interface Tab {
   readonly typeToAll: readonly PaneId[];
 }
 
-/** What the next key means. */
+/** The input mode, which determines how the next key is handled. */
 export type Mode =
   | { readonly kind: 'type' }
   /** The prefix was pressed. `since` is the time of the first tick after it. */
@@ -115,7 +115,7 @@ export interface Workspace {
 export interface WorkspaceTurn {
   readonly workspace: Workspace;
   readonly effects: readonly WorkspaceEffect[];
-  /** Shows the pages again. The panes stay. */
+  /** Returns to the pages, leaving the panes open. */
   readonly leave?: boolean;
   /** Opens the prompt for a command, as `:` does on the pages. */
   readonly asks?: boolean;

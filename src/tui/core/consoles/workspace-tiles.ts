@@ -1,4 +1,4 @@
-/** Where each visible pane is drawn, and how many cells it has inside. */
+/** Computes each visible pane's position and inner size. */
 import type { Rect } from '../screen/frame.ts';
 import type { Size } from '../screen/key.ts';
 import { panesOf, tilesOf } from './workspace-layout.ts';
@@ -10,7 +10,7 @@ const footRows = 1;
 export interface Tile {
   /** The pane including its title and right-hand divider. */
   readonly outer: Rect;
-  /** The part that shows the program. */
+  /** The area that shows the program's output. */
   readonly inner: Rect;
 }
 

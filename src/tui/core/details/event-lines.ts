@@ -31,7 +31,7 @@ export function newEvents(
   return events.filter(({ id }) => !known.has(id) && known.add(id));
 }
 
-/** An event, and how often it happened. */
+/** An event with its repeat count. */
 export type JoinedEvent = ClusterEvent & { readonly times?: number | undefined };
 
 /** Merges repeated events for the same LRP, keeping the time of the first. */

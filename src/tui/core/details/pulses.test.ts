@@ -66,7 +66,7 @@ describe('pulses page', () => {
     expect(lines[0]).toContain('server host-03 is not responding');
     expect(driver.screen()).toMatch(/9,005 .*3 CRASHED.*2 STARTING.*9,000 RUNNING/);
   });
-  test('an LRP that is down comes before the other problems', () => {
+  test('lists a service that is down before other problems', () => {
     const items = [{ level: 'bad', text: 'shop_web is down', list: 'lrps' }] as const;
     const verdict = { level: 'bad', items, lists: { lrps: 'bad', cells: 'ok', tasks: 'ok' } } as const;
     const driver = drivePage(pulsesPage(stubPages), { now, status: { ...clusterStatus, verdict } });

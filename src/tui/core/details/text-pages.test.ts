@@ -144,11 +144,15 @@ describe('drain', () => {
     expect(screen).toContain('GET /ready answered 503');
   });
   test.each([
-    ['nothing known of before', { instances: undefined }, 0],
-    ['more there than before', { instances: 3 }, 0],
+    ['the initial count is unknown', { instances: undefined }, 0],
+    ['more instances remain than at the start', { instances: 3 }, 0],
     ['half', { instances: 18 }, 0.5],
     ['done', { done: true, left: { ordinary: 0, evacuating: 0, suspect: 0, tasks: 0 } }, 1],
-    ['none from the start', { instances: 0, left: { ordinary: 0, evacuating: 0, suspect: 0, tasks: 0 } }, 1],
+    [
+      'there were no instances to begin with',
+      { instances: 0, left: { ordinary: 0, evacuating: 0, suspect: 0, tasks: 0 } },
+      1,
+    ],
   ])('computes progress: %s', (_what, change, part) => {
     const { instances: _instances, ...rest } = drainView;
     expect(progressOf({ ...rest, ...change } as typeof drainView).part).toBe(part);

@@ -31,7 +31,7 @@ export const reasonField: Field = {
 /** Field values by ID. */
 export type Values = Readonly<Record<string, string>>;
 
-/** What the page knows about the cluster now. */
+/** The cluster state that the dialog has received. */
 export interface Seen {
   /** Undefined while the plan is being made, and for changes without a plan. */
   readonly plan?: Plan | undefined;

@@ -39,7 +39,7 @@ export function countOf({ values }: Target, column: string): number | undefined 
 export const guidOf = (subject: Subject): ProcessGuid =>
   ('guid' in subject ? subject.guid : subject.id) as ProcessGuid;
 
-/** What most dialogs have in common. */
+/** The default properties of a dialog. */
 export const dialogBase = (title: string) =>
   ({ kind: 'dialog', crumb: title, title, filter: '', typing: true, wants: [], actions: () => [] }) as const;
 

@@ -76,10 +76,10 @@ describe('scale', () => {
   });
 
   test.each([
-    ['typed at once, takes the place of the number that is there', [], '+2', 5],
-    ['a second digit is added to the first', [], '35', 35],
-    ['after a key that moves, it is added', ['left', 'right'], '5', 35],
-    ['after one that removes, what is typed is all', ['backspace'], '7', 7],
+    ['typing replaces the prefilled number', [], '+2', 5],
+    ['a second digit is appended to the first', [], '35', 35],
+    ['typing appends after a cursor key', ['left', 'right'], '5', 35],
+    ['typing after Backspace enters only the new digits', ['backspace'], '7', 7],
   ])('%s', (_what, first, text, instances) => {
     const driver = drivePage(scaleDialog([lrp('web', 3)]));
     driver.press(...first);

@@ -12,11 +12,11 @@ export interface Line {
 
 /** The sections in display order. Empty sections are omitted. */
 export interface PlanParts {
-  /** What the change does. */
+  /** The plan's main changes. */
   readonly changes: readonly Line[];
   /** Which instances stop and start again, and where. */
   readonly replaces?: readonly Line[];
-  /** What stays as it is. */
+  /** The things that the change leaves untouched. */
   readonly keeps?: readonly Line[];
   /** Which failures the cluster tolerates after the change. */
   readonly survives?: readonly Line[];

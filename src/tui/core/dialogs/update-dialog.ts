@@ -122,7 +122,7 @@ function survivalOf({ plan, status }: Seen): readonly Line[] {
   return [{ text: survives.text, role: survives.cell ? 'text' : 'warn' }];
 }
 
-/** Asks for the image only. */
+/** A dialog that changes only the image. */
 export function imageDialog(target: Target, pages: PageFactories): Page {
   return lrpDialog('Update', target, (view) => ({ page: actionDialog(imageSpec(view, pages)) }));
 }

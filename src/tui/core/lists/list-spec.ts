@@ -58,7 +58,7 @@ export interface Source<T> {
 
 export interface ListSpec extends Pick<Page, 'kind' | 'crumb' | 'title' | 'hintWords' | 'noFilter'> {
   readonly command: string | ((row: Row | undefined) => string);
-  /** The key of the row on which the cursor begins. */
+  /** The key of the initially selected row. */
   readonly cursor?: string | undefined;
   /** Exactly one of `request` and `source` is set. */
   readonly request?: ListRequest;

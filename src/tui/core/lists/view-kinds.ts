@@ -24,7 +24,7 @@ type Scope = NonNullable<ListRequest['scope']>;
 const lrpOf = (guid: unknown): Subject | undefined =>
   typeof guid === 'string' && guid !== '' ? { kind: 'lrp', guid } : undefined;
 
-/** The type of an event says which kind of subject it has. */
+/** Derives an event's subject from its type. */
 function subjectOfEvent({ values }: ViewRow): Subject | undefined {
   const [type, name] = [String(values['type'] ?? ''), String(values['subject'] ?? '')];
   if (name === '') return undefined;

@@ -184,7 +184,7 @@ function write(canvas: Canvas, top: number, lines: readonly TextLine[], theme: T
     canvas.text(1, top + at, text, theme.attr(role));
 }
 
-/** Says why the table is empty, and what to do about it. */
+/** Draws the empty state, with the reason and a suggested action. */
 function drawNothing(state: ViewState, canvas: Canvas, context: DrawContext): void {
   const { theme } = context;
   const text = nothingText(state, context);

@@ -3,7 +3,7 @@ import { firstLine, type LogBuffer, lineAt } from './log-buffer.ts';
 import { heightOf, type LineLayout } from './log-layout.ts';
 import type { LogSelection } from './log-selection.ts';
 
-/** A row of a line on the screen. The first row of a line is 0. */
+/** A position in the log: a line, and the zero-based row within it when wrapped. */
 export interface LogPlace {
   readonly line: number;
   readonly row: number;

@@ -16,7 +16,7 @@ export interface Picture {
   readonly charts: readonly MetricChart[];
   /** The selected step, whose values appear in the titles. */
   readonly step: number;
-  /** What is missing, and why. */
+  /** Notes about missing data. */
   readonly notes: readonly TextLine[];
 }
 

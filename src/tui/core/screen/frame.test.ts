@@ -108,7 +108,7 @@ test('a wide character that does not fit at the edge is blank', () => {
   expect(frame.characters).toEqual(['世', '', ' ']);
 });
 
-test('a wide character that begins left of the canvas leaves a blank half', () => {
+test('a wide character clipped by the left edge leaves a blank cell', () => {
   const frame = createFrame(3, 1);
   canvasOf(frame).text(0, 0, 'abc', attr);
   canvasOf(frame).text(-1, 0, '世', attr);

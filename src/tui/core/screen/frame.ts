@@ -89,7 +89,7 @@ export interface Canvas {
   cell(x: number, y: number, character: string, width: 1 | 2, attr: Attr): void;
   /** Changes the style of cells, but keeps their characters. */
   restyle(rect: Rect, change: (attr: Attr) => Attr): void;
-  /** A canvas for a part of this one. What is outside of this canvas is cut off. */
+  /** Returns a sub-canvas, clipped to this one. */
   within(rect: Rect): Canvas;
   /** Makes the cells from `from` up to, but not including, `to` clickable. */
   link(from: number, to: number, y: number, click: Click): void;

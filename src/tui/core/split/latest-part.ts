@@ -34,7 +34,7 @@ export const latestPart = (subject?: string): Part => ({
 });
 
 export interface LatestLine {
-  /** When it happened for the first time. */
+  /** The time of the first occurrence. */
   readonly at: number;
   readonly text: string;
   /** The repeat count, if more than one. Never truncated. */
@@ -68,7 +68,7 @@ function eventOf({ values }: ViewRow): ClusterEvent {
   };
 }
 
-/** Names the person first: `tom: worker instances 6 → 8`. */
+/** Describes an event, starting with the user: `tom: worker instances 6 → 8`. */
 function sentence(event: ClusterEvent): string {
   const what = event.type.startsWith('lrp.') ? event.message : happened(event);
   const who = event.actor === undefined ? '' : `${personOf(event.actor)}: `;

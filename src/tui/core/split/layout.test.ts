@@ -46,10 +46,10 @@ test('the list and the pane always keep some rows', () => {
 describe('the list gets', () => {
   const page = { columns: 132, rows: 40 };
   test.each([
-    ['the rows that it needs', 17, false, 17],
-    ['at most half', 200, false, 20],
-    ['what the operator gives it', 30, true, 30],
-    ['enough to be seen', 1, true, 4],
+    ['gets the rows that it needs', 17, false, 17],
+    ['gets at most half of the rows', 200, false, 20],
+    ['gets the height that the operator chose', 30, true, 30],
+    ['gets at least four rows', 1, true, 4],
   ])('%s', (_, rows, isMoved, expected) => {
     expect(splitLayout(page, { rows, isMoved }).list.rows).toBe(expected);
   });

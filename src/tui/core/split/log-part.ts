@@ -79,7 +79,7 @@ function withLatestNotice(lines: readonly LogLine[], now: number): readonly LogL
   return kept.length > 0 ? kept : lines.slice(-1);
 }
 
-/** What tells the sources apart: `/0` within a service, `web/0` within an application. */
+/** A short label for a source: `/0` within a service, or `web/0` within an application. */
 function labelOf(resource: Resource, source: string): string {
   if (resource.kind === 'application') return source.replace(`${resource.name}_`, '');
   if (resource.kind === 'volume' || resource.kind === 'route') return source;
@@ -93,7 +93,7 @@ interface Shown {
   readonly rows: number;
 }
 
-/** The newest lines, as many as fit. */
+/** Draws as many of the newest lines as fit. */
 function drawLines(
   canvas: Canvas,
   lines: readonly LogLine[],
@@ -142,6 +142,6 @@ function drawText(canvas: Canvas, line: LogLine, layout: LineLayout, { theme }: 
   });
 }
 
-/** A note begins with the name of its instance. The line shows this name already. */
+/** Strips the instance name from a note, since the line's label already shows it. */
 const textOf = ({ stream, source, text }: LogLine): string =>
   stream === 'note' && source !== '' ? text.replace(`-- ${source} `, '-- ') : text;

@@ -1,6 +1,6 @@
 /**
- * A list with panes beside it that show details of the row under the cursor. The list is still a page of its own. This
- * page gives it a part of the screen, and asks for the data of the panes when the cursor has stopped.
+ * Wraps a list page with panes that show details of the selected row. It gives the list part of the screen, and
+ * requests the panes' data once the cursor stops.
  */
 
 import type { ActionId } from '../actions.ts';
@@ -35,7 +35,7 @@ interface SplitState {
   readonly target?: Row | undefined;
   /** The view selected with Tab. Defaults to the most useful view for the row. */
   readonly view?: PaneView | undefined;
-  /** The data of the panes, by the ids of their wants. */
+  /** The panes' data, keyed by feed ID. */
   readonly facts: Facts;
 }
 

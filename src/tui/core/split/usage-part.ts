@@ -95,7 +95,7 @@ function drawUsage(canvas: Canvas, usage: Usage | undefined, subject: Subject, c
 const problemText = ({ problems: [first] }: Usage): string | undefined =>
   first === undefined ? undefined : `no metrics from ${first.cell}: ${first.reason}`;
 
-/** `/0` when all rows are instances of one LRP. */
+/** Shortens the name to `/0` when all rows belong to one LRP. */
 const shortName = (name: string, { kind }: Subject): string =>
   kind === 'lrp' ? name.slice(name.lastIndexOf('/')) : name;
 

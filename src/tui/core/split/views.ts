@@ -1,4 +1,4 @@
-/** The views of the pane: which ones each kind of row has, and which one comes first. */
+/** Defines the pane views for each kind of row, and the default view. */
 
 import { eventLines } from '../details/event-lines.ts';
 import { eventsOf, gap } from '../details/lines.ts';

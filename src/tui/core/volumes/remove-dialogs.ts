@@ -11,7 +11,7 @@ import { question } from '../dialogs/question.ts';
 import { call, type Page } from '../page.ts';
 import { idOf, warnings } from './volume-dialogs.ts';
 
-/** Finds out what only the copy has, and then shows the confirmation. */
+/** Finds the files that exist only in the copy, then shows the confirmation. */
 function afterComparison(
   volume: VolumeView,
   set: DataSet | undefined,

@@ -8,7 +8,7 @@ export type Source = { readonly target: string; readonly login: TargetLogin } | 
 /** A backup by its id, or the newest one up to a time. `isResumed`: an interrupted restore chose the id, not the user. */
 export type Moment = { readonly id: string; readonly isResumed?: boolean } | { readonly until: number };
 
-/** An LRP, or a schedule with an image of its own. */
+/** An LRP, or a schedule that has its own image. */
 export interface SavedWork {
   readonly name: string;
   readonly constraints: readonly string[];
