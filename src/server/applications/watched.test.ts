@@ -181,3 +181,13 @@ test.each([
     expect((await look(world)).state).toBe(state);
   },
 );
+
+test('deploying the previous file again clears the problem of a failed update', async () => {
+  const world = await changed();
+  world.badImages.add('db:2');
+  await world.ended();
+  expect(updateProblems(world.state)).toHaveLength(2);
+
+  await world.up(shop(1));
+  expect(updateProblems(world.state)).toEqual([]);
+});

@@ -3,6 +3,7 @@
 import { type FoundProblem, problem } from '../../api/status/problem.ts';
 import { needOf, rolloutText } from '../../api/updates/rollout-text.ts';
 import { lookAt, type Way } from '../../base/core/advice.ts';
+import type { Rollout } from '../../model/rollout.ts';
 import type { ClusterState } from '../../store/core/state.ts';
 import { rolloutView } from '../views/rollouts.ts';
 
@@ -11,11 +12,20 @@ const steering = (guid: string): Way[] => [
   { text: 'roll back', command: ['cancel', guid], loses: 'the new instances' },
 ];
 
+/** Whether the update's failed deployment was followed by a successful one, such as after reverting the file. */
+function isSuperseded(state: ClusterState, { guid, ended }: Rollout): boolean {
+  const application = state.applications.get(state.desired.get(guid)?.value.domain ?? '')?.value;
+  if (application === undefined || ended === undefined) return false;
+
+  const [latest, previous] = application.history;
+  return application.apply.at >= ended.at && latest.outcome === 'done' && previous?.outcome === 'failed';
+}
+
 export function updateProblems(state: ClusterState): FoundProblem[] {
   return [...state.rollouts.values()].flatMap(({ value }) => {
     const view = rolloutView(state, value);
     const need = needOf(view);
-    if (need === undefined) return [];
+    if (need === undefined || (view.data === undefined && isSuperseded(state, value))) return [];
     const { guid, kind, change, ended } = value;
     const draft = {
       subject: guid,
