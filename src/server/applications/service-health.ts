@@ -86,7 +86,7 @@ const going: Verdict = { state: 'going' };
 const failed = (text: string): Verdict => ({ state: 'failed', text });
 
 /** The instances that can run now. An instance tied to a cell that is down does not block the step. */
-const instancesOf = (state: ClusterState, desired: DesiredLrp): IndexRecords[] =>
+export const instancesOf = (state: ClusterState, desired: DesiredLrp): IndexRecords[] =>
   [...wantedIndexes(desired)]
     .filter((index) => takesPart(state, desired, index))
     .map((index) => valuesOf(state.actual.get(desired.guid)?.get(index)));

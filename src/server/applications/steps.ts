@@ -8,6 +8,7 @@ import { stopTimeMs } from '../../model/sidecar-use.ts';
 import { type Applying, guidOf, mustBeHealthy, mustComplete, ownLrp } from '../records/applications.ts';
 import { isOver } from './after-steps.ts';
 import { conditionTexts } from './dependencies.ts';
+import { mayStartEarly } from './early-start.ts';
 import { handoversOf, waitsFor } from './handover.ts';
 import { hasRelapsed, hasStarted, judge } from './service-health.ts';
 import { mayOverlap, type Recall, recallOf, requiredBy, stepWatchedUntil, updateOf } from './watched.ts';
@@ -151,9 +152,10 @@ function beforeService(applying: Applying, steps: readonly Step[], step: Step) {
   );
   const isGiver = handovers.some(({ from }) => from === step.name);
   const behindUpdate = (other: Step): Obstacle | undefined => {
-    const until = isGiver ? undefined : stepWatchedUntil(applying, other);
-    const isFree = until !== undefined && mayOverlap(applying, step, until);
-    return isFree ? undefined : behindAll(applying, other, 'is updated');
+    const until = stepWatchedUntil(applying, other);
+    const isFree =
+      until === undefined ? mayStartEarly(applying, step, other) : mayOverlap(applying, step, until);
+    return isFree && !isGiver ? undefined : behindAll(applying, other, 'is updated');
   };
   const needs = dependsOn.map(({ service, condition, optional, restart }) => {
     if (isGiver && waitsFor(revision, handovers, service, step.name)) return undefined;
