@@ -51,7 +51,11 @@ async function measureSize(name: string, bytes: number, { say }: BenchOptions): 
   let commandMb = 0;
   for (const host of hosts) forgetPeak(host, 'agent');
   const skep = await contend('skep', images, say, async (image) => {
-    const pushed = rig.must(builder, `echo $$ >/run/push.pid; exec ${push} ${image}`);
+    // The installed launcher sets a compile cache too.
+    const pushed = rig.must(
+      builder,
+      `echo $$ >/run/push.pid; NODE_COMPILE_CACHE=/root/cache exec ${push} ${image}`,
+    );
     commandMb = Math.max(commandMb, await peakMbDuring(pushed, builder, 'push'));
   });
   const memory = {

@@ -18,9 +18,13 @@ import { findImage, idOf } from './image-store.ts';
 /** Listing layers takes one request per image, so only the newest images are compared. */
 const comparedMax = 256;
 
+/** The layers of the compared images, by image ID. An ID's layers never change. */
+type LayerCache = Map<string, readonly string[]>;
+
 /** @param folder the directory for temporary files */
 export function imageEngine({ dockerHost, clock, log }: DockerRuntimeOptions, folder: string): ImageEngine {
   const engine = connectEngine({ address: findEngine(dockerHost), clock, log });
+  const layerCache: LayerCache = new Map();
   return {
     copies: (images, signal) => copiesOf(engine, images, signal),
     save: (image, signal) => readWhole(engine, { image, folder, signal }),
@@ -34,7 +38,7 @@ export function imageEngine({ dockerHost, clock, log }: DockerRuntimeOptions, fo
         await archive.close();
       }
     },
-    baseOf: (content, signal) => baseOf(engine, content, signal),
+    baseOf: (content, signal) => baseOf(engine, content, layerCache, signal),
     async name(content, names, signal) {
       const found =
         (await findImage(engine, content.id, signal)) ??
@@ -112,15 +116,26 @@ async function copiesOf(
 async function baseOf(
   engine: Engine,
   { layers }: ImageContent,
+  cache: LayerCache,
   signal: AbortSignal,
 ): Promise<BaseImage | undefined> {
   const listed = await engine.getJson<{ Id: string; Created: number }[]>(
     { what: 'list images', signal },
     '/images/json',
   );
+  const newest = new Set(
+    listed
+      .sort((a, b) => b.Created - a.Created)
+      .slice(0, comparedMax)
+      .map(({ Id }) => Id),
+  );
+  for (const id of cache.keys()) if (!newest.has(id)) cache.delete(id);
+
   let best: BaseImage | undefined;
-  for (const { Id } of listed.sort((a, b) => b.Created - a.Created).slice(0, comparedMax)) {
-    const own = (await findImage(engine, Id, signal))?.RootFS?.Layers ?? [];
+  for (const Id of newest) {
+    const own = cache.get(Id) ?? (await findImage(engine, Id, signal))?.RootFS?.Layers ?? [];
+    if (own.length > 0) cache.set(Id, own);
+
     const shared = layers.findIndex(({ digest }, place) => own[place] !== digest);
     if (shared < 0) return { image: Id, layers: layers.length };
     if (shared > (best?.layers ?? 0)) best = { image: Id, layers: shared };
