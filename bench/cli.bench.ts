@@ -1,50 +1,64 @@
 /**
- * Times `skep ps` end to end against `docker ps`, alternating between them, with ten single-container LRPs. Uses the
- * installed bundle and the authenticated local socket. Also reports CPU time, which is less affected by other load.
+ * Times `skep ps` end to end against `docker ps` and `nomad job status` on one rig host, alternating between them. Skep
+ * and Nomad each run ten services. Also reports CPU time, which is less affected by other load.
  */
-import { e2eCluster, run, testImage } from '../test/kit/e2e-cluster.ts';
-import { eventually } from '../test/kit/wait.ts';
-import { buildBundle } from './bundle.ts';
+import { testImage } from '../test/kit/e2e-cluster.ts';
+import { foundCluster } from '../test/kit/host-cluster.ts';
+import { insist, when } from './hosts/contender.ts';
+import { nomadOnHosts, nomadProgram, runJob } from './hosts/nomad.ts';
+import { addressOf, isOnHosts, measureOnHosts, programOnHosts, rig, rigHere } from './hosts/rig.ts';
 import { type BenchOptions, type Measured, type Measurements, median } from './report.ts';
 
 export const ratioOf = { figure: 'ps_ms', better: 'less' } as const;
 
-const call = () => ({ signal: AbortSignal.timeout(60_000), deadlineMs: 30_000 });
+const host = 'h1';
+const services = Array.from({ length: 10 }, (_, index) => `bench-${index}`);
 
-export async function measure({ quick }: BenchOptions): Promise<Measured> {
-  const samples = quick ? 5 : 30;
-  const bundle = await buildBundle();
-  const cluster = await e2eCluster({ cells: 1, servers: 1, program: bundle.program });
-  const ours: Run[] = [];
-  const docker: Run[] = [];
-  const [node = '', main = ''] = bundle.program;
-  const env = {
-    ...process.env,
-    SKEP_SERVER: cluster.agents[0]?.socket ?? '',
-    NODE_COMPILE_CACHE: bundle.cacheFolder,
+export async function measure(options: BenchOptions): Promise<Measured> {
+  if (!isOnHosts()) return measureOnHosts('cli', 1, options);
+  const samples = options.quick ? 5 : 30;
+
+  const commands = {
+    skep: await startSkep(),
+    docker: 'docker ps --last 10',
+    ...(nomadProgram && { nomad: await startNomad() }),
   };
-  try {
-    const action = { kind: 'run' as const, args: ['sleep', '100000'] };
-    for (let index = 0; index < 10; index++) {
-      const body = { guid: `bench-${index}`, image: testImage, memoryMb: 16, action, stopGraceMs: 0 };
-      await cluster.client().call('desireLrp', { body }, call());
-    }
-    await eventually('all run', async () => {
-      const { lrps } = await cluster.client().call('status', {}, call());
-      if (lrps.instancesRunning < 10) throw new Error(`${lrps.instancesRunning} do`);
-    });
-    const skep = (): Promise<Run> => timed(node, [main, 'ps'], env);
-    // The first run fills the cache of compiled code, as the first run after an installation does.
-    await skep();
-    for (let round = 0; round < samples; round++) {
-      ours.push(await skep());
-      docker.push(await timed('docker', ['ps'], process.env));
-    }
-  } finally {
-    await cluster.stop();
-    bundle.remove();
+  const contenders = Object.entries(commands).map(([name, command]) => ({
+    name,
+    command,
+    runs: [] as Run[],
+  }));
+  for (let round = 0; round <= samples; round++)
+    for (const { command, runs } of contenders) runs.push(await timed(command));
+
+  // The first round fills the caches, and does not count.
+  const { skep = {}, ...peers } = Object.fromEntries(
+    contenders.map(({ name, runs }) => [name, figures(runs.slice(1))]),
+  );
+  return { ours: skep, peers, samples };
+}
+
+/** Returns the command that lists the services. */
+async function startSkep(): Promise<string> {
+  await foundCluster({ rig: rigHere(), hosts: [host], servers: 1, program: programOnHosts() });
+
+  const skep = `NODE_COMPILE_CACHE=/root/cache ${programOnHosts().join(' ')}`;
+  for (const name of services) await rigHere().must(host, `${skep} run ${name} ${testImage} -- sleep 100000`);
+  return `${skep} ps`;
+}
+
+/** Returns the command that lists the jobs. */
+async function startNomad(): Promise<string> {
+  const nomad = await nomadOnHosts([host]);
+  await insist('Nomad is ready', () => nomad.checkWhole());
+
+  for (const name of services) {
+    await runJob({ name, instances: 1, args: ['sleep', '100000'] }, host);
+    await when(`${name} is running`, async () =>
+      (await nomad.slots(name, host)).some(({ running }) => running),
+    );
   }
-  return { ours: figures(ours), peers: { docker: figures(docker) }, samples };
+  return `/opt/nomad job status -address=http://${addressOf(host)}:4646`;
 }
 
 interface Run {
@@ -57,14 +71,11 @@ const figures = (runs: readonly Run[]): Measurements => ({
   cpu_ms: median(runs.map(({ cpuMs }) => cpuMs)),
 });
 
-/** Times the command inside the shell, to exclude the shell's startup. */
-async function timed(command: string, args: readonly string[], env: NodeJS.ProcessEnv): Promise<Run> {
-  const script = 'TIMEFORMAT="%3R %3U %3S"; time "$@"';
-  const { code, stderr } = await run('bash', ['-c', script, 'bash', command, ...args], {
-    env: { ...env, LC_ALL: 'C' },
-    deadlineMs: 30_000,
-  });
-  if (code !== 0) throw new Error(`${command} ${args.join(' ')}: ${stderr}`);
-  const [wall = 0, user = 0, system = 0] = stderr.trim().split(/\s+/).slice(-3).map(Number);
+/** Times the command in the host's shell, to exclude the cost of entering the host. */
+async function timed(command: string): Promise<Run> {
+  const script = `LC_ALL=C TIMEFORMAT="%3R %3U %3S"; { time ${command}; } 2>&1`;
+  const output = await rig(['exec', host, 'bash', '-c', script], 30_000);
+
+  const [wall = 0, user = 0, system = 0] = output.trim().split(/\s+/).slice(-3).map(Number);
   return { wallMs: wall * 1_000, cpuMs: (user + system) * 1_000 };
 }
