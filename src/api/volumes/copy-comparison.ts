@@ -52,7 +52,8 @@ export function comparisonLines(
   const paths = examples.map((path) => JSON.stringify(path)).join(', ');
   return [
     missing.files > 0 && `WARNING: ${name} has ${totalText(missing)} that the active data does not have.`,
-    different.files > 0 && `${name} has a different version of ${totalText(different)}.`,
+    different.files > 0 &&
+      `${name} has ${totalText(different)} whose size, modification time or type differs from the active data.`,
     examples.length > 0 && `Affected files: ${paths}${andMore(files - examples.length)}`,
     note !== undefined && note,
     `To list them before deleting the copy: skep volume files ${name} --changed`,

@@ -176,6 +176,6 @@ function addHost(
     );
   else if (hint !== undefined)
     location.note(
-      `${source} is a bind mount: ${hint} on the host.${isData ? ' Each instance stays on the host where it first ran, because its data is stored there.' : ''}`,
+      `${source} is a bind mount. Unless the host already allows it, ${hint} there.${isData ? ' Each instance stays on the host where it first ran, because its data is stored there.' : ''}`,
     );
 }

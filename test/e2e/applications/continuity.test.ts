@@ -104,6 +104,7 @@ describe.skipIf(because(await whyNoHosts()))('continuity', () => {
         'h2',
         `sed -i 's|"cell":{|&"allowReadOnlyFolders":["/srv/notes"],|' /etc/skep/agent.yaml; kill -HUP $(cat /run/agent.pid)`,
       );
+      await expect(skep(`${line}/nope --plan`)).rejects.toThrow('is missing or empty');
       await eventually('the host allows the import', () => skep(line));
       await deploy('notes', file);
       expect(await exec('notes_web', 'stat -c "%u %s" /data/f')).toBe('33 3000000\n');

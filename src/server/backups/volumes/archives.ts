@@ -13,6 +13,7 @@ import type { Socket } from '../../../base/socket.ts';
 import type { CellId } from '../../../model/ids.ts';
 import { backupDefaults } from '../../../model/volume-backup.ts';
 import { volumeText } from '../../../model/volume-use.ts';
+import { askCells } from '../../ask-cell.ts';
 import { connectSockets } from '../../connect-sockets.ts';
 import { type ApiContext, currentState } from '../../context.ts';
 import { existingVolume } from '../../volumes/lookup.ts';
@@ -103,7 +104,10 @@ export async function prepareImport(
   refuseLimits(context.replica.state, volume);
   const to = receivingCell(context.replica.state, volume, query.cell as CellId | undefined);
   refuseApart(context.replica.state, volume, to);
-  if (hostPath !== undefined) refuseHostImport(context.replica.state, to, hostPath);
+  if (hostPath !== undefined) {
+    refuseHostImport(context.replica.state, to, hostPath);
+    await refuseEmptyPath(context, to, hostPath, opening);
+  }
 
   const set = randomName(context.rng);
   return serving(async (client, signal) => {
@@ -128,6 +132,20 @@ export async function prepareImport(
     await client.send(packFrame('stdout', Buffer.from(JSON.stringify({ jobId: job.id }))));
     await client.send(packFrame('control', Buffer.from(JSON.stringify({ kind: 'exit' }))));
   });
+}
+
+/** The host checks this again during the import, but `--plan` stops before that. */
+async function refuseEmptyPath(
+  context: ApiContext,
+  cellId: CellId,
+  path: string,
+  signal: AbortSignal,
+): Promise<void> {
+  const { answers } = await askCells(context, 'usedPaths', [{ cellId, params: { paths: [path] } }], signal);
+  if (answers.some(({ answer }) => answer.length === 0))
+    throw new SkepError('ResourceNotFound', `${path} on ${cellId} is missing or empty`, {
+      hint: 'check the path, and that its disk is mounted',
+    });
 }
 
 /** Resolves when the cell confirms that it has received the whole archive. */
