@@ -1,4 +1,9 @@
 /** The interface to engine resources that belong to other tools, such as Swarm and Compose. */
+import type {
+  ContainerState,
+  InspectedContainer,
+  InspectedImage,
+} from '../api/applications/compose-projects.ts';
 import type { ForeignContainer } from '../api/applications/foreign-shapes.ts';
 
 export interface ForeignVolume {
@@ -7,21 +12,36 @@ export interface ForeignVolume {
   readonly path: string | undefined;
 }
 
+interface EngineMount {
+  readonly source: string;
+  readonly target: string;
+  /** Undefined for a bind mount. */
+  readonly volume?: string | undefined;
+}
+
 export interface EngineContainer {
+  readonly id: string;
   readonly name: string;
   readonly isRunning: boolean;
   /** True if Skep started the container. */
   readonly isManaged: boolean;
+  /** Set only for containers that `docker compose up` created. */
+  readonly composeProject?: string | undefined;
   readonly composeService?: string | undefined;
-  /** The container's writable mounts. A bind mount has no `volume`. */
-  readonly mounts: readonly {
-    readonly source: string;
-    readonly target: string;
-    readonly volume?: string | undefined;
-  }[];
+  readonly composeDirectory?: string | undefined;
+  /** The container's writable mounts. */
+  readonly mounts: readonly EngineMount[];
+  readonly readOnlyMounts: readonly EngineMount[];
 }
 
 export interface Foreign {
+  /** Includes stopped containers. */
+  allContainers(signal: AbortSignal): Promise<EngineContainer[]>;
+  /** Returns undefined if the container no longer exists. */
+  inspect(id: string, signal: AbortSignal): Promise<InspectedContainer | undefined>;
+  inspectImage(id: string, signal: AbortSignal): Promise<InspectedImage | undefined>;
+  /** Sets a container's restart policy, and then starts it or waits for it to stop. */
+  setState(state: ContainerState, signal: AbortSignal): Promise<void>;
   /** Without a Compose project, all running containers. Otherwise that project's, including stopped ones. */
   containers(project: string | undefined, signal: AbortSignal): Promise<EngineContainer[]>;
   node(signal: AbortSignal): Promise<{ readonly hostname: string; readonly nodeId?: string | undefined }>;

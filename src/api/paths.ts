@@ -148,6 +148,31 @@ export const paths = {
   runSchedule: { method: 'POST', path: '/v1/schedules/:name/runs', right: 'change' },
   removeSchedule: { method: 'DELETE', path: '/v1/schedules/:name', right: 'change' },
   surveyEngines: { method: 'POST', path: '/v1/engine-survey', right: 'change', isInternal: true },
+  prepareApplication: {
+    method: 'POST',
+    path: '/v1/applications/:name/preparation',
+    right: 'change',
+    isInternal: true,
+  },
+  // The handlers of these three also require `console`.
+  inspectComposeProject: {
+    method: 'POST',
+    path: '/v1/cells/:id/compose/:project/inspect',
+    right: 'admin',
+    isInternal: true,
+  },
+  setComposeContainers: {
+    method: 'POST',
+    path: '/v1/cells/:id/compose/:project/containers',
+    right: 'admin',
+    isInternal: true,
+  },
+  pushComposeImage: {
+    method: 'POST',
+    path: '/v1/cells/:id/compose/:project/images',
+    right: 'admin',
+    isInternal: true,
+  },
   // Requires `console` because it reads from a container. The handler also requires `change`.
   importSecret: { method: 'POST', path: '/v1/secrets/:name/import', right: 'console', isInternal: true },
   listSecrets: { method: 'GET', path: '/v1/secrets', right: 'read', limit: 'narrowed' },

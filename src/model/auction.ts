@@ -111,7 +111,7 @@ export interface LrpWork {
   readonly home?: CellId | undefined;
   /** Whether the LRP runs on every cell, in which case `home` is this instance's cell. */
   readonly isOnEveryCell?: boolean;
-  /** The cell with its image `VOLUME` data. It is placed elsewhere only if that cell cannot run it. */
+  /** The cell with its image `VOLUME` data, or that it is migrated on. It is placed elsewhere only if that cell cannot run it. */
   readonly dataOn?: CellId | undefined;
   /** Cells where it crashed repeatedly. Used only if no other cell can run it. */
   readonly lastResort?: ReadonlySet<CellId> | undefined;

@@ -34,6 +34,13 @@ export const composeCapabilities = {
     format: 1,
     fields: { presence: ['outsideWriters'] },
   },
+  composeProjects: {
+    servers: 'compose-projects',
+    cells: 'compose-projects',
+    what: 'migrating a Compose project through the agent',
+    format: 6,
+    fields: { event: ['type=compose.accessed'], application: ['apply.preferredHost'] },
+  },
   anonymousVolumes: {
     servers: 'anonymous-volumes',
     cells: 'anonymous-volumes',

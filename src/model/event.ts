@@ -21,6 +21,7 @@ export const eventTypes = [
   'application.applied',
   'application.ended',
   'application.removed',
+  'compose.accessed',
   'rehearsal.started',
   'rehearsal.ended',
   'task.desired',

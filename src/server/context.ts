@@ -149,6 +149,7 @@ export type Question =
   | {
       readonly kind: 'application';
       readonly commonHome?: CommonHome | undefined;
+      readonly preferredHost?: CellId | undefined;
       readonly lrps: readonly {
         readonly next: DesiredLrp;
         readonly update?: Replacing | undefined;

@@ -1,44 +1,101 @@
-/** Reads the engine's Swarm and Compose resources. */
+/** Accesses the engine's Swarm and Compose resources. */
 
 import { constants } from 'node:fs';
 import { open, readFile } from 'node:fs/promises';
 import type Docker from 'dockerode';
+import {
+  containerStopMs,
+  inspectedContainerSchema,
+  inspectedImageSchema,
+} from '../../api/applications/compose-projects.ts';
 import { messageOf, SkepError } from '../../base/core/errors.ts';
 import { secretMaxBytes } from '../../model/secret-use.ts';
 import type { EngineContainer, Foreign } from '../foreign.ts';
 import { identityOf } from './container-view.ts';
-import { unlessMissing } from './docker-errors.ts';
+import { engineStatus, unlessMissing } from './docker-errors.ts';
 import type { DockerRuntimeOptions } from './docker-runtime.ts';
-import { connectEngine, findEngine } from './engine.ts';
+import { connectEngine, type Engine, findEngine } from './engine.ts';
+import { findImage } from './image-store.ts';
 import { keeperOf } from './mounts.ts';
 
-const containerOf = ({ Names, Id, State, Labels, Mounts }: Docker.ContainerInfo): EngineContainer => ({
-  name: (Names[0] ?? Id).replace(/^\//, ''),
-  isRunning: ['running', 'paused', 'restarting'].includes(State),
-  isManaged: Object.keys(Labels ?? {}).some((key) => key.startsWith('skep.')),
-  composeService: Labels?.['com.docker.compose.service'],
-  mounts: (Mounts ?? [])
-    .filter(({ RW, Type }) => RW && (Type === 'bind' || Type === 'volume'))
-    .map(({ Source, Destination, Name }) => ({
-      source: Source,
-      target: Destination,
-      volume: Name || undefined,
-    })),
-});
+function containerOf({ Names, Id, State, Labels, Mounts }: Docker.ContainerInfo): EngineContainer {
+  const isManaged = Object.keys(Labels ?? {}).some((key) => key.startsWith('skep.'));
+  const label = (name: string) => Labels?.[`com.docker.compose.${name}`];
+  // An image that Compose has built passes the project's labels on to all of its containers.
+  const isService =
+    !isManaged && label('oneoff') !== 'True' && Labels?.['com.docker.swarm.task.id'] === undefined;
+  const mountsWith = (isWritable: boolean) =>
+    (Mounts ?? [])
+      .filter(({ RW, Type }) => RW === isWritable && (Type === 'bind' || Type === 'volume'))
+      .map(({ Source, Destination, Name }) => ({
+        source: Source,
+        target: Destination,
+        volume: Name || undefined,
+      }));
+
+  return {
+    id: Id,
+    name: (Names[0] ?? Id).replace(/^\//, ''),
+    isRunning: ['running', 'paused', 'restarting'].includes(State),
+    isManaged,
+    composeProject: isService ? label('project') : undefined,
+    composeService: label('service'),
+    composeDirectory: label('project.working_dir'),
+    mounts: mountsWith(true),
+    readOnlyMounts: mountsWith(false),
+  };
+}
+
+function containerCalls(
+  engine: Engine,
+): Pick<Foreign, 'containers' | 'allContainers' | 'inspect' | 'inspectImage' | 'setState'> {
+  const list = async (query: Docker.ContainerListOptions, signal: AbortSignal) => {
+    const listed = await engine.call({ what: 'list containers', signal }, (docker, abortSignal) =>
+      docker.listContainers({ ...query, abortSignal }),
+    );
+    return listed.map(containerOf);
+  };
+
+  return {
+    containers: (project, signal) =>
+      list(
+        project === undefined
+          ? {}
+          : { all: true, filters: { label: [`com.docker.compose.project=${project}`] } },
+        signal,
+      ),
+    allContainers: (signal) => list({ all: true }, signal),
+    async inspect(id, signal) {
+      const found = await engine.call(
+        { what: `inspect container ${id.slice(0, 12)}`, signal },
+        (docker, abortSignal) => docker.getContainer(id).inspect({ abortSignal }).catch(unlessMissing),
+      );
+      return inspectedContainerSchema.optional().parse(found);
+    },
+    inspectImage: async (id, signal) =>
+      inspectedImageSchema.optional().parse(await findImage(engine, id, signal)),
+    setState({ id, shouldRun, restart, maxRetries }, signal) {
+      const what = `${shouldRun ? 'start' : 'stop'} container ${id.slice(0, 12)}`;
+      return engine.call({ what, signal, deadlineMs: containerStopMs }, async (docker, abortSignal) => {
+        const container = docker.getContainer(id);
+        await container.update({
+          RestartPolicy: { Name: restart, MaximumRetryCount: maxRetries },
+          abortSignal,
+        });
+        await (shouldRun ? container.start({ abortSignal }) : container.stop({ abortSignal })).catch(
+          (error: unknown) => {
+            if (engineStatus(error) !== 304) throw error;
+          },
+        );
+      });
+    },
+  };
+}
 
 export function foreignEngine({ dockerHost, clock, log }: DockerRuntimeOptions): Foreign {
   const engine = connectEngine({ address: findEngine(dockerHost), clock, log });
   return {
-    async containers(project, signal) {
-      const query =
-        project === undefined
-          ? {}
-          : { all: true, filters: { label: [`com.docker.compose.project=${project}`] } };
-      const listed = await engine.call({ what: 'list containers', signal }, (docker, abortSignal) =>
-        docker.listContainers({ ...query, abortSignal }),
-      );
-      return listed.map(containerOf);
-    },
+    ...containerCalls(engine),
     async node(signal) {
       const call = { what: "get the engine's name", signal };
       const info = await engine.getJson<{ Name?: string; Swarm?: { NodeID?: string } }>(call, '/info');

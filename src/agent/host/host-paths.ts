@@ -1,11 +1,13 @@
 /** Resolves the paths that containers mount, on the file systems of this host. */
 
 import { createHash } from 'node:crypto';
-import { chmod, lchown, mkdir, opendir, realpath, stat } from 'node:fs/promises';
+import { chmod, lchown, mkdir, opendir, readFile, realpath, stat } from 'node:fs/promises';
 import { basename, dirname, join, resolve as tidy } from 'node:path';
+import type { MountSource } from '../../api/applications/compose-projects.ts';
 import { errnoOf } from '../../base/core/errno.ts';
 import { runProgram } from '../../base/run-program.ts';
 import { engineSockets, isWithin, timeFiles } from '../../model/host-mounts.ts';
+import { secretMaxBytes } from '../../model/secret-use.ts';
 import type { Owner } from '../core/isolation.ts';
 import { readOnlyPlaces } from '../core/volume-doctor.ts';
 import { programFailure } from '../volumes/core/tar-text.ts';
@@ -52,13 +54,27 @@ export function hostPaths(settingsNow: () => Settings): HostPaths {
       if (end.status !== 0) throw programFailure('find', end);
       return hash.digest('hex');
     },
-    async isEmptyFolder(path) {
-      const folder = await opendir(path);
-      const first = await folder.read();
-      await folder.close();
-      return first === null;
-    },
+    describe: (path) => describe(path).catch(() => ({ kind: 'other' })),
+    isEmptyFolder,
   };
+}
+
+async function isEmptyFolder(path: string): Promise<boolean> {
+  const folder = await opendir(path);
+  const first = await folder.read();
+  await folder.close();
+  return first === null;
+}
+
+async function describe(path: string): Promise<MountSource> {
+  const found = await stat(path);
+  if (found.isDirectory()) return { kind: (await isEmptyFolder(path)) ? 'empty-directory' : 'directory' };
+  if (!found.isFile()) return { kind: 'other' };
+  if (found.size > secretMaxBytes) return { kind: 'file' };
+
+  // Files in /proc have a size of 0, and reading one can block.
+  const content = found.size === 0 ? '' : await readFile(path);
+  return { kind: 'file', hash: createHash('sha256').update(content).digest('hex') };
 }
 
 const isBelow = (path: string, folders: readonly string[]): boolean =>

@@ -14,7 +14,8 @@ import { drawnIdSchema } from '../../model/volume.ts';
 import { type Listing } from '../volumes/core/listing.ts';
 import { type SetLabel, type SetNames, setLabelSchema } from '../volumes/core/set-label.ts';
 import { keepsAge } from '../volumes/core/set-state.ts';
-import type { LocalCopy, VolumeDirectories, VolumeDisk } from '../volumes/directories.ts';
+import type { DirectoryImport, LocalCopy, VolumeDirectories, VolumeDisk } from '../volumes/directories.ts';
+import { directoryImport } from './directory-import.ts';
 import { DiskCopy } from './disk-copy.ts';
 import { listDirectory } from './list-directory.ts';
 import { runTreeProgram } from './tree-program.ts';
@@ -135,6 +136,10 @@ class DiskFolders implements VolumeDirectories {
   async copyInPasses(from: string, to: string, isSnapshot: boolean): Promise<LocalCopy> {
     await this.#requireCopyable(from, to);
     return new DiskCopy(this.#options.clock, this.pathOf(from), this.pathOf(to), isSnapshot);
+  }
+
+  importInPasses(path: string, to: string): Promise<DirectoryImport> {
+    return directoryImport(this.#options.clock, path, this.pathOf(to));
   }
 
   moveAside(id: string, below: string, { signal }: Call): Promise<string> {

@@ -12,6 +12,7 @@ import { BackupService } from '../volumes/backups/service.ts';
 import { CellCopies } from '../volumes/cell-copies.ts';
 import { checkCopy, requireComplete } from '../volumes/check-copy.ts';
 import { compareWithIndex, sendIndex } from '../volumes/compare-copy.ts';
+import { answerAboutCompose } from '../volumes/compose-projects.ts';
 
 /** @param options provides the host adapters that a request may need */
 export function volumeAsks(cell: CellContext, options: CellOptions): StreamService<VolumeAsk> {
@@ -46,6 +47,8 @@ export function volumeAsks(cell: CellContext, options: CellOptions): StreamServi
           return await sendData(socket, await answerAboutMirror(ask.mirror));
         case 'foreign':
           return await sendData(socket, await cell.adopted.answer(ask.foreign, signal));
+        case 'compose':
+          return await sendData(socket, await answerAboutCompose(cell, ask.compose, signal));
         case 'kept':
           return await sendData(socket, await cell.imageVolumes.answer(ask.kept, signal));
         case 'joined':

@@ -29,6 +29,12 @@ export interface LocalCopy {
   finish(pids: readonly number[], signal: AbortSignal): Promise<Listing>;
 }
 
+/** Copies a host directory that is in use. */
+export interface DirectoryImport extends Pick<LocalCopy, 'catchUp'> {
+  /** Copies the remaining changes once all writers have stopped. Throws if the copy then differs from the directory. */
+  finish(signal: AbortSignal): Promise<void>;
+}
+
 export interface VolumeDirectories {
   /** The directory that holds all copies. */
   readonly root: string;
@@ -60,6 +66,8 @@ export interface VolumeDirectories {
   copy(from: string, to: string, call: Call & { readonly isSnapshot: boolean }): Promise<void>;
   /** Like `copy`, in passes. */
   copyInPasses(from: string, to: string, isSnapshot: boolean): Promise<LocalCopy>;
+  /** Like `copyInPasses`, from a directory on the host. */
+  importInPasses(path: string, to: string): Promise<DirectoryImport>;
   /**
    * Durably empties a directory in the copy. Returns the files' new location next to the data, where they stay until
    * the next call.

@@ -1,5 +1,6 @@
 /** Host directories that volumes replace: whether they hold data, and whether they may be imported. */
 
+import { isAnonymousVolume } from '../../api/applications/compose-projects.ts';
 import type { ComposeContainer, ImportedPath } from '../../api/applications/foreign-shapes.ts';
 import { SkepError } from '../../base/core/errors.ts';
 import { shellWord } from '../../base/core/text.ts';
@@ -100,13 +101,15 @@ export async function composeContainers(
   for (const container of (await foreign?.containers(project, signal)) ?? []) {
     // An image that Compose has built passes the project's labels on to Skep's containers.
     if (container.isManaged || container.composeService === undefined) continue;
-    const directories = container.mounts.filter(({ volume }) => volume === undefined);
-    const empty = await Promise.all(directories.map(({ source }) => isKnownEmpty(hostPaths, source)));
+    const mounts = container.mounts.filter(({ volume }) => volume === undefined || isAnonymousVolume(volume));
+    const empty = await Promise.all(mounts.map(({ source }) => isKnownEmpty(hostPaths, source)));
+    const used = mounts.filter((_mount, at) => !empty[at]);
     found.push({
       name: container.name,
       service: container.composeService,
       isRunning: container.isRunning,
-      directories: directories.filter((_mount, at) => !empty[at]),
+      directories: used.filter(({ volume }) => volume === undefined),
+      anonymous: used.flatMap(({ volume, target }) => (volume === undefined ? [] : target)),
     });
   }
   return found;
@@ -117,7 +120,7 @@ const isKnownEmpty = async (host: HostPaths | undefined, path: string): Promise<
   (await host?.isEmptyFolder(path).catch(() => false)) === true;
 
 /** Returns the path without symbolic links. Throws unless the host's settings allow containers to read it. */
-async function resolveImport(host: HostPaths, given: string): Promise<string> {
+export async function resolveImport(host: HostPaths, given: string): Promise<string> {
   const { path, inode } = await host.resolve(given);
   if (!isDataDirectory(path))
     throw new SkepError('InvalidRequest', `${given} resolves to the system path ${path}`);

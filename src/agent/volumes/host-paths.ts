@@ -1,5 +1,6 @@
 /** The interface to the host paths that containers mount. */
 
+import type { MountSource } from '../../api/applications/compose-projects.ts';
 import type { Clock } from '../../base/clock.ts';
 import type { HostMounts } from '../../model/host-mounts.ts';
 import type { Owner } from '../core/isolation.ts';
@@ -21,5 +22,6 @@ export interface HostPaths {
   give(path: string, owner: Owner): Promise<void>;
   /** A hash of the names, sizes and times of everything in a directory. It reads no file contents. */
   fingerprint(path: string, call: { readonly clock: Clock; readonly signal: AbortSignal }): Promise<string>;
+  describe(path: string): Promise<MountSource>;
   isEmptyFolder(path: string): Promise<boolean>;
 }

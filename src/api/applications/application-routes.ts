@@ -7,11 +7,14 @@ import { revisionNumberSchema } from '../../model/application-record.ts';
 import { cellIdSchema, processGuidSchema } from '../../model/ids.ts';
 import { secretNameSchema } from '../../model/secret.ts';
 import { volumeNameSchema } from '../../model/volume.ts';
+import { pushQuerySchema } from '../images/image-copies.ts';
 import { paths } from '../paths.ts';
 import { applicationPlanSchema, applicationRowSchema, applicationViewSchema } from './application-shapes.ts';
+import { containerStatesSchema, inspectedProjectSchema } from './compose-projects.ts';
 import { surveyRequestShape, surveySchema, swarmSecretShape } from './foreign-shapes.ts';
 
 const params = z.object({ name: applicationNameSchema });
+const projectParams = z.object({ id: cellIdSchema, project: applicationNameSchema });
 
 const serviceNames = z.array(z.string().max(63)).max(applicationLimits.services);
 
@@ -36,6 +39,8 @@ const requestShape = {
   adopt: z.record(volumeNameSchema, cellIdSchema).optional(),
   /** New volumes to start empty, even if matching Docker volumes exist. */
   empty: z.array(volumeNameSchema).max(applicationLimits.volumes).optional(),
+  /** The host for the instances that this deployment starts, if they can run there. */
+  preferredHost: cellIdSchema.optional(),
   /** Skips volume snapshots, so data cannot be rolled back. Not available to application users. */
   noSnapshot: z.boolean().optional(),
 };
@@ -99,6 +104,45 @@ export const applicationRoutes = {
   },
   /** Queries each host for its Swarm node, the given Docker volumes and the containers using them. */
   surveyEngines: { ...paths.surveyEngines, body: z.strictObject(surveyRequestShape), response: surveySchema },
+  /** Has a host pull the images and check the bind mounts that a deployment needs. Checks its ports on the other hosts. */
+  prepareApplication: {
+    ...paths.prepareApplication,
+    params,
+    body: z.strictObject({
+      ...requestShape,
+      /** The host to prepare. */
+      preferredHost: cellIdSchema,
+    }),
+    response: z.object({}),
+  },
+  /** Returns the containers of a Compose project, including their environment. Also requires the console role. */
+  inspectComposeProject: {
+    ...paths.inspectComposeProject,
+    params: projectParams,
+    response: inspectedProjectSchema,
+  },
+  /** Stops or starts containers of a Compose project, and sets their restart policies. Also requires the console role. */
+  setComposeContainers: {
+    ...paths.setComposeContainers,
+    params: projectParams,
+    body: z.strictObject({
+      /** The containers to change, all at the same time. */
+      containers: containerStatesSchema,
+    }),
+    response: z.object({}),
+  },
+  /** Pushes an image that a Compose project uses to the cluster. Also requires the console role. */
+  pushComposeImage: {
+    ...paths.pushComposeImage,
+    params: projectParams,
+    body: z.strictObject({
+      /** The image's ID on the host. */
+      imageId: z.string().regex(/^(sha256:)?[a-f0-9]{64}$/),
+      /** The name to push it under. */
+      image: pushQuerySchema.shape.image,
+    }),
+    response: z.object({}),
+  },
   /** Imports a secret from a running Swarm container. The value never leaves the cluster. */
   importSecret: {
     ...paths.importSecret,

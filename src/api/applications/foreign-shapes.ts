@@ -48,6 +48,8 @@ const composeContainerSchema = z.object({
   isRunning: z.boolean(),
   /** The container's writable bind mounts that contain data. */
   directories: z.array(z.object({ source: z.string(), target: z.string() })),
+  /** The container paths of its anonymous volumes that contain data. */
+  anonymous: z.array(z.string()).optional(),
 });
 export type ComposeContainer = z.infer<typeof composeContainerSchema>;
 

@@ -5,6 +5,11 @@
 
 import { z } from 'zod';
 import {
+  type ComposeAsk,
+  composeProjectSchema,
+  inspectedProjectSchema,
+} from '../applications/compose-projects.ts';
+import {
   adoptedSetSchema,
   engineSurveySchema,
   type ForeignAsk,
@@ -60,6 +65,7 @@ const ownKind =
 
 const aboutVolume = (ask: VolumeAsk): StreamRequest => ({ kind: 'volume', ask });
 const aboutForeign = (foreign: ForeignAsk): StreamRequest => aboutVolume({ action: 'foreign', foreign });
+const aboutCompose = (compose: ComposeAsk): StreamRequest => aboutVolume({ action: 'compose', compose });
 
 const aboutMirror =
   <Action extends MirrorAsk['action']>(action: Action) =>
@@ -175,6 +181,18 @@ export const cellQuestions = {
   engineSurvey: {
     request: (wanted: ActionFields<ForeignAsk, 'survey'>) => aboutForeign({ action: 'survey', ...wanted }),
     answer: engineSurveySchema,
+  },
+  composeProjects: {
+    request: (_none: object) => aboutCompose({ action: 'list' }),
+    answer: z.array(composeProjectSchema),
+  },
+  inspectProject: {
+    request: (wanted: ActionFields<ComposeAsk, 'inspect'>) => aboutCompose({ action: 'inspect', ...wanted }),
+    answer: inspectedProjectSchema,
+  },
+  setContainers: {
+    request: (wanted: ActionFields<ComposeAsk, 'set'>) => aboutCompose({ action: 'set', ...wanted }),
+    answer: z.object({}),
   },
   usedPaths: {
     request: (wanted: ActionFields<ForeignAsk, 'usedPaths'>) =>

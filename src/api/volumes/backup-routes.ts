@@ -151,6 +151,10 @@ export const importQuerySchema = z.strictObject({
   ifNew: z.stringbool().default(false),
   /** Copies this directory of the host `cell` instead of reading an archive. Requires the admin role. */
   hostPath: dataDirectorySchema.optional(),
+  /** Copies `source` from this Compose project on the host `cell`. Requires the admin and console roles. */
+  project: volumeParams.shape.domain.optional(),
+  /** The host path of one of that project's bind mounts or anonymous volumes. */
+  source: z.string().startsWith('/').max(4_096).optional(),
   /** Proceeds even if there is no data for a nested `VOLUME` path. */
   allowMissing: z.stringbool().optional(),
 });

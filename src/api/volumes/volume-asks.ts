@@ -2,6 +2,7 @@
 
 import { z } from 'zod';
 import { drawnIdSchema } from '../../model/volume.ts';
+import { composeAskSchema } from '../applications/compose-projects.ts';
 import { foreignAskSchema } from '../applications/foreign-shapes.ts';
 import { handoverAskSchema, probeAskSchema, standbyAskSchema } from '../failover/protocol.ts';
 import { mirrorAskSchema } from '../mirror/protocol.ts';
@@ -14,6 +15,7 @@ import { keptAskSchema } from './kept-data.ts';
 export const volumeAskSchema = z.discriminatedUnion('action', [
   z.object({ action: z.literal('backup'), backup: backupAskSchema }),
   z.object({ action: z.literal('foreign'), foreign: foreignAskSchema }),
+  z.object({ action: z.literal('compose'), compose: composeAskSchema }),
   z.object({ action: z.literal('kept'), kept: keptAskSchema }),
   /** Responds with `{ owner }`: the owner of the `VOLUME` directory merged into the set at this path, if any. */
   z.object({

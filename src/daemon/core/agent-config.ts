@@ -154,7 +154,7 @@ const cellSchema = z.strictObject({
   allowDockerSocket: z.boolean().default(false),
   /** Directory for volume data. Snapshots require XFS or btrfs. Default: `volumes` in the data directory. */
   volumeDir: absolutePath.optional(),
-  /** Existing Docker volumes that `skep up` may use. Wildcards are supported, as in `[shop_*]`. Use `[]` for none. */
+  /** Existing Docker volumes that `skep up` may use. Wildcards are supported, as in `[shop_*]`, which also allows migrating the Compose project `shop`. Use `[]` for none. */
   allowAdopting: z
     .array(
       z.string().regex(/^[\w.*-]{1,255}$/, 'must be a Docker volume name, optionally with "*" wildcards'),

@@ -235,7 +235,7 @@ async function finishDeployment(context: ApiContext, application: Application, c
 
   const key = applicationKey(name);
   // Drop the used waiver, so that older releases can read the record again.
-  const { noSnapshot: _used, completed: _restored, ...ended } = apply;
+  const { noSnapshot: _used, completed: _restored, preferredHost: _host, ...ended } = apply;
   await write(context, call, [], () => ({
     puts: [
       ...(forgets ? [] : [put(key, { ...application, secrets, apply: ended })]),

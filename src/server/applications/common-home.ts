@@ -1,6 +1,7 @@
 /** With application-wide failover, new volumes go to one host, so that they can share a recovery point. */
 
 import type { Revision } from '../../model/application-record.ts';
+import type { CellId } from '../../model/ids.ts';
 import type { CommonHome } from '../../model/storage.ts';
 import { volumeMounts } from '../../model/volume-use.ts';
 import type { ClusterState } from '../../store/core/state.ts';
@@ -14,6 +15,7 @@ export interface Deployment {
   readonly state: ClusterState;
   readonly target: Revision;
   readonly services: readonly ServiceChange[];
+  readonly preferredHost?: CellId | undefined;
 }
 
 export function commonHomeOf(

@@ -164,6 +164,7 @@ export async function applyCommit(
     ...authorOf(context, call),
     ...(body.noSnapshot === true && { noSnapshot: true }),
     completed: body.restored?.completed,
+    preferredHost: body.preferredHost,
   };
   const { revision } = await write(
     context,

@@ -73,7 +73,7 @@ function kept(history: readonly RevisionFacts[]): RevisionFacts[] {
 
 export function afterApply(
   prepared: Prepared,
-  author: Author & Pick<Apply, 'noSnapshot' | 'completed'>,
+  author: Author & Pick<Apply, 'noSnapshot' | 'completed' | 'preferredHost'>,
   { message, from, commit }: Pick<RevisionFacts, 'message' | 'from' | 'commit'>,
 ): Application {
   const { application, target, services, routes, secrets } = prepared;

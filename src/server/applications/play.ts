@@ -11,7 +11,7 @@ export async function play(
   deployment: Deployment,
   call: Pick<Call, 'signal'>,
 ): Promise<Plan | undefined> {
-  const { state, services } = deployment;
+  const { state, services, preferredHost } = deployment;
   const changed = services.filter(({ action }) => action === 'create' || action === 'update');
   const gone = services.flatMap(({ action, before, isFirst = false }) =>
     action === 'remove' && before ? [{ lrp: before, isFirst }] : [],
@@ -19,5 +19,5 @@ export async function play(
   if (changed.length + gone.length === 0) return undefined;
   const lrps = changed.flatMap(({ next, update }) => (next === undefined ? [] : [{ next, update }]));
   const commonHome = commonHomeOf(context, deployment);
-  return await planOf(context, state, { kind: 'application', lrps, gone, commonHome }, call);
+  return await planOf(context, state, { kind: 'application', lrps, gone, commonHome, preferredHost }, call);
 }

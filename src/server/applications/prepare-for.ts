@@ -43,6 +43,8 @@ export async function prepareFor(
   call: Call,
 ): Promise<Prepared> {
   const { caller, signal } = call;
+  if (request.preferredHost !== undefined)
+    refuseOlderHosts(context.replica.state, capabilities.composeProjects);
   if (caller?.application === undefined) {
     if (request.noSnapshot === true) refuseOlderHosts(context.replica.state, capabilities.waivedSnapshots);
     const prepared = await prepare(context, name, request, signal);

@@ -71,6 +71,7 @@ export interface Prepared {
   readonly emptied: readonly VolumeId[];
   readonly differences: Difference[];
   readonly warnings: readonly string[];
+  readonly preferredHost?: PlanRequest['preferredHost'];
   readonly hasChanges: boolean;
   /** A fingerprint of the plan's inputs, to detect changes between planning and deploying. */
   readonly basis: string;
@@ -96,7 +97,13 @@ export async function prepare(
   if (request.restored === undefined) await pullUnknownImages(context, resolved.revision, signal);
   const { projected, ...changes } = await computeChanges(context, deployed, resolved, request, signal);
   const { target, services, adoptions, schedules } = changes;
-  const portWarnings = await checkPorts(context, projected, target, services, signal);
+  const portWarnings = await checkPorts(
+    context,
+    withoutCell(projected, request.releasesPortsOn),
+    target,
+    services,
+    signal,
+  );
 
   const { state, application, current } = deployed;
   const bindWarnings = await checkConvertedBinds(context, { current, target, services }, request, signal);
@@ -141,12 +148,13 @@ async function computeChanges(
 
   // Comparing the services can amend the revision, for example by adding a volume for an image's VOLUME.
   const now = context.clock.now();
-  const { noSnapshot, refill, pendingImages } = request;
+  const { noSnapshot, refill, pendingImages, preferredHost } = request;
   const inputs = { state, after: projected, application, current, target: revision, kept, noSnapshot, now };
   const { target, services, dataWarnings, hostWarnings } = await compareOnOneCell(inputs, {
     compare: (amended) =>
       compareWithoutReruns(context, { ...inputs, target: amended, pendingImages }, adoptions, signal),
-    play: (changes) => play(context, { state: withVolumes, target: revision, services: changes }, { signal }),
+    play: (changes) =>
+      play(context, { state: withVolumes, target: revision, services: changes, preferredHost }, { signal }),
   });
 
   // Everything else is compared with the amended revision.
@@ -194,7 +202,7 @@ async function computeChanges(
     emptied,
     differences,
   };
-  return { state: withVolumes, projected, target, ...changes, warnings };
+  return { state: withVolumes, projected, target, ...changes, warnings, preferredHost };
 }
 
 function changesAnything(changes: Omit<Changes, 'projected'>): boolean {
@@ -254,6 +262,11 @@ function stateAfter(
     edge: { ...state.edge, routes },
   });
 }
+
+const withoutCell = (state: ClusterState, cellId: string | undefined): ClusterState =>
+  cellId === undefined
+    ? state
+    : withParts(state, { cells: new Map([...state.cells].filter(([id]) => id !== cellId)) });
 
 /** Checks that the new ports are free on the hosts, and returns warnings. */
 async function checkPorts(

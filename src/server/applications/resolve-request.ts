@@ -5,6 +5,7 @@ import { type ApplicationSpec, inDependencyOrder } from '../../model/application
 import type { Application, Apply, Revision } from '../../model/application-record.ts';
 import type { Defined } from '../../model/definition.ts';
 import type { DesiredLrp, DesiredLrpSpec } from '../../model/desired-lrp.ts';
+import type { CellId } from '../../model/ids.ts';
 import { isExact } from '../../model/image-name.ts';
 import { secretKey } from '../../store/core/keys.ts';
 import type { ClusterState } from '../../store/core/state.ts';
@@ -29,6 +30,8 @@ export type PlanRequest = HandlerInput<'planApplication'>['body'] & {
   readonly restored?: Pick<Revision, 'digests'> & Pick<Apply, 'completed'>;
   /** The images that a restore loads before it deploys. Its plan does not report them as missing. */
   readonly pendingImages?: readonly string[];
+  /** Skips the port checks on this host, where the containers that are being migrated still hold the ports. */
+  readonly releasesPortsOn?: CellId;
 };
 
 /** An application as it is now. Before its first deployment, it has no record and no revision. */

@@ -3,6 +3,7 @@
 import type { RouteName } from '../../api/endpoints.ts';
 import { grantHandlers } from '../access/grant-handlers.ts';
 import { alertHandlers } from '../alerts/handlers.ts';
+import { composeProjectHandlers } from '../applications/compose-projects.ts';
 import { foreignHandlers } from '../applications/foreign.ts';
 import { applicationHandlers } from '../applications/handlers.ts';
 import { applicationMoveHandlers } from '../applications/move.ts';
@@ -76,6 +77,7 @@ export const operations: { readonly [N in RouteName]: Handler<N> } = {
   ...followHandlers,
   ...meshHandlers,
   ...foreignHandlers,
+  ...composeProjectHandlers,
   ...applicationHandlers,
   ...rehearsalHandlers,
   ...enterHandlers,

@@ -3,14 +3,14 @@
 import type { Caller } from '../../api/access.ts';
 import { type PushCell, type PushQuery, pushTargets } from '../../api/images/image-copies.ts';
 import { messageOf } from '../../base/core/errors.ts';
-import { ImageWire, offered, pieceDeadlineMs } from '../../base/image-wire.ts';
+import { engineDeadlineMs, ImageWire, offered, pieceDeadlineMs } from '../../base/image-wire.ts';
 import type { Socket } from '../../base/socket.ts';
 import { capabilities } from '../../model/capabilities.ts';
 import type { CellId } from '../../model/ids.ts';
 import type { ImageContent } from '../../model/image-content.ts';
 import { repositoryOf } from '../../model/image-name.ts';
 import { refuseOlderHosts } from '../../store/core/older-hosts.ts';
-import { type ApiContext, currentState } from '../context.ts';
+import { type ApiContext, type Call, currentState } from '../context.ts';
 import { noSuchCell } from '../lookup.ts';
 import { batchesOf, cellsRunning } from './holders.ts';
 import { notePushed } from './pushed.ts';
@@ -54,6 +54,41 @@ export async function servePush(
     .catch((error: unknown) =>
       context.log.info('image.push_failed', { image, requestId, by: actor, reason: messageOf(error) }),
     );
+}
+
+/** Pushes an image from a cell's own engine under the name `image`, to that cell and to a second one. */
+export async function pushFromCell(
+  context: ApiContext,
+  call: Call,
+  cellId: CellId,
+  imageId: string,
+  image: string,
+): Promise<void> {
+  const { signal } = call;
+  const query = { image, cell: [], all: false };
+  const socket = await context.dispatcher.openStream(
+    cellId,
+    { kind: 'imageCopy', action: 'send', images: [imageId] },
+    { signal },
+  );
+  const sender = new ImageWire(socket, `host ${cellId}`, context.clock, signal);
+
+  await sender.use(async () => {
+    const content = offered(await sender.receive(['offer'], engineDeadlineMs));
+    const { id, platform } = content;
+    const hosts = (await pushCells(context, query, signal)).map((one) => ({
+      ...one,
+      runsIt: one.cellId === cellId,
+    }));
+    const targets = pushTargets(hosts, query, platform);
+    const results = new Map(await pushTo(context, targets, sender, image, content));
+    const failure = results.get(cellId)?.error;
+    if (failure !== undefined) throw failure;
+
+    const cells = targets.filter((target) => results.get(target)?.error === undefined);
+    await notePushed(context, call, { v: 1, image, id, platform, cells });
+    await sender.send({ kind: 'done' }, pieceDeadlineMs);
+  });
 }
 
 /** Sorted by name, so a retried push picks the cells that already have part of the image. */

@@ -1,4 +1,5 @@
 /** Has a cell fetch and check what an LRP needs before the current instance is stopped. */
+
 import { messageOf } from '../../base/core/errors.ts';
 import { capabilities, cellKnows } from '../../model/capabilities.ts';
 import type { DesiredLrp } from '../../model/desired-lrp.ts';
@@ -6,6 +7,7 @@ import type { CellId } from '../../model/ids.ts';
 import { imageToRun } from '../../model/image-name.ts';
 import { allMounts } from '../../model/volume-use.ts';
 import { clipReason } from '../../model/workload.ts';
+import type { ClusterState } from '../../store/core/state.ts';
 import { hostDirectoriesOf } from '../../store/core/volumes.ts';
 import { directoryGrantsOf } from '../access/core/directory-grants.ts';
 import { askCell } from '../ask-cell.ts';
@@ -33,12 +35,7 @@ export async function prepareCell(
   if (presence !== undefined && !cellKnows(presence, capabilities.preparations)) return undefined;
   const containers = skipsImages ? [] : [lrp, ...(lrp.sidecars ?? [])];
   const images = containers.map((one) => ({ image: imageToRun(one), pull: one.pull }));
-  const made = allMounts(lrp).flatMap((mount) => (mount.kind === 'host' && mount.create ? mount.source : []));
-  const hostPaths = hostDirectoriesOf(replica.state, lrp).map(({ source, readOnly = false }) => ({
-    source,
-    readOnly,
-    isMade: made.includes(source),
-  }));
+  const hostPaths = hostPathsOf(replica.state, lrp);
   const needs = { images, hostPaths, grants: directoryGrantsOf(replica.state, lrp.domain), snapshots };
   const giveUpAt = clock.monotonic() + deadlineMs;
   for (let tries = 1; ; tries++) {
@@ -51,4 +48,13 @@ export async function prepareCell(
     }
     await clock.sleep(retryMs, signal);
   }
+}
+
+export function hostPathsOf(state: ClusterState, lrp: DesiredLrp) {
+  const made = allMounts(lrp).flatMap((mount) => (mount.kind === 'host' && mount.create ? mount.source : []));
+  return hostDirectoriesOf(state, lrp).map(({ source, readOnly = false }) => ({
+    source,
+    readOnly,
+    isMade: made.includes(source),
+  }));
 }

@@ -252,6 +252,7 @@ const harmless = `
   planApplication planStandby planRehearsal startRehearsal endRehearsal planDrill startDrill setDrill rehearsals
   pauseSchedule resumeSchedule removeSchedule surveyEngines removeSecret scanGitHost planFollow removeFollow
   cordonCell labelCell uncordonCell undrainCell removeImage pruneImages preparations setRegistry logoutRegistry
+  prepareApplication inspectComposeProject setComposeContainers pushComposeImage
   addRoute changeRoute removeRoute setEdge addAddress removeAddress
   addRouteCertificate renewRouteCertificate removeRouteCertificate setHttpsSettings certificates
   addAlertChannel testAlertChannel removeAlertChannel muteAlerts unmuteAlerts alerts addSink testSink removeSink

@@ -91,6 +91,8 @@ export const shownFields = words({
   volume: 'driver.name adopt hostPath fill.folder fill.digest',
   setSchedule: 'cron timeZone job.user job.sidecar',
   surveyEngines: 'volumes',
+  setComposeContainers: 'containers.id containers.restart',
+  pushComposeImage: 'imageId image',
   importSecret: 'container secret',
   takeOverVolume: 'copies',
   joinServer: 'server peerUrl',
@@ -102,7 +104,7 @@ export const shownFields = words({
   addUser: 'request',
   renewUser: 'request',
   'socket:push': 'image',
-  'socket:volumeImport': 'cell hostPath',
+  'socket:volumeImport': 'cell hostPath source',
   'socket:image': 'image',
 });
 
@@ -132,7 +134,7 @@ const groups: readonly (readonly [RegExp, string])[] = [
     /^(setVolumeBackup|setDrill|(plan|set)ClusterBackup):|^setBackupPassphrase:(?=passphrase)|^(listVolumeBackups|restoreVolume|planVolumeRestore):(from\.(keys\.)?)?|^continueRecovery:volumes\.from\.(keys\.)?/,
     'backup:',
   ],
-  [/^((plan|apply)Application|(plan|start)Rehearsal):/, 'application:'],
+  [/^((plan|apply|prepare)Application|(plan|start)Rehearsal):/, 'application:'],
 ];
 
 function fieldOf(route: string, path: readonly string[]): string {

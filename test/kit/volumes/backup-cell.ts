@@ -121,7 +121,7 @@ function createService(options: Partial<ResticOptions>): BackupService {
   });
   const secrets = { hider: () => (text: string) => text };
   return new BackupService(
-    { volumes, runtime, engine: { status: cell }, secrets, clock, rng, log, signal },
+    { volumes, runtime, config: {}, engine: { status: cell }, secrets, clock, rng, log, signal },
     { repositories, files },
     imageFiles(cell.root, clock, log),
   );

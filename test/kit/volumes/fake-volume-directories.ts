@@ -103,6 +103,7 @@ export function fakeVolumeDirectories(clock: Pick<Clock, 'now'>): FakeVolumeDire
         finish: (_pids, signal) => pass(signal).then(() => listingOf(existing(from).files)),
       };
     },
+    importInPasses: () => Promise.reject(new Error('the fake disk has no host directories')),
     async moveAside(id, below) {
       const { files } = existing(id);
       for (const name of files.keys()) if (below === '' || name.startsWith(`${below}/`)) files.delete(name);
@@ -139,6 +140,7 @@ export function fakeHostPaths(
     ownerOf: async () => ({ uid: 0, gid: 0 }),
     give: async () => undefined,
     fingerprint: async (path) => path,
+    describe: async () => ({ kind: 'directory' }),
     isEmptyFolder: async () => false,
   };
 }

@@ -27,6 +27,7 @@ import { backUpImage, loadBackedUpImage } from './back-up-image.ts';
 import { listFiles, sendFiles, withCopy } from './browse.ts';
 import { cloneCopies, copyVolumes, measure } from './copies.ts';
 import type { BackupTools, OpenRepository } from './ports.ts';
+import { importFromProject } from './project-import.ts';
 import { requireRoom } from './room.ts';
 import { checkRepository, tidyRepository } from './tidy.ts';
 import { type BackupCell, fillSet, type Work } from './work.ts';
@@ -65,7 +66,7 @@ export class BackupService implements StreamService<BackupAsk> {
     if (this.#tools === undefined) throw new SkepError('InvalidConfig', 'this host does not support backups');
     const over = new AbortController();
     const report = this.#reportProgress(socket, over.signal);
-    if (ask.action !== 'import') void drain(socket);
+    if (ask.action !== 'import' && ask.action !== 'importProject') void drain(socket);
     try {
       const work = { ...this.#tools, cell: this.#cell, signal, report, failedPausesMs: [] };
       const answer = await this.#answer(work, socket, ask);
@@ -116,6 +117,8 @@ export class BackupService implements StreamService<BackupAsk> {
         });
       case 'import':
         return importVolume(work, socket, ask);
+      case 'importProject':
+        return importFromProject(work, socket, ask);
       case 'completeSet':
         return cell.volumes.whileStopped(ask.set.volumeId, signal, () => this.#completeSet(work, ask));
       case 'measure':

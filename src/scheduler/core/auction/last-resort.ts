@@ -44,7 +44,9 @@ export function lastResorts(state: ClusterState, now: Millis): (work: LrpWork) =
   return (plain) => {
     const indexes = state.actual.get(plain.guid);
     const record = indexes?.get(plain.index)?.ordinary;
-    const dataOn = record && cellWithData(record.value);
+    const dataOn =
+      record &&
+      (cellWithData(record.value) ?? state.applications.get(record.value.domain)?.value.apply.preferredHost);
     const work = dataOn === undefined ? plain : { ...plain, dataOn };
     // Most LRPs have one instance that never crashed, which is cheaper to check than to cache.
     if (indexes?.size === 1 && record !== undefined && record.value.crashes === undefined) return work;

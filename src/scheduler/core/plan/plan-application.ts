@@ -18,6 +18,7 @@ import { unwantedStops } from './plan-work.ts';
 export interface ApplicationQuestion {
   readonly kind: 'application';
   readonly commonHome?: CommonHome | undefined;
+  readonly preferredHost?: CellId | undefined;
   /** In deployment order. With `update`, the LRP's instances are replaced. */
   readonly lrps: readonly {
     readonly next: DesiredLrp;
@@ -29,11 +30,12 @@ export interface ApplicationQuestion {
 
 export function* planApplication(
   state: ClusterState,
-  { lrps, gone, commonHome }: ApplicationQuestion,
+  { lrps, gone, commonHome, preferredHost }: ApplicationQuestion,
   present: readonly AuctionCell[],
   adjust: (work: LrpWork) => LrpWork,
 ): Generator<void, PlanOutcome> {
-  const heed = (work: LrpWork): LrpWork => withCommonHome(adjust(work), commonHome);
+  const heed = (work: LrpWork): LrpWork =>
+    withCommonHome(adjust(preferredHost ? { ...work, dataOn: preferredHost } : work), commonHome);
   const cells = cellsById(present);
   const moves: PlannedMove[] = [];
   const stops: PlannedStop[] = [];

@@ -13,6 +13,7 @@ import type { Socket } from '../../../base/socket.ts';
 import type { CellId } from '../../../model/ids.ts';
 import { backupDefaults } from '../../../model/volume-backup.ts';
 import { volumeText } from '../../../model/volume-use.ts';
+import { admitProjectAccess } from '../../access/compose-projects.ts';
 import { askCells } from '../../ask-cell.ts';
 import { connectSockets } from '../../connect-sockets.ts';
 import { type ApiContext, currentState } from '../../context.ts';
@@ -92,9 +93,12 @@ export async function prepareImport(
   authorizeLimited(caller, 'change');
   const query = validate(importQuerySchema, asked, 'query');
   const { actor, requestId } = caller;
-  const { ifNew, hostPath } = query;
+  const { ifNew, hostPath, project, source } = query;
   if (hostPath !== undefined && !may(caller, 'admin'))
     throw new SkepError('Unauthorized', 'importing a host directory requires the admin role');
+
+  if ((project === undefined) !== (source === undefined))
+    throw new SkepError('InvalidRequest', '`project` and `source` must be used together');
 
   await currentState(context, opening);
   const volume = volumeOrNew(context, query);
@@ -109,13 +113,25 @@ export async function prepareImport(
     await refuseEmptyPath(context, to, hostPath, opening);
   }
 
+  if (project !== undefined)
+    await admitProjectAccess(
+      context,
+      { actor, requestId, caller, signal: opening },
+      { id: to, project },
+      `a copy of ${source}`,
+    );
+
   const set = randomName(context.rng);
+  const ask =
+    project && source
+      ? ({ action: 'importProject', project, source } as const)
+      : ({ action: 'import', hostPath } as const);
   return serving(async (client, signal) => {
     await upload(
       context,
       client,
       to,
-      await openAsk(context, to, { action: 'import', set: setOf(volume, set), hostPath }, signal),
+      await openAsk(context, to, { ...ask, set: setOf(volume, set) }, signal),
     );
 
     const job = {

@@ -1,0 +1,109 @@
+/** Lists, inspects, stops and starts the Docker Compose projects on this host. */
+
+import { matchesGlob } from 'node:path';
+import type {
+  ComposeAsk,
+  ComposeProject,
+  InspectedContainer,
+  InspectedProject,
+} from '../../api/applications/compose-projects.ts';
+import { allEnded } from '../../base/all-ended.ts';
+import { SkepError } from '../../base/core/errors.ts';
+import type { CellParts } from '../cell-parts.ts';
+import type { EngineContainer, Foreign } from '../foreign.ts';
+
+export type ProjectHost = Pick<CellParts, 'foreign' | 'hostPaths'> & {
+  readonly config: Pick<CellParts['config'], 'allowAdopting'>;
+};
+
+export async function answerAboutCompose(
+  host: ProjectHost,
+  ask: ComposeAsk,
+  signal: AbortSignal,
+): Promise<unknown> {
+  if (ask.action === 'list') return summarize((await host.foreign?.allContainers(signal)) ?? []);
+  if (ask.action === 'inspect') return await inspectProject(host, ask.project, signal);
+
+  const { foreign, members } = await openProject(host, ask.project, signal);
+  const unknown = ask.containers.find(({ id }) => !members.some((member) => member.id === id));
+  if (unknown !== undefined)
+    throw new SkepError(
+      'ResourceNotFound',
+      `Compose project ${ask.project} has no container ${unknown.id.slice(0, 12)}. If it was recreated, run the command again`,
+    );
+  await allEnded(ask.containers.map((state) => foreign.setState(state, signal)));
+  return {};
+}
+
+/** Throws unless `cell.allowAdopting` covers all of the project's volumes, as `shop_*` does. */
+export async function openProject({ foreign, config }: ProjectHost, project: string, signal: AbortSignal) {
+  if (foreign === undefined)
+    throw new SkepError('InvalidConfig', 'this host cannot inspect containers that Skep does not manage');
+  if (config.allowAdopting?.some((pattern) => matchesGlob(`${project}_`, pattern)) === false)
+    throw new SkepError(
+      'Unauthorized',
+      `the host does not allow Skep to migrate Compose project ${project}. Add ${project}_* to cell.allowAdopting in its /etc/skep/agent.yaml, then run: systemctl reload skep`,
+    );
+
+  const all = await foreign.allContainers(signal);
+  return {
+    foreign,
+    members: all.filter(({ composeProject }) => composeProject === project),
+    others: all.filter(({ composeProject, isRunning }) => composeProject !== project && isRunning),
+  };
+}
+
+function summarize(containers: readonly EngineContainer[]): ComposeProject[] {
+  return [...Map.groupBy(containers, ({ composeProject }) => composeProject)]
+    .flatMap(([name, members]) => {
+      if (name === undefined) return [];
+      const running = members.filter(({ isRunning }) => isRunning).length;
+      return { name, directory: members[0]?.composeDirectory, containers: members.length, running };
+    })
+    .sort((a, b) => (a.name < b.name ? -1 : 1));
+}
+
+async function inspectProject(
+  host: ProjectHost,
+  project: string,
+  signal: AbortSignal,
+): Promise<InspectedProject> {
+  const { foreign, members, others } = await openProject(host, project, signal);
+  const containers = await inspectAll(foreign, members, signal);
+  const neighbours = await inspectAll(
+    foreign,
+    others.filter(({ isManaged }) => !isManaged),
+    signal,
+  );
+
+  const images: InspectedProject['images'] = {};
+  for (const id of new Set(containers.map(({ Image }) => Image))) {
+    const image = await foreign.inspectImage(id, signal);
+    if (image !== undefined) images[id] = image;
+  }
+
+  const sources: InspectedProject['sources'] = {};
+  for (const { Type, Source } of containers.flatMap(({ Mounts }) => Mounts ?? []))
+    if (Type === 'bind' && Source && host.hostPaths)
+      sources[Source] ??= await host.hostPaths.describe(Source);
+
+  return {
+    containers,
+    images,
+    sources,
+    neighbours: neighbours.map((one) => ({ ...one, Config: {}, Mounts: [] })),
+  };
+}
+
+async function inspectAll(
+  foreign: Foreign,
+  listed: readonly EngineContainer[],
+  signal: AbortSignal,
+): Promise<InspectedContainer[]> {
+  const containers: InspectedContainer[] = [];
+  for (const { id } of listed) {
+    const container = await foreign.inspect(id, signal);
+    if (container !== undefined) containers.push(container);
+  }
+  return containers;
+}

@@ -1,0 +1,112 @@
+/** Schemas for the Docker Compose projects on a host, which `skep up --take-over` reads and stops through the agent. */
+
+import { z } from 'zod';
+import { domainNameSchema } from '../../model/ids.ts';
+
+export const composeProjectSchema = z.object({
+  name: z.string(),
+  /** The directory in which Compose was run. */
+  directory: z.string().optional(),
+  /** The number of containers, including stopped ones. */
+  containers: z.number().int(),
+  running: z.number().int(),
+});
+export type ComposeProject = z.infer<typeof composeProjectSchema>;
+
+const strings = z.array(z.string()).nullish();
+
+const configSchema = z.object({
+  Image: z.string().optional(),
+  User: z.string().optional(),
+  WorkingDir: z.string().optional(),
+  Env: strings,
+  Cmd: strings,
+  // Podman 4 reports a string.
+  Entrypoint: strings.catch(undefined),
+  Labels: z.record(z.string(), z.string()).nullish(),
+  Volumes: z.record(z.string(), z.object({})).nullish(),
+  Healthcheck: z.object({ Test: strings }).optional(),
+});
+
+const bindingSchema = z.object({ HostIp: z.string().optional(), HostPort: z.string().optional() });
+
+/** The parts of `docker inspect` that a migration needs. */
+export const inspectedContainerSchema = z.object({
+  Id: z.string(),
+  Name: z.string(),
+  Image: z.string(),
+  State: z.object({ Running: z.boolean(), FinishedAt: z.string().optional() }),
+  Config: configSchema,
+  HostConfig: z.object({
+    NetworkMode: z.string().optional(),
+    PortBindings: z.record(z.string(), z.array(bindingSchema).nullable()).nullish(),
+    RestartPolicy: z.object({ Name: z.string(), MaximumRetryCount: z.number() }).partial().optional(),
+    AutoRemove: z.boolean().optional(),
+    Privileged: z.boolean().optional(),
+    ReadonlyRootfs: z.boolean().optional(),
+    Memory: z.number().optional(),
+    NanoCpus: z.number().optional(),
+  }),
+  Mounts: z
+    .array(
+      z.object({
+        Type: z.string(),
+        Name: z.string().optional(),
+        Source: z.string().optional(),
+        Destination: z.string(),
+        RW: z.boolean().optional(),
+      }),
+    )
+    .nullish(),
+  NetworkSettings: z.object({ Networks: z.record(z.string(), z.object({})).nullish() }).optional(),
+});
+export type InspectedContainer = z.infer<typeof inspectedContainerSchema>;
+
+export const inspectedImageSchema = z.object({ RepoDigests: strings, Config: configSchema.nullish() });
+export type InspectedImage = z.infer<typeof inspectedImageSchema>;
+
+const mountSourceSchema = z.object({
+  kind: z.enum(['directory', 'empty-directory', 'file', 'other']),
+  /** The SHA-256 hash of a file that is small enough to upload with an application. */
+  hash: z.string().optional(),
+});
+export type MountSource = z.infer<typeof mountSourceSchema>;
+
+export const inspectedProjectSchema = z.object({
+  containers: z.array(inspectedContainerSchema),
+  /** The host's other running containers, with only their names, ports and networks. */
+  neighbours: z.array(inspectedContainerSchema),
+  /** The containers' images, by ID. */
+  images: z.record(z.string(), inspectedImageSchema),
+  /** The sources of the containers' bind mounts, by path. */
+  sources: z.record(z.string(), mountSourceSchema),
+});
+export type InspectedProject = z.infer<typeof inspectedProjectSchema>;
+
+const containerStateSchema = z.object({
+  /** The container's ID. */
+  id: z.string().regex(/^[a-f0-9]{64}$/, 'must be a container ID'),
+  /** Whether to start or stop it. */
+  shouldRun: z.boolean(),
+  /** Its new restart policy. */
+  restart: z.string().max(32),
+  /** The retry limit of the `on-failure` policy. */
+  maxRetries: z.number().int().min(0),
+});
+export type ContainerState = z.infer<typeof containerStateSchema>;
+export const containerStatesSchema = z.array(containerStateSchema).min(1).max(256);
+
+export const composeAskSchema = z.discriminatedUnion('action', [
+  z.object({ action: z.literal('list') }),
+  z.object({ action: z.literal('inspect'), project: domainNameSchema }),
+  z.object({ action: z.literal('set'), project: domainNameSchema, containers: containerStatesSchema }),
+]);
+export type ComposeAsk = z.infer<typeof composeAskSchema>;
+
+/** Generous, because the engine kills a container after its own stop timeout. */
+export const containerStopMs = 900_000;
+
+/** The status of a project's import once it has made the live passes that the client has requested so far. */
+export const caughtUpText = (requests: number): string => `finished pass ${requests}`;
+
+export const isAnonymousVolume = (name: string): boolean => /^[a-f0-9]{64}$/.test(name);
