@@ -23,6 +23,7 @@ import { meshUpkeepRow } from './mesh/host-add.ts';
 import { meshRow } from './mesh/rows.ts';
 import { mirrorOperations } from './mirror/operations.ts';
 import { mirrorFaultRows } from './mirror/random-faults.ts';
+import { loopFileCuts, loopFileKernels, loopFileLatency } from './pool/loop-file.ts';
 import { drillRow } from './rehearsals/drill.ts';
 import { rehearsalRow } from './rehearsals/migration.ts';
 import { closedPortsRow, rentedHostsRow } from './rented/rows.ts';
@@ -175,5 +176,8 @@ export const rows: readonly ListedRow[] = [
   ),
   ...on(testbeds.ownHosts, [...mirrorFaultRows, manyHostsRow]),
   ...on(testbeds.ownVm, [meshVmRow]),
+  ...on({ ...testbeds.ownVm, quietHosts: [] }, loopFileKernels),
+  ...on(testbeds.ownBareHosts, loopFileCuts),
+  ...on(testbeds.thisMachine, [loopFileLatency]),
   ...on(testbeds.thisMachine, [resticRow, podman4, podman5, containerdStore, longRunRow]),
 ];

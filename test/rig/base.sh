@@ -14,7 +14,7 @@ suite_of() { # VERSION
 
 cached_packages() {
   echo docker.io etcd-server iptables nftables dnsmasq-base conntrack iproute2 haproxy keepalived rsync restic \
-    git busybox-static wireguard-tools wireguard-go ufw firewalld
+    git busybox-static wireguard-tools wireguard-go ufw firewalld xfsprogs
   [ "$suite" = bookworm ] || echo docker-cli docker-buildx
 }
 

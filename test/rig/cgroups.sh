@@ -126,3 +126,9 @@ weigh_hosts() { # PROCESSES [HOST]
   if is_v2; then file=$cgroups/$RIG/${2:-.}/cpu.weight one=100; fi
   [ ! -e "$file" ] || echo $(($1 * one)) >"$file"
 }
+
+limit_memory() { # HOST SIZE
+  local file=$cgroups/memory/$RIG/$1/memory.limit_in_bytes
+  if is_v2; then file=$cgroups/$RIG/$1/memory.max; fi
+  echo "$2" >"$file"
+}

@@ -22,6 +22,7 @@ export LC_ALL=C
 : "${RIG_INIT:=}"                # systemd: bare Debian hosts with sshd and without Docker (base.sh)
 : "${RIG_DEBIAN:=12}"            # their Debian version, or one per host: "12 13 13"
 : "${RIG_ENGINE:=default}"       # default or newest (engine.sh), or one per host
+: "${RIG_POOLS:=}"               # 1: new hosts can mount storage pools
 : "${RIG_BASE:=/var/tmp/skep-rig-base}" # their root file systems are $RIG_BASE-VERSION
 export RIG RIG_NET RIG_DIR RIG_DISK RIG_LIVE_RESTORE RIG_SHARE RIG_INIT RIG_BASE
 
@@ -167,6 +168,7 @@ define_host() { # NAME ADDRESS host|plain|systemd [BASE ENGINE] (plain: without 
   [ ! -f "$folder/disk.img" ] || return 0
   echo "${4:-}" >"$folder/base"
   echo "${5:-default}" >"$folder/engine"
+  [ -z "$RIG_POOLS" ] || touch "$folder/pools"
   truncate -s "$RIG_DISK" "$folder/disk.new"
   mkfs.ext4 -q -F -m 0 -E lazy_itable_init=1,lazy_journal_init=1,nodiscard "$folder/disk.new"
   mv "$folder/disk.new" "$folder/disk.img"
@@ -349,6 +351,16 @@ END
   mount -t mqueue mqueue "$1/dev/mqueue"
 }
 
+# A storage pool needs loop devices, their settings in /sys, and a data directory on ext4 instead of the overlay.
+allow_pools() { # FOLDER ROOT
+  local number settings=/sys/devices/virtual/block
+  mknod "$2/dev/loop-control" c 10 237
+  for number in $(seq 0 63); do mknod "$2/dev/loop$number" b 7 "$number"; done
+  mount --bind "$settings" "$2$settings"
+  mkdir -p "$1/disk/skep" "$2/var/lib/skep"
+  mount --bind "$1/disk/skep" "$2/var/lib/skep"
+}
+
 first_boot() { # NAME ROOT
   rm -f "$2/etc/resolv.conf" "$2/etc/machine-id"
   echo "nameserver $RIG_NET.1" >"$2/etc/resolv.conf"
@@ -387,6 +399,7 @@ init() {
   mkdir -p "$root/var/lib/docker" "$root/var/lib/containerd"
   mount --bind "$folder/disk/docker" "$root/var/lib/docker"
   mount --bind "$folder/disk/containerd" "$root/var/lib/containerd"
+  if [ -e "$folder/pools" ]; then allow_pools "$folder" "$root"; fi
   for share in $RIG_SHARE; do
     mkdir -p "$root$share"
     read_only "$share" "$root$share"

@@ -18,6 +18,7 @@
 #   rig.sh hosts                     list the hosts that have Docker
 #   rig.sh weigh N                   on a busy machine, give the whole rig the CPU share of N processes
 #   rig.sh weigh N HOST              that host gets the CPU share of N hosts
+#   rig.sh memory HOST SIZE          limit its memory, including the page cache, until it reboots
 #
 #   rig.sh kill HOST                 cut the power: kill all processes without notifying peers, and keep the disk
 #   rig.sh kill HOST --drop-writes   the same, and the disk loses every write that was not synced
@@ -40,8 +41,8 @@
 #   rig.sh stop-docker|kill-docker|start-docker|restart-docker HOST
 #
 # Executables in a host's /etc/rig-boot.d, such as an agent, start at every boot. Environment: RIG
-# (name), RIG_NET (10.77.0), RIG_DIR, RIG_DISK, RIG_LIVE_RESTORE, RIG_SHARE, RIG_INIT, RIG_DEBIAN, RIG_ENGINE; see host.sh.
-# Two rigs at once need different names; their addresses may be the same.
+# (name), RIG_NET (10.77.0), RIG_DIR, RIG_DISK, RIG_LIVE_RESTORE, RIG_SHARE, RIG_INIT, RIG_DEBIAN, RIG_ENGINE,
+# RIG_POOLS; see host.sh. Two rigs at once need different names; their addresses may be the same.
 set -uo pipefail
 here=$(dirname "$(readlink -f "$0")")
 # shellcheck source=/dev/null
@@ -321,6 +322,7 @@ case $command in
       put) put "$@" ;;
       partition) partition "$@" ;;
       loss) loss "$@" ;;
+      memory) limit_memory "$@" ;;
       rate) rate "$@" ;;
       line) lock && set_line "$1" "${2:-}" && shut_down "$1" && power_on "$1" ;;
       delay | mtu) tune_line "$command" "$@" ;;

@@ -14,21 +14,26 @@
 #   vm.sh down               remove the host and its network; the base image stays
 #
 # Environment: RIG (name), VM_SUITE (bookworm, or trixie), VM_HOME (/var/tmp/skep-vm, for the base image and the disks).
+# VM_PROFILE=databases makes a host with 1 GB of memory, and with MariaDB and Python instead of Docker.
 set -euo pipefail
 
-: "${RIG:=vm}" "${VM_SUITE:=bookworm}" "${VM_HOME:=/var/tmp/skep-vm}"
-base=$VM_HOME/base-$VM_SUITE
+: "${RIG:=vm}" "${VM_SUITE:=bookworm}" "${VM_HOME:=/var/tmp/skep-vm}" "${VM_PROFILE:=}"
+base=$VM_HOME/base-$VM_SUITE${VM_PROFILE:+-$VM_PROFILE}
 state=$VM_HOME/host-$RIG
 netns=skep-vm-$RIG
 address=10.79.0.11
 neighbour=10.79.0.1
 PATH=$PATH:/usr/sbin:/sbin
 
-system_packages='systemd-sysv udev dbus kmod linux-image-amd64 initramfs-tools zstd apparmor openssh-server
+system_packages='systemd-sysv udev dbus kmod linux-image-amd64 initramfs-tools zstd openssh-server
   e2fsprogs xfsprogs procps iproute2 netbase ca-certificates openssl curl'
 # What install.sh would fetch. dpkg is far too slow in an emulator.
-skep_packages='docker.io iptables nftables dnsmasq-base conntrack haproxy keepalived rsync restic busybox-static
-  wireguard-tools'
+profile_packages='docker.io iptables nftables dnsmasq-base conntrack haproxy keepalived rsync restic busybox-static
+  wireguard-tools apparmor'
+# Since Debian 13, Docker's client is a separate package.
+[ "$VM_SUITE" = bookworm ] || profile_packages+=' docker-cli'
+memory_mb=2048
+if [ "$VM_PROFILE" = databases ]; then profile_packages='mariadb-server-core python3-pymysql' memory_mb=1024; fi
 
 note() { echo "vm: $*" >&2; }
 die() {
@@ -56,7 +61,7 @@ in_tree() {
 }
 
 install_packages() { # ARCHIVE
-  local tree=$base/tree client=docker-cli
+  local tree=$base/tree
   unshare --mount debootstrap --variant=minbase "$VM_SUITE" "$tree" "$1"
   printf '#!/bin/sh\nexit 101\n' >"$tree/usr/sbin/policy-rc.d"
   chmod 755 "$tree/usr/sbin/policy-rc.d"
@@ -65,10 +70,8 @@ install_packages() { # ARCHIVE
   printf 'MODULES=list\nBUSYBOX=n\nRESUME=none\nFSTYPE=ext4\n' >"$tree/etc/initramfs-tools/conf.d/rig"
   echo '/dev/vda / ext4 errors=remount-ro 0 1' >"$tree/etc/fstab"
   in_tree apt-get update
-  # Since Debian 13, Docker's client is a separate package.
-  [ "$VM_SUITE" != bookworm ] || client=
   # shellcheck disable=SC2086 # lists of words
-  in_tree apt-get -y --no-install-recommends -o Dpkg::Options::=--force-unsafe-io install $system_packages $skep_packages $client
+  in_tree apt-get -y --no-install-recommends -o Dpkg::Options::=--force-unsafe-io install $system_packages $profile_packages
   in_tree apt-get clean
   printf '%s\n' virtio_pci virtio_blk ext4 crc32c_generic >>"$tree/etc/initramfs-tools/modules"
   in_tree update-initramfs -u
@@ -78,7 +81,8 @@ install_packages() { # ARCHIVE
 configure_tree() {
   local tree=$base/tree
   in_tree systemctl enable systemd-networkd
-  in_tree systemctl disable haproxy keepalived apt-daily.timer apt-daily-upgrade.timer e2scrub_all.timer e2scrub_reap fstrim.timer
+  [ "$VM_PROFILE" = databases ] || in_tree systemctl disable haproxy keepalived
+  in_tree systemctl disable apt-daily.timer apt-daily-upgrade.timer e2scrub_all.timer e2scrub_reap fstrim.timer
   ssh-keygen -q -t ed25519 -N '' -C skep-vm -f "$base/key"
   install -D -m 600 "$base/key.pub" "$tree/root/.ssh/authorized_keys"
   # The default key exchange takes seconds in an emulator.
@@ -165,7 +169,7 @@ power_on() {
   local until=$((SECONDS + 900))
   local kernel='root=/dev/vda ro console=ttyS0 quiet net.ifnames=0 mitigations=off no_timer_check tsc=reliable'
   local lazy='sysctl.vm.dirty_writeback_centisecs=0 sysctl.vm.dirty_ratio=60 sysctl.vm.dirty_background_ratio=50'
-  qemu_pid >/dev/null || in_net qemu-system-x86_64 -accel tcg,tb-size=512 -icount shift=0,sleep=on -cpu Westmere -m 2048 \
+  qemu_pid >/dev/null || in_net qemu-system-x86_64 -accel tcg,tb-size=512 -icount shift=0,sleep=on -cpu Westmere -m "$memory_mb" \
     -nodefaults -display none -daemonize -pidfile "$state/pid" -serial "file:$state/console.log" \
     -kernel "$base/vmlinuz" -initrd "$base/initrd.img" -append "$kernel $lazy" \
     -drive "file=$state/disk,format=raw,if=virtio,cache=unsafe" -drive "file=$state/spare,format=raw,if=virtio,cache=unsafe" \

@@ -4,14 +4,14 @@ import { fileURLToPath } from 'node:url';
 import { type CliResult, run } from '../../kit/e2e-cluster.ts';
 import { rigName } from '../hosts/rig.ts';
 
-const script = fileURLToPath(new URL('../../rig/vm.sh', import.meta.url));
+export const vmScript = fileURLToPath(new URL('../../rig/vm.sh', import.meta.url));
 export const address = '10.79.0.11';
 
 /** The emulator is ten times as slow as a small computer, and the first `up` builds the base image. */
 const deadlineMs = 30 * 60_000;
 
 const attempt = (words: readonly string[]): Promise<CliResult> =>
-  run('bash', [script, ...words], { env: { ...process.env, RIG: rigName }, deadlineMs });
+  run('bash', [vmScript, ...words], { env: { ...process.env, RIG: rigName }, deadlineMs });
 
 /** Runs a vm.sh command. Throws with its output on failure. */
 export async function vm(...words: readonly string[]): Promise<string> {

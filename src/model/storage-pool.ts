@@ -1,0 +1,20 @@
+/** A host's XFS storage pool. `skep host storage` records it in the data directory, where the agent reads it. */
+import { z } from 'zod';
+
+export const poolRecordName = 'pool.json';
+
+export const poolRecordSchema = z.object({
+  /** The UUID of the XFS file system. */
+  uuid: z.string(),
+  /** The volume directory. */
+  mountPoint: z.string(),
+  /** The loop file, unless the pool is on a device. */
+  file: z.string().optional(),
+  /** The device's name when it was formatted. It is mounted by UUID, because names can change. */
+  device: z.string().optional(),
+  /** False until the volumes have moved in. */
+  isActive: z.boolean(),
+  /** The directories that hold the data from before the move. */
+  originals: z.array(z.string()),
+});
+export type PoolRecord = Readonly<z.infer<typeof poolRecordSchema>>;
