@@ -65,6 +65,8 @@ export class SimHost {
   /** Changes the agent's options. Set it before the agent starts. */
   adjust = (options: CellOptions): CellOptions => options;
   #runNotes = noNotes;
+  /** How far this host's wall clock is ahead. Changing it steps the clock. */
+  clockSkewMs = 0;
   #runs = 0;
   /** Engine calls that the agent may still do before it dies. */
   #callsLeft = Number.POSITIVE_INFINITY;
@@ -100,7 +102,7 @@ export class SimHost {
     const { os = 'linux', arch = 'x64' } = real?.presence ?? {};
     const info = real && { runtimes: real.presence.runtimes, volumeDrivers: real.presence.volumeDrivers };
     world.network.dark.delete(this.name);
-    const process = new SimProcess(`${this.name}#${++this.#runs}`, world.clock);
+    const process = new SimProcess(`${this.name}#${++this.#runs}`, world.clock, () => this.clockSkewMs);
     const stop = new AbortController();
     const rng = seededRng(intBetween(world.rng, 1, 2 ** 31));
     const watch = this.#options.watch(this, process, () => stop.signal.aborted);

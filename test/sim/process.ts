@@ -19,12 +19,13 @@ export class SimProcess {
   #pauses = 0;
   #disturbances = 0;
 
-  constructor(name: string, world: Clock) {
+  /** @param skewMs returns how far its host's wall clock is ahead */
+  constructor(name: string, world: Clock, skewMs = (): number => 0) {
     this.name = name;
     this.#world = world;
     this.death = this.#dying.signal;
     const clock: Clock = {
-      now: () => world.now(),
+      now: () => world.now() + skewMs(),
       monotonic: () => world.monotonic(),
       after: (ms, run) => {
         let cancelled = false;

@@ -72,6 +72,8 @@ export class SimServer {
   alertCopy: string | undefined;
   readonly #options: ServerOptions;
   #running: Running | undefined;
+  /** How far this host's wall clock is ahead. Changing it steps the clock. */
+  clockSkewMs = 0;
   #runs = 0;
   /** How many more writes reach the store before this server dies. */
   #writesLeft = Number.POSITIVE_INFINITY;
@@ -99,7 +101,7 @@ export class SimServer {
     if (this.#running?.stop.signal.aborted === true) this.#end('takes too long to stop');
     if (this.#running !== undefined) return;
     const { world, name, writing, loopWriting, holdUp, hasApplications } = this.#options;
-    const process = new SimProcess(`${name}#${++this.#runs}`, world.clock);
+    const process = new SimProcess(`${name}#${++this.#runs}`, world.clock, () => this.clockSkewMs);
     world.log.add(name, `server ${process.name} starts`);
     const stop = new AbortController();
     const { clock } = process;

@@ -201,7 +201,11 @@ export async function failOver(
   for (const pair of pairs) await confirmCopy(context, call, pair);
 
   const now = context.clock.now();
-  const lostBy = (volume: Volume) => ({ from: requirePlannedCopy(volume, pairs, lead).at, until: now });
+  const lostBy = (volume: Volume) => {
+    const from = requirePlannedCopy(volume, pairs, lead).at;
+    // If this server's clock is behind the one that dated the copy, only the loss limit bounds the period.
+    return { from, until: now >= from ? now : from + (volume.failover?.maxLossMs ?? 0) };
+  };
   const change = (volume: Volume): Volume => {
     const { takeover } = planTakeover(context, volume);
     const warning = takeover.isEngineDown ? `${takeover.from} is back online` : takeover.warnings[0];
@@ -219,8 +223,8 @@ export async function failOver(
       text: 'the volume failed over, so the backup will run again',
     } as const;
     const idle = volume.job?.kind === 'backup' ? jobEnded(volume, end) : volume;
-    const next = switchToCopy(idle, requirePlannedCopy(volume, pairs, lead), now, now);
     const lostWrites = lostBy(volume);
+    const next = switchToCopy(idle, requirePlannedCopy(volume, pairs, lead), lostWrites.until, now);
     return { ...next, sets: next.sets.map((set) => (set.id === volume.data ? { ...set, lostWrites } : set)) };
   };
 
