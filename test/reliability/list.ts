@@ -72,6 +72,7 @@ import { withCluster } from './session.ts';
 import { sinksRow } from './sinks/rows.ts';
 import * as testbeds from './testbeds.ts';
 import { longAbsence } from './upkeep/absence.ts';
+import { crashInChain, slowAgentRestart } from './upkeep/everyday.ts';
 import { healthyDatabase } from './upkeep/healthy-database.ts';
 import { upgradeFromRelease } from './upkeep/last-release.ts';
 import { manualEtcdUpgrade } from './upkeep/manual-etcd-upgrade.ts';
@@ -158,6 +159,8 @@ export const rows: readonly ListedRow[] = [
     upgradeFromRelease,
     protectedUpgrade,
     securityUpdates,
+    crashInChain,
+    slowAgentRestart,
     ...failoverRows,
     falseAlarms,
     highAvailabilityGuide,

@@ -51,10 +51,13 @@ async function measuresLoss(
     Math.max(0, ...asked.map(({ at }) => at)) - suspect.seenAt,
     1_000,
   );
+
+  // Detection depends on the lease, but starting containers depends on the machine.
+  const { slowdown } = row.lab;
   row.time(
-    `gone → all ${lostCount} run elsewhere`,
+    `gone → all ${lostCount} run elsewhere, with a slowdown of ${slowdown.toFixed(1)}`,
     Math.max(0, ...running.map(({ at }) => at)) - from,
-    10_000,
+    Math.round(7 + 3 * slowdown) * 1_000,
   );
 }
 
