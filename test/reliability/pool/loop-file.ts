@@ -31,7 +31,7 @@ async function createPool(machine: Machine): Promise<void> {
   await machine.create();
   await machine.must(`sh pool.sh format ${disk}/pool.img ${poolBytes / 2} ${randomUUID()}
     ${mountCommand(machine)}
-    sh pool.sh grow ${disk}/pool.img ${poolBytes} ${disk}/pool
+    sh pool.sh grow ${disk}/pool ${disk}/pool.img ${poolBytes}
     ${ledgers} create ${disk}/pool/live`);
 }
 

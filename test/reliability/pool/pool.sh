@@ -3,7 +3,7 @@
 #
 #   pool.sh format FILE BYTES UUID
 #   pool.sh mount FILE|UUID=... DIRECTORY
-#   pool.sh grow FILE BYTES DIRECTORY
+#   pool.sh grow DIRECTORY [FILE BYTES]
 set -eu
 
 # Direct I/O avoids caching every page twice. Detaching a mounted device takes effect when it is unmounted.
@@ -47,17 +47,28 @@ mount_pool() { # SOURCE DIRECTORY
   mount -t xfs -o noatime,nodiscard "$device" "$2"
 }
 
-grow_pool() { # FILE BYTES DIRECTORY
-  allocate "$1" "$2"
-  losetup --set-capacity "$(findmnt --noheadings --first-only --output SOURCE --mountpoint "$3")"
-  xfs_growfs -d "$3" >/dev/null
+grow_pool() { # DIRECTORY [FILE BYTES]
+  if [ -n "$2" ]; then
+    allocate "$2" "$3"
+    losetup --set-capacity "$(findmnt --noheadings --first-only --output SOURCE --mountpoint "$1")"
+  fi
+
+  # After a crash, Linux 6.1 cannot replay a log that both adds space and uses it. Freezing empties the log, and
+  # doing so beforehand too keeps that window short.
+  sync --file-system "$1"
+  trap '' HUP INT TERM
+  empty_log "$1"
+  xfs_growfs -d "$1" >/dev/null
+  empty_log "$1"
 }
+
+empty_log() { xfs_io -x -r -c freeze -c thaw "$1"; }
 
 umask 077
 case ${1:-} in
   format) format_pool "$2" "$3" "$4" ;;
   mount) mount_pool "$2" "$3" ;;
-  grow) grow_pool "$2" "$3" "$4" ;;
+  grow) grow_pool "$2" "${3:-}" "${4:-}" ;;
   *)
     sed -n 's/^#   //p' "$0" >&2
     exit 2
