@@ -12,6 +12,7 @@ import { cellIdSchema, domainNameSchema, processGuidSchema } from '../model/ids.
 import { passphraseLockSchema } from '../model/keyring.ts';
 import { alertRoutes } from './alerts/alert-routes.ts';
 import { applicationRoutes } from './applications/application-routes.ts';
+import { migrationRoutes } from './applications/migration-routes.ts';
 import { authRoutes } from './auth/auth-routes.ts';
 import { serverRoutes } from './auth/server-routes.ts';
 import { appRestoreRoutes } from './backups/app-restore-routes.ts';
@@ -380,6 +381,7 @@ export const routes = {
   ...scheduleRoutes,
   ...secretRoutes,
   ...applicationRoutes,
+  ...migrationRoutes,
   ...rehearsalRoutes,
   ...volumeRoutes,
   ...volumeCopyRoutes,

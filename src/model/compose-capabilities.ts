@@ -66,6 +66,8 @@ export const composeCapabilities = {
     format: 1,
     fields: { rollout: ['change.awaitedPorts', 'change.portAliases'] },
   },
+  // An older server would deploy an application that Compose is running again.
+  handBack: { servers: 'hand-back', what: 'recording a migration from Compose', format: 6 },
   httpCheckOptions: {
     servers: 'http-check-options',
     cells: 'http-check-options',

@@ -26,6 +26,7 @@ import { saveCommonHome } from './common-home.ts';
 import { withVolumeFailover } from './failover.ts';
 import { askedFor, withoutKeptVolumes } from './kept.ts';
 import { noteEmptied } from './known-data.ts';
+import { migrationKey, putsForDeployment, putsForShutdown, refuseHandedBack } from './migration-record.ts';
 import { applySwitches } from './mirror-switches.ts';
 import { afterApply, afterDown } from './next-record.ts';
 import { planAnswer } from './plan.ts';
@@ -145,6 +146,7 @@ export async function applyCommit(
   const { application, target, services, secrets, basis } = prepared;
   if (basis !== body.basis) throw changedMeanwhile(name);
   if (!prepared.hasChanges) return { revision: state.revision };
+  refuseHandedBack(state.migrations.get(name)?.value);
   refuseUnfilled(prepared);
   const lrps = [...target.services.map(({ lrp }) => lrp), ...services.flatMap(({ before }) => before ?? [])];
   await storeSecrets(context, call, name, secrets, lrps);
@@ -169,8 +171,8 @@ export async function applyCommit(
   const { revision } = await write(
     context,
     call,
-    [applicationKey(name), followKey(name)],
-    ([record, follow]) => {
+    [applicationKey(name), followKey(name), migrationKey(name)],
+    ([record, follow, migration]) => {
       const stored = decodeRecord('application', record);
       if (!basis.startsWith(runningBasis(state, stored, target))) throw changedMeanwhile(name);
       const next = afterApply(prepared, author, { message: body.message, from: body.to, commit });
@@ -183,6 +185,7 @@ export async function applyCommit(
           { key: revisionKey(name, target.number), value: encode('revision', target) },
           putEvent(context, call, { type: 'application.applied', subject: name, message: appliedText(next) }),
           ...(body.to === undefined ? [] : pausePuts(context, call, follow, 'rollback')),
+          ...putsForDeployment(decodeRecord('migration', migration), target, body.pull, author.at),
         ],
         deletes: surplus.map(({ number }) => revisionKey(name, number)),
         result: undefined,
@@ -220,8 +223,8 @@ const removeApplication: Handler<'removeApplication'> = async (
   const { revision, result } = await write<string | undefined>(
     context,
     call,
-    [applicationKey(name), followKey(name)],
-    ([record, follow]) => {
+    [applicationKey(name), followKey(name), migrationKey(name)],
+    ([record, follow, migration]) => {
       const application = decodeRecord('application', record) ?? existingApplication(state, name);
       const { services, routes, apply } = application;
       if (apply.kind === 'down' && !query.forget && services.length + routes.length === 0)
@@ -230,7 +233,8 @@ const removeApplication: Handler<'removeApplication'> = async (
       const message = `is being taken down${query.forget ? ' and its history deleted' : ''}; volumes are kept`;
       const line = putEvent(context, call, { type: 'application.removed', subject: name, message });
       return {
-        puts: [put(applicationKey(name), next), line, ...pausePuts(context, call, follow, 'down')],
+        puts: [put(applicationKey(name), next), line, ...pausePuts(context, call, follow, 'down'), ...(query.forget ? [] : putsForShutdown(state, decodeRecord('migration', migration)))],
+ deletes: query.forget && migration ? [migrationKey(name)] : [],
         result: next.apply.id,
       };
     },

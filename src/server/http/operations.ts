@@ -5,6 +5,7 @@ import { grantHandlers } from '../access/grant-handlers.ts';
 import { alertHandlers } from '../alerts/handlers.ts';
 import { composeProjectHandlers } from '../applications/compose-projects.ts';
 import { foreignHandlers } from '../applications/foreign.ts';
+import { handBackHandlers } from '../applications/hand-back.ts';
 import { applicationHandlers } from '../applications/handlers.ts';
 import { applicationMoveHandlers } from '../applications/move.ts';
 import { enterHandlers } from '../auth/enter.ts';
@@ -79,6 +80,7 @@ export const operations: { readonly [N in RouteName]: Handler<N> } = {
   ...foreignHandlers,
   ...composeProjectHandlers,
   ...applicationHandlers,
+  ...handBackHandlers,
   ...rehearsalHandlers,
   ...enterHandlers,
   ...joiningHandlers,

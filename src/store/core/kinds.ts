@@ -16,6 +16,7 @@ import { grantsSchema } from '../../model/grants.ts';
 import { imageWatchSchema } from '../../model/image-watch.ts';
 import { laterOptionOf } from '../../model/later-options.ts';
 import { meshHostSchema } from '../../model/mesh.ts';
+import { migrationSchema } from '../../model/migration.ts';
 import { publicAddressesSchema } from '../../model/public-address.ts';
 import { quorumSchema } from '../../model/quorum.ts';
 import { rebalanceSchema } from '../../model/rebalance.ts';
@@ -153,6 +154,8 @@ export const recordKinds = {
     state: 'applications',
     touches: 'applications',
   },
+  /** The Compose project that an application was migrated from. */
+  migration: { path: 'migration/:name', schema: migrationSchema, since: 6, state: 'migrations' },
   rehearsal: {
     path: 'rehearsal/:name',
     schema: rehearsalSchema,

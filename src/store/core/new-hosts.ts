@@ -154,6 +154,7 @@ const changes: { readonly [K in Kind]?: Change<K> | 'goes' } = {
   discard: 'goes',
   cellSpec: 'goes',
   meshHost: 'goes',
+  migration: 'goes',
   rebalance: 'goes',
   recovery: 'goes',
 };

@@ -125,6 +125,7 @@ const changes: { readonly [K in Kind]: Change<K> | 'stays' } = {
   strays: 'stays',
   strayEnd: 'stays',
   domain: 'stays',
+  migration: 'stays',
   grants: 'stays',
   alertChannel: 'stays',
   alertMutes: 'stays',

@@ -36,6 +36,9 @@ export const hiddenFields = words({
 /** Names, addresses, public keys, and what docs/reference/security.md says that viewers see. */
 export const shownFields = words({
   rebootHost: 'hostBoot',
+  saveMigration: `project containers.id containers.name containers.service containers.imageId containers.restart
+    containers.needsHealthy containers.mounts.source containers.mounts.dockerVolume containers.mounts.target
+    containers.mounts.subpath`,
   continueRecovery:
     'volumes.skipped volumes.backup.exclude volumes.backup.group volumes.backup.id volumes.backup.volume volumes.backup.writers.guid volumes.backup.writers.image volumes.backup.hostnames.service volumes.backup.hostnames.name',
   changeGrants: grantKinds.flatMap((kind) => [`add.${kind}`, `remove.${kind}`]).join(' '),
