@@ -4,13 +4,9 @@ import { createServer } from 'node:net';
 import type { Protocol } from '../model/service.ts';
 
 /** Briefly binds the port. Errors other than EADDRINUSE, as on a host without IPv6, are ignored. */
-export function isPortInUse(
-  port: number,
-  host: '0.0.0.0' | '::',
-  protocol: Protocol = 'tcp',
-): Promise<boolean> {
+export function isPortInUse(port: number, host: string, protocol: Protocol = 'tcp'): Promise<boolean> {
   return new Promise((resolve) => {
-    const ipv6Only = host === '::';
+    const ipv6Only = host.includes(':');
     const trial =
       protocol === 'tcp'
         ? createServer((socket) => socket.destroy()).listen({ port, host, ipv6Only })

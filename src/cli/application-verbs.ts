@@ -26,6 +26,7 @@ export const applicationVerbs = [
       'move',
       'drill',
       'restore',
+      'hand-back',
       'rm',
       'follow',
       'status',

@@ -16,7 +16,7 @@ export interface Verb {
   readonly aliases?: readonly string[];
   /** Short for `NAME ls`. */
   readonly plural?: string;
-  /** Kept for older scripts, and left out of the help. */
+  /** Internal or kept for older scripts, and left out of the help. */
   readonly isHidden?: true;
   /** The names of its subcommands. */
   readonly commands?: readonly string[];

@@ -71,14 +71,18 @@ export type ServiceImages = z.infer<typeof imagesSchema>;
 export const handBackPhaseSchema = z.enum(['copying', 'swapping', 'starting', 'done']);
 export type HandBackPhase = z.infer<typeof handBackPhaseSchema>;
 
-export const handedVolumesSchema = z.array(z.object({
-  /** The volume's name. */
-  name: volumeNameSchema,
-  /** Its active copy when the hand-back began. */
-  data: drawnIdSchema,
-  /** False if the original containers already have its data. */
-  isCopied: z.boolean(),
-})).max(1_024);
+export const handedVolumesSchema = z
+  .array(
+    z.object({
+      /** The volume's name. */
+      name: volumeNameSchema,
+      /** Its active copy when the hand-back began. */
+      data: drawnIdSchema,
+      /** False if the original containers already have its data. */
+      isCopied: z.boolean(),
+    }),
+  )
+  .max(1_024);
 
 export const migrationSchema = originalProjectSchema.extend({
   v: z.literal(1),
@@ -95,6 +99,8 @@ export const migrationSchema = originalProjectSchema.extend({
     .optional(),
   /** The images in use at the last `skep down`. Revisions do not include manual or automatic updates. */
   lastImages: imagesSchema.optional(),
+  /** The IDs of volume copies that an earlier hand-back left behind. They lack what Compose has written since. */
+  outdatedCopies: z.array(drawnIdSchema).optional(),
   handBack: z
     .object({
       /** Identifies the attempt, and names its directories on the host. */

@@ -2,7 +2,12 @@
 
 import { z } from 'zod';
 import { applicationNameSchema } from '../../model/application.ts';
-import { handBackPhaseSchema, handedVolumesSchema, migrationSchema, originalProjectSchema } from '../../model/migration.ts';
+import {
+  handBackPhaseSchema,
+  handedVolumesSchema,
+  migrationSchema,
+  originalProjectSchema,
+} from '../../model/migration.ts';
 import { drawnIdSchema } from '../../model/volume.ts';
 import { paths } from '../paths.ts';
 
@@ -21,7 +26,7 @@ export const migrationRoutes = {
       /** Whether any of the containers is running. */
       isRunning: z.boolean(),
     }),
-    response: z.object({}),
+    response: migrationSchema,
   },
   /** Returns the migration record, the images and secrets that changed since, and what prevents a hand-back. */
   getMigration: {

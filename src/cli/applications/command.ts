@@ -7,6 +7,7 @@ import { asShow } from '../usage.ts';
 import { appsCommand } from './apps.ts';
 import { downCommand } from './down.ts';
 import { appDrillCommand } from './drill.ts';
+import { appHandBackCommand } from './hand-back/command.ts';
 import { appMoveCommand } from './move.ts';
 import { appRestoreCommand } from './restore.ts';
 
@@ -20,4 +21,5 @@ export const applicationCommand = (host: Host): Command =>
     .addCommand(appMoveCommand(host))
     .addCommand(appDrillCommand(host))
     .addCommand(appRestoreCommand(host))
+    .addCommand(appHandBackCommand(host))
     .addCommand(downCommand(host).name('rm').aliases(['remove', 'delete']));

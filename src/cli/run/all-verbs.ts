@@ -38,6 +38,14 @@ export const verbs: readonly Verb[] = [
     load: async () => (await import('./unfence-command.ts')).unfenceCommand,
   },
   {
+    name: 'hand-back-step',
+    summary: 'run one step of a hand-back on this host',
+    group: programs,
+    isHidden: true,
+    isProgram: true,
+    load: async () => (await import('./hand-back/step-command.ts')).handBackStepCommand,
+  },
+  {
     name: 'ui',
     summary: 'open the terminal UI (the default command)',
     group: programs,

@@ -104,19 +104,27 @@ async function exportTo(cli: Cli, query: ExportQuery, file: string): Promise<und
     );
   let bytes = 0;
   async function* archive(): AsyncGenerator<Uint8Array> {
-    const { data, count, close } = follow(cli, await cli.client.openExport(query, { signal: cli.signal }));
-    try {
-      for await (const chunk of data) {
-        bytes = count(chunk.length);
-        yield chunk;
-      }
-    } finally {
-      close();
+    for await (const chunk of readExport(cli, query)) {
+      bytes += chunk.length;
+      yield chunk;
     }
   }
   if (file !== '-') await writeArchive(archive(), file);
   else for await (const chunk of archive()) await written(cli, chunk);
   cli.note(`Exported ${volumeText(query)}: ${sizeText(bytes)}.`);
+}
+
+/** Streams a volume as a tar archive, and reports progress. */
+export async function* readExport(cli: Cli, query: ExportQuery): AsyncGenerator<Uint8Array> {
+  const { data, count, close } = follow(cli, await cli.client.openExport(query, { signal: cli.signal }));
+  try {
+    for await (const chunk of data) {
+      count(chunk.length);
+      yield chunk;
+    }
+  } finally {
+    close();
+  }
 }
 
 /** Writes to a temporary file and renames it once complete. */

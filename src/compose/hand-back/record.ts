@@ -21,25 +21,36 @@ export function originalProject(
   const all = services.flatMap(({ containers }) => containers);
   const isRunning = all.some(({ State }) => State.Running);
 
-  const nodes = services.map((one) => ({ ...one, name: one.key, dependsOn: dependenciesOf(spec, one, services) }));
-  const oneShots = nodes.flatMap(({ dependsOn }) => dependsOn.filter(({ condition }) => condition === 'completed'));
+  const nodes = services.map((one) => ({
+    ...one,
+    name: one.key,
+    dependsOn: dependenciesOf(spec, one, services),
+  }));
+  const oneShots = nodes.flatMap(({ dependsOn }) =>
+    dependsOn.filter(({ condition }) => condition === 'completed'),
+  );
   // Services in a dependency cycle start last.
   const ordered = [...new Set([...inDependencyOrder(nodes), ...nodes])];
 
   const containers = ordered.flatMap(({ key, containers, dependsOn }) =>
     containers
       .toSorted((a, b) => a.Name.localeCompare(b.Name, 'en', { numeric: true }))
-      .map((container, index): OriginalContainer => ({
-        id: container.Id,
-        name: nameOf(container),
-        service: key,
-        imageId: container.Image,
-        restart: container.HostConfig.RestartPolicy?.Name || 'no',
-        maxRetries: container.HostConfig.RestartPolicy?.MaximumRetryCount ?? 0,
-        shouldRun: (container.State.Running || !isRunning) && !oneShots.some(({ service }) => service === key),
-        needsHealthy: dependsOn.flatMap(({ service, condition }) => (condition === 'healthy' ? service : [])),
-        mounts: migratedMounts(spec, key, container, { host, index }),
-      })),
+      .map(
+        (container, index): OriginalContainer => ({
+          id: container.Id,
+          name: nameOf(container),
+          service: key,
+          imageId: container.Image,
+          restart: container.HostConfig.RestartPolicy?.Name || 'no',
+          maxRetries: container.HostConfig.RestartPolicy?.MaximumRetryCount ?? 0,
+          shouldRun:
+            (container.State.Running || !isRunning) && !oneShots.some(({ service }) => service === key),
+          needsHealthy: dependsOn.flatMap(({ service, condition }) =>
+            condition === 'healthy' ? service : [],
+          ),
+          mounts: migratedMounts(spec, key, container, { host, index }),
+        }),
+      ),
   );
   return { host, project: all[0]?.Config.Labels?.[projectLabel] ?? spec.name, containers, isRunning };
 }
@@ -50,7 +61,11 @@ const conditions = new Map<string, Dependency['condition']>([
 ]);
 
 /** Prefers the label that Compose 2 sets, since the file may have changed after the containers were created. */
-function dependenciesOf(spec: ApplicationSpec, { key, containers }: Service, all: readonly Service[]): Dependency[] {
+function dependenciesOf(
+  spec: ApplicationSpec,
+  { key, containers }: Service,
+  all: readonly Service[],
+): Dependency[] {
   const [first] = containers;
   const label = first?.Config.Labels?.['com.docker.compose.depends_on'];
   const declared = label
@@ -77,7 +92,8 @@ function migratedMounts(
   const service =
     services.find(({ name }) => name === key) ??
     services.find(({ lrp }) => lrp.sidecars?.some(({ name }) => name === key));
-  const member = service?.name === key ? service.lrp : service?.lrp.sidecars?.find(({ name }) => name === key);
+  const member =
+    service?.name === key ? service.lrp : service?.lrp.sidecars?.find(({ name }) => name === key);
 
   return (Mounts ?? []).flatMap(({ Source, Destination, Name, RW }) => {
     const mount = member?.mounts?.find(({ path }) => path === Destination);

@@ -1,5 +1,10 @@
 import { expect, test } from 'vitest';
-import { ApplicationWorld, buildSecret, buildService, buildShop } from '../../../test/kit/applications/application-world.ts';
+import {
+  ApplicationWorld,
+  buildSecret,
+  buildService,
+  buildShop,
+} from '../../../test/kit/applications/application-world.ts';
 import { buildOriginal } from '../../../test/kit/applications/original-containers.ts';
 import type { HandBackPhase, OriginalContainer } from '../../model/migration.ts';
 import type { Volume } from '../../model/volume.ts';
@@ -11,7 +16,13 @@ const params = { name: 'shop' };
 const data = { domain: 'shop', name: 'data' };
 const shop = (image = 'db:1', password = 'one') =>
   buildShop(
-    [buildService('db', { image, secrets: [{ name: 'shop_password' }], mounts: [{ kind: 'volume', volume: 'data', path: '/data' }] })],
+    [
+      buildService('db', {
+        image,
+        secrets: [{ name: 'shop_password' }],
+        mounts: [{ kind: 'volume', volume: 'data', path: '/data' }],
+      }),
+    ],
     { secrets: [buildSecret('shop_password', password)] },
   );
 
@@ -23,14 +34,31 @@ async function setUp() {
     save: (isRunning = true, fields: Partial<OriginalContainer> = {}) =>
       world.call('saveMigration', {
         params,
-        body: { host: 'a', project: 'shop', isRunning, containers: [buildOriginal('db', { mounts, ...fields })] },
+        body: {
+          host: 'a',
+          project: 'shop',
+          isRunning,
+          containers: [buildOriginal('db', { mounts, ...fields })],
+        },
       }),
     get: () => world.call('getMigration', { params }),
     down: () => world.call('removeApplication', { params, query: {} }).then(() => world.ended()),
     advance: async (phase: HandBackPhase, id?: string) =>
-      (await world.call('advanceHandBack', { params, body: { phase, id, volumes: [{ name: 'data', data: volumeOf(world.state, data)?.data ?? '', isCopied: true }] } })).id,
+      (
+        await world.call('advanceHandBack', {
+          params,
+          body: {
+            phase,
+            id,
+            volumes: [{ name: 'data', data: volumeOf(world.state, data)?.data ?? '', isCopied: true }],
+          },
+        })
+      ).id,
     changeVolume: (fields: Partial<Volume>) =>
-      world.server.put(volumeKey(data), encode('volume', { ...(volumeOf(world.state, data) as Volume), ...fields })),
+      world.server.put(
+        volumeKey(data),
+        encode('volume', { ...(volumeOf(world.state, data) as Volume), ...fields }),
+      ),
   };
 }
 
@@ -106,7 +134,8 @@ test('after the swap begins, only a new migration without outdated volumes can d
 
   for (const phase of ['starting', 'done', 'swapping'] as const) await advance(phase, id);
   expect((await get()).migration.handBack?.phase).toBe('done');
-  await expect(save()).rejects.toThrow('the data in shop/data is from before');
+  await save();
+  await expect(world.apply(shop())).rejects.toThrow('the data in shop/data is from before');
 
   await world.call('removeVolume', { params: data, query: {} });
   await save();

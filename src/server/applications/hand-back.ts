@@ -4,7 +4,12 @@ import type { HandBackObstacle } from '../../api/applications/migration-routes.t
 import { SkepError } from '../../base/core/errors.ts';
 import { randomName } from '../../base/core/rng.ts';
 import { capabilities } from '../../model/capabilities.ts';
-import { type HandBackPhase, handBackPhaseSchema, isHandedBack, type Migration } from '../../model/migration.ts';
+import {
+  type HandBackPhase,
+  handBackPhaseSchema,
+  isHandedBack,
+  type Migration,
+} from '../../model/migration.ts';
 import type { Volume } from '../../model/volume.ts';
 import { volumeText } from '../../model/volume-use.ts';
 import { claimant } from '../../store/core/claims.ts';
@@ -14,15 +19,19 @@ import type { ClusterState } from '../../store/core/state.ts';
 import { mountersOf, usersOf, volumesIn } from '../../store/core/volumes.ts';
 import type { Handler } from '../context.ts';
 import { decodeRecord, latestState, put, putEvent, write } from '../write.ts';
-import { changesSince, migrationKey, refuseHandedBack } from './migration-record.ts';
+import { changesSince, migrationKey, refuseHandedBack, refuseOutdated } from './migration-record.ts';
 
 const refusal = (message: string, hint: string) => new SkepError('InvalidStateTransition', message, { hint });
 
 function requireMigration(migration: Migration | undefined, name: string): Migration {
   if (migration !== undefined) return migration;
-  throw new SkepError('ResourceNotFound', `there is no record that ${name} was migrated from Docker Compose`, {
-    hint: "only 'skep up --take-over' creates one. To move data manually, use 'skep volume export'",
-  });
+  throw new SkepError(
+    'ResourceNotFound',
+    `there is no record that ${name} was migrated from Docker Compose`,
+    {
+      hint: "only 'skep up --take-over' creates one. To move data manually, use 'skep volume export'",
+    },
+  );
 }
 
 const migratedVolumes = (state: ClusterState, { name, containers }: Migration): Volume[] =>
@@ -30,52 +39,55 @@ const migratedVolumes = (state: ClusterState, { name, containers }: Migration): 
     containers.some(({ mounts }) => mounts.some((mount) => mount.volume === volume.name)),
   );
 
-/** Returns undefined if the volume's data was replaced after the hand-back began. */
-const handedVolume = ({ handBack }: Migration, { name, data }: Volume) =>
-  handBack?.volumes.find((one) => one.name === name && one.data === data);
-
-/** After a hand-back, Skep's copies lack everything that was written under Compose. */
-const isOutdated = (migration: Migration, volume: Volume): boolean => handedVolume(migration, volume)?.isCopied === true;
-
-function refuseOutdatedVolumes(state: ClusterState, migration: Migration): void {
-  const outdated = migratedVolumes(state, migration)
-    .filter((one) => isOutdated(migration, one))
-    .map(volumeText);
-  if (outdated.length === 0) return;
-  throw refusal(
-    `the data in ${outdated.join(', ')} is from before ${migration.name} was handed back to Docker Compose`,
-    `to migrate the current data, delete the outdated copy first: skep volume rm ${outdated.join(' ')}`,
-  );
-}
+const isUnchanged = ({ handBack }: Migration, { name, data }: Volume): boolean =>
+  handBack?.volumes.some((one) => one.name === name && one.data === data) === true;
 
 const saveMigration: Handler<'saveMigration'> = async (context, { params: { name }, body }, call) => {
   const state = await latestState(context, call.signal);
   refuseOlderHosts(state, capabilities.handBack);
   const { isRunning, ...project } = body;
 
-  await write(context, call, [migrationKey(name), applicationKey(name)], (records) => {
+  const { result } = await write(context, call, [migrationKey(name), applicationKey(name)], (records) => {
     const stored = decodeRecord('migration', records[0]);
     const application = decodeRecord('application', records[1]);
     const wasHandedBack = stored !== undefined && isHandedBack(stored);
     if (stored?.handBack?.phase === 'swapping') refuseHandedBack(stored);
-    if (wasHandedBack) refuseOutdatedVolumes(state, stored);
+
+    // Fail before the first stop if the migration will not refresh an outdated volume. Its deployment checks the rest.
+    const outdatedCopies = wasHandedBack
+      ? stored.handBack?.volumes.flatMap(({ data, isCopied }) => (isCopied ? data : []))
+      : stored?.outdatedCopies;
+    refuseOutdated(
+      volumesIn(state, name).filter(({ adopted }) => adopted),
+      outdatedCopies,
+    );
 
     // An earlier attempt may have stopped the containers and changed their restart policies.
     const earlier = wasHandedBack ? undefined : stored;
     const containers = project.containers.map((container) => {
-      const { restart, maxRetries, shouldRun } = earlier?.containers.find(({ id }) => id === container.id) ?? container;
+      const { restart, maxRetries, shouldRun } =
+        earlier?.containers.find(({ id }) => id === container.id) ?? container;
       return { ...container, restart, maxRetries, shouldRun };
     });
 
     // Unless Compose has the current data, Skep has already run the application, possibly without a record.
-    const isFresh = application === undefined || wasHandedBack || (isRunning && application.services.length === 0);
+    const isFresh =
+      application === undefined || wasHandedBack || (isRunning && application.services.length === 0);
     const unknown = { at: context.clock.now(), images: [], keptImages: false, secrets: [] };
     const history = isFresh ? {} : (earlier ?? { deployed: unknown });
 
-    const next: Migration = { ...history, v: 1, name, ...project, containers, handBack: undefined };
-    return { puts: [put(migrationKey(name), next)], result: undefined };
+    const next: Migration = {
+      ...history,
+      v: 1,
+      name,
+      ...project,
+      containers,
+      outdatedCopies,
+      handBack: undefined,
+    };
+    return { puts: [put(migrationKey(name), next)], result: next };
   });
-  return {};
+  return result;
 };
 
 /** Finds writers that taking the application down would not stop, or whose stop could not be confirmed. */
@@ -105,10 +117,13 @@ function findObstacles(state: ClusterState, migration: Migration): HandBackObsta
   const busy = volumes.flatMap((volume) => {
     const { job } = volume;
     const hint = `for details: skep volume show ${volumeText(volume)}`;
-    const other = usersOf(state, volume).find((user) => user.kind === 'lrp' && !guids.some((guid) => guid === user.guid));
+    const other = usersOf(state, volume).find(
+      (user) => user.kind === 'lrp' && !guids.some((guid) => guid === user.guid),
+    );
     if (other) return { text: `service ${other.guid} also uses volume ${volumeText(volume)}`, hint };
 
-    const keepsData = !job || job.kind === 'copy' || job.kind === 'backup' || (job.kind === 'move' && job.switched);
+    const keepsData =
+      !job || job.kind === 'copy' || job.kind === 'backup' || (job.kind === 'move' && job.switched);
     return keepsData ? [] : { text: `volume ${volumeText(volume)} is being moved or replaced`, hint };
   });
   return [...offline, ...tasks, ...busy];
@@ -120,11 +135,18 @@ const getMigration: Handler<'getMigration'> = async (context, { params: { name }
   return { migration, changes: changesSince(state, migration), obstacles: findObstacles(state, migration) };
 };
 
-function requireStopped(state: ClusterState, migration: Migration, services: readonly { guid: string }[]): void {
+function requireStopped(
+  state: ClusterState,
+  migration: Migration,
+  services: readonly { guid: string }[],
+): void {
   const [obstacle] = findObstacles(state, migration);
   if (obstacle) throw refusal(obstacle.text, obstacle.hint);
 
-  const [writer] = [...services, ...migratedVolumes(state, migration).flatMap((one) => mountersOf(state, one))];
+  const [writer] = [
+    ...services,
+    ...migratedVolumes(state, migration).flatMap((one) => mountersOf(state, one)),
+  ];
   if (writer) throw refusal(`${writer.guid} has not stopped`, `for details: skep why ${writer.guid}`);
 }
 
@@ -143,13 +165,17 @@ const advanceHandBack: Handler<'advanceHandBack'> = async (context, { params: { 
     if (phase === 'copying' && body.id === undefined) {
       refuseHandedBack(migration);
       handBack = { id: randomName(context.rng), phase, volumes: body.volumes };
-    } else if (handBack === undefined || handBack.id !== body.id || orderOf(phase) > orderOf(handBack.phase) + 1)
+    } else if (
+      handBack === undefined ||
+      handBack.id !== body.id ||
+      orderOf(phase) > orderOf(handBack.phase) + 1
+    )
       throw refusal(`the hand-back of ${name} was cancelled by a deployment or another hand-back`, retry);
     else if (orderOf(phase) <= orderOf(handBack.phase)) return { result: handBack.id };
 
     if (!isHandedBack(migration))
       requireStopped(state, migration, decodeRecord('application', records[1])?.services ?? []);
-    const replaced = phase === 'swapping' && volumes.find((volume) => !handedVolume(migration, volume));
+    const replaced = phase === 'swapping' && volumes.find((volume) => !isUnchanged(migration, volume));
     if (replaced) throw refusal(`volume ${volumeText(replaced)} changed while it was being copied`, retry);
 
     const message = `handed back to Docker Compose on ${migration.host}`;

@@ -26,7 +26,7 @@ import { saveCommonHome } from './common-home.ts';
 import { withVolumeFailover } from './failover.ts';
 import { askedFor, withoutKeptVolumes } from './kept.ts';
 import { noteEmptied } from './known-data.ts';
-import { migrationKey, putsForDeployment, putsForShutdown, refuseHandedBack } from './migration-record.ts';
+import { migrationKey, putsForDeployment, putsForShutdown, requireCurrentData } from './migration-record.ts';
 import { applySwitches } from './mirror-switches.ts';
 import { afterApply, afterDown } from './next-record.ts';
 import { planAnswer } from './plan.ts';
@@ -146,7 +146,7 @@ export async function applyCommit(
   const { application, target, services, secrets, basis } = prepared;
   if (basis !== body.basis) throw changedMeanwhile(name);
   if (!prepared.hasChanges) return { revision: state.revision };
-  refuseHandedBack(state.migrations.get(name)?.value);
+  requireCurrentData(state, name);
   refuseUnfilled(prepared);
   const lrps = [...target.services.map(({ lrp }) => lrp), ...services.flatMap(({ before }) => before ?? [])];
   await storeSecrets(context, call, name, secrets, lrps);
@@ -233,8 +233,13 @@ const removeApplication: Handler<'removeApplication'> = async (
       const message = `is being taken down${query.forget ? ' and its history deleted' : ''}; volumes are kept`;
       const line = putEvent(context, call, { type: 'application.removed', subject: name, message });
       return {
-        puts: [put(applicationKey(name), next), line, ...pausePuts(context, call, follow, 'down'), ...(query.forget ? [] : putsForShutdown(state, decodeRecord('migration', migration)))],
- deletes: query.forget && migration ? [migrationKey(name)] : [],
+        puts: [
+          put(applicationKey(name), next),
+          line,
+          ...pausePuts(context, call, follow, 'down'),
+          ...(query.forget ? [] : putsForShutdown(state, decodeRecord('migration', migration))),
+        ],
+        deletes: query.forget && migration ? [migrationKey(name)] : [],
         result: next.apply.id,
       };
     },

@@ -5,9 +5,12 @@ import type { Revision } from '../../model/application-record.ts';
 import type { DesiredLrp } from '../../model/desired-lrp.ts';
 import { isHandedBack, type Migration, type ServiceImages } from '../../model/migration.ts';
 import { secretText } from '../../model/secret-use.ts';
+import type { Volume } from '../../model/volume.ts';
+import { volumeText } from '../../model/volume-use.ts';
 import { keyOf } from '../../store/core/keys.ts';
 import { secretOf } from '../../store/core/secrets.ts';
 import type { ClusterState } from '../../store/core/state.ts';
+import { volumesIn } from '../../store/core/volumes.ts';
 import { ownLrp } from '../records/applications.ts';
 import { put } from '../write.ts';
 
@@ -43,8 +46,32 @@ export function refuseHandedBack(migration: Migration | undefined): void {
   });
 }
 
+export function refuseOutdated(volumes: readonly Volume[], outdatedCopies: readonly string[] = []): void {
+  const names = volumes.filter(({ data }) => outdatedCopies.includes(data)).map(volumeText);
+  if (names.length === 0) return;
+  throw new SkepError(
+    'InvalidStateTransition',
+    `the data in ${names.join(', ')} is from before the hand-back to Docker Compose`,
+    {
+      hint: `to migrate the current data, delete the outdated copy first: skep volume rm ${names.join(' ')}`,
+    },
+  );
+}
+
+/** Rejects a deployment while Compose has newer data than the application's volumes. */
+export function requireCurrentData(state: ClusterState, name: string): void {
+  const migration = state.migrations.get(name)?.value;
+  refuseHandedBack(migration);
+  if (migration?.outdatedCopies) refuseOutdated(volumesIn(state, name), migration.outdatedCopies);
+}
+
 /** The first deployment sets the baseline for `changesSince`. Any deployment cancels a hand-back that is copying. */
-export function putsForDeployment(migration: Migration | undefined, target: Revision, isPulled: boolean, now: number) {
+export function putsForDeployment(
+  migration: Migration | undefined,
+  target: Revision,
+  isPulled: boolean,
+  now: number,
+) {
   refuseHandedBack(migration);
   if (migration === undefined) return [];
 
@@ -56,11 +83,20 @@ export function putsForDeployment(migration: Migration | undefined, target: Revi
     keptImages: !isPulled,
     secrets: target.secrets.map(({ kind, name, version }) => ({ kind, name, version })),
   };
-  return [put(migrationKey(migration.name), { ...migration, deployed, handBack: undefined })];
+  return [
+    put(migrationKey(migration.name), {
+      ...migration,
+      deployed,
+      outdatedCopies: undefined,
+      handBack: undefined,
+    }),
+  ];
 }
 
 export const putsForShutdown = (state: ClusterState, migration: Migration | undefined) =>
-  migration ? [put(migrationKey(migration.name), { ...migration, lastImages: latestImages(state, migration) })] : [];
+  migration
+    ? [put(migrationKey(migration.name), { ...migration, lastImages: latestImages(state, migration) })]
+    : [];
 
 /** Describes the images and secrets that differ from those of the original containers. Includes no values. */
 export function changesSince(state: ClusterState, migration: Migration): string[] {
@@ -80,5 +116,9 @@ export function changesSince(state: ClusterState, migration: Migration): string[
       ? []
       : `${secretText(secret)} has changed`;
   });
-  return [...(deployed.keptImages ? [] : ['the migration may have updated the images']), ...images, ...secrets];
+  return [
+    ...(deployed.keptImages ? [] : ['the migration may have updated the images']),
+    ...images,
+    ...secrets,
+  ];
 }

@@ -2,13 +2,16 @@
 import type { Command } from '../../../src/cli/command.ts';
 import { subcommandOf } from '../../../src/cli/usage.ts';
 
+/** Only Skep itself runs this command, so it has no documented spelling. */
+const internalCommand = 'hand-back-step';
+
 /** @param words the words after `skep` */
 export function hiddenSpellings(program: Command, words: readonly string[]): string[] {
   const hidden: string[] = [];
   let command = program;
   for (const word of words) {
     const sub = subcommandOf(command, word);
-    if (sub === undefined) break;
+    if (sub === undefined || word === internalCommand) break;
     if (sub.isHidden || sub.name() !== word) hidden.push(word);
     command = sub;
   }
