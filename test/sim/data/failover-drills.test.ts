@@ -117,3 +117,17 @@ test('is refused without standby copies', async () => {
   const { shop } = await openChain([], false);
   expect((await runSkep(shop, 'app drill shop --yes')).err).toContain('has no standby copies or mirrors');
 });
+
+test('plans for a lost host ignore a running drill', async () => {
+  const { shop, standby, untilPhase } = await protectedChain();
+  const lose = async (...cells: string[]) => {
+    const plan = await shop.ask('plan', { body: { kind: 'loseCells', cells } });
+    return [plan.summary, plan.moves, plan.unplaced, plan.applications];
+  };
+  const plans = async () => [await lose('c1'), await lose(standby.name), await lose('c1', standby.name)];
+  const before = await plans();
+
+  await runSkep(shop, 'app drill shop --yes -d');
+  await untilPhase('watching');
+  expect(await plans()).toEqual(before);
+});

@@ -27,6 +27,25 @@ test('an application is protected once its volumes and images are on a second ho
   expect(await lose(home, failover?.pair?.standby.cellId)).toMatchObject([{ state: 'unprotected' }]);
 });
 
+test('a plan for two lost hosts names the host that has the volume', async () => {
+  const { deploy, shop } = await blogScene();
+  await deploy(blogSpec({ db }));
+  const { home, failover } = shop.volume('blog/db') ?? {};
+
+  const cells = [failover?.pair?.standby.cellId, home];
+  const { unplaced } = await shop.ask('plan', { body: { kind: 'loseCells', cells } });
+  expect(unplaced).toMatchObject([{ guid: 'blog_db', refusal: { cause: { cellId: home } } }]);
+});
+
+test('losing the spare host too is not reported as a check that is still running', async () => {
+  const { deploy, shop, hostOf } = await blogScene();
+  await deploy(blogSpec({ web: {} }));
+
+  const cells = [hostOf('web').name, shop.state.applications.get('blog')?.value.spareHosts?.[0]?.host];
+  const { applications } = await shop.ask('plan', { body: { kind: 'loseCells', cells } });
+  expect(applications).toMatchObject([{ state: 'unchecked' }]);
+});
+
 test('a healthy deployment is pending until its first common sync, and unprotected once a pair loses contact', async () => {
   const { deploy, view, stage, shop, hostOf } = await blogScene();
   async function watchStates() {

@@ -44,6 +44,19 @@ function tallyOf(state: ClusterState, cellId: CellId): Tally {
   return tally;
 }
 
+/** A failover drill is cancelled as soon as volumes need its host, so its instances are no obstacle. */
+export function cellWithoutDrills(state: ClusterState, presence: CellPresence): AuctionCell {
+  const drills = new Set<string>();
+  for (const { record } of state.claimsByCell.get(presence.cellId)?.values() ?? [])
+    if (state.rehearsals.get(record.value.domain)?.value.purpose === 'failover') drills.add(record.key);
+
+  const tally = new Tally();
+  claimsOn(state, presence.cellId, (key, claim) => {
+    if (!drills.has(key)) tally.add(claim);
+  });
+  return auctionCell(state, presence, tally);
+}
+
 /** For infrequent callers. Caches each cell until something on it changes. */
 export class LateUsage {
   readonly #known = new Map<CellId, AuctionCell>();

@@ -44,6 +44,10 @@ export function* displacedSteps(state: ClusterState, cellIds: Iterable<CellId>):
   return { instances, pendingTasks, runningTasks };
 }
 
+/** Rehearsal copies do not need to survive the loss of a host. */
+export const withoutRehearsals = (state: ClusterState, instances: Displaced['instances']) =>
+  instances.filter(({ work }) => state.desired.get(work.guid)?.value.rehearsal === undefined);
+
 /** Instances whose index is not wanted any more. */
 export function unwantedStops(state: ClusterState, next: DesiredLrp): PlannedStop[] {
   const { guid } = next;

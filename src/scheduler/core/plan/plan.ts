@@ -19,7 +19,7 @@ import { volumesOn } from '../../../store/core/volumes.ts';
 import { auctionSteps } from '../auction/auction.ts';
 import { workKey } from '../auction/batch.ts';
 import { lastResorts } from '../auction/last-resort.ts';
-import { auctionCellsSteps } from '../auction/usage.ts';
+import { auctionCellsSteps, cellWithoutDrills } from '../auction/usage.ts';
 import { withItsCells } from '../every-cell.ts';
 import { rebalanceSteps } from '../rebalance.ts';
 import { volumeMoves } from '../volumes/plan-volumes.ts';
@@ -38,7 +38,7 @@ import {
 } from './plan-text.ts';
 import type { UpdateQuestion } from './plan-update.ts';
 import { planUpdate } from './plan-update-answer.ts';
-import { displacedSteps, unwantedStops } from './plan-work.ts';
+import { displacedSteps, unwantedStops, withoutRehearsals } from './plan-work.ts';
 
 /** The change to simulate. The API builds it from a `PlanRequest`. */
 export type WhatIf =
@@ -167,9 +167,16 @@ function* planLoss(
   zone: string,
 ): Generator<void, PlanOutcome> {
   const { instances, pendingTasks, runningTasks } = yield* displacedSteps(state, cellIds);
-  const cells = (yield* auctionCellsSteps(state)).filter((cell) => !cellIds.has(cell.cellId));
+  const cells: AuctionCell[] = [];
+  for (const [cellId, { value }] of state.cells) {
+    if (!cellIds.has(cellId)) cells.push(cellWithoutDrills(state, value));
+    yield;
+  }
+
   const work = [
-    ...(yield* mapSteps(instances, (item) => heed(afterLoss(state, item.work)))),
+    ...(yield* mapSteps(withoutRehearsals(state, instances), (item) =>
+      heed(afterLoss(state, item.work, cellIds)),
+    )),
     ...pendingTasks,
   ];
   const played = yield* play(state, cells, work, yield* origins(instances));

@@ -7,11 +7,11 @@ import type { DesiredLrp } from '../../../model/desired-lrp.ts';
 import type { CellId, ProcessGuid } from '../../../model/ids.ts';
 import type { ClusterState } from '../../../store/core/state.ts';
 import { auction } from '../auction/auction.ts';
-import { claimsOn, Tally } from '../auction/tally.ts';
-import { auctionCell, plainCell } from '../auction/usage.ts';
+import { Tally } from '../auction/tally.ts';
+import { cellWithoutDrills, plainCell } from '../auction/usage.ts';
 import { afterLoss, lrpToPlace } from '../volumes/storage.ts';
 import { settledOptions, withoutPreemption } from './plan-cells.ts';
-import { displacedBy } from './plan-work.ts';
+import { displacedBy, withoutRehearsals } from './plan-work.ts';
 
 /** In a large cluster, a few hosts nearly always have room, which saves counting the instances of all others. */
 const firstTryMax = 16;
@@ -23,20 +23,16 @@ export function strandedAfterLoss(
   services: readonly DesiredLrp[],
 ): Map<ProcessGuid, Refusal> {
   const guids = new Set<string>(services.map(({ guid }) => guid));
-  const others = displacedBy(state, lost).instances.filter(
-    ({ work }) => !guids.has(work.guid) && state.desired.get(work.guid)?.value.rehearsal === undefined,
+  const others = withoutRehearsals(state, displacedBy(state, lost).instances).filter(
+    ({ work }) => !guids.has(work.guid),
   );
   const work = [
     ...services.map((service) => replacementOf(state, service, lost)),
-    ...others.map((other) => afterLoss(state, other.work)),
+    ...others.map((other) => afterLoss(state, other.work, lost)),
   ];
 
   const refusalsOn = (hosts: readonly CellPresence[]) => {
-    const cells = hosts.map((presence) => {
-      const tally = new Tally();
-      claimsOn(state, presence.cellId, (_key, claim) => tally.add(claim));
-      return withoutPreemption(auctionCell(state, presence, tally));
-    });
+    const cells = hosts.map((presence) => withoutPreemption(cellWithoutDrills(state, presence)));
     const refused = auction(cells, work, settledOptions(state)).unplaced.filter((refused) =>
       guids.has(refused.work.guid),
     );
@@ -50,10 +46,8 @@ export function strandedAfterLoss(
 
 /** Volumes that have no standby host yet are assumed to follow the service. */
 function replacementOf(state: ClusterState, service: DesiredLrp, lost: ReadonlySet<CellId>): LrpWork {
-  const work = afterLoss(state, lrpToPlace(state, service, 0));
-  const home = work.storage?.home?.cellId;
-  if (work.storage === undefined || (work.isFailingOver && home !== undefined && !lost.has(home)))
-    return work;
+  const work = afterLoss(state, lrpToPlace(state, service, 0), lost);
+  if (work.storage === undefined || work.isFailingOver) return work;
 
   return {
     ...work,

@@ -11,7 +11,7 @@ import type { ClusterState } from '../../../store/core/state.ts';
 import { auctionSteps } from '../auction/auction.ts';
 import { afterLoss } from '../volumes/storage.ts';
 import { settledOptions, withoutPreemption } from './plan-cells.ts';
-import { displacedBy } from './plan-work.ts';
+import { displacedBy, withoutRehearsals } from './plan-work.ts';
 import { DisplacedSum, plainOutcome } from './survive-plain.ts';
 
 /** A loss that would leave some instances unplaced. */
@@ -146,9 +146,7 @@ interface Outcome {
 
 function displacedWork(state: ClusterState, cellId: CellId): Work[] {
   const { instances, pendingTasks } = displacedBy(state, [cellId]);
-  // Rehearsal copies do not need to survive.
-  const real = instances.filter(({ work }) => state.desired.get(work.guid)?.value.rehearsal === undefined);
-  return [...real.map(({ work }) => afterLoss(state, work)), ...pendingTasks];
+  return [...withoutRehearsals(state, instances).map(({ work }) => afterLoss(state, work)), ...pendingTasks];
 }
 
 function* playAuction(

@@ -173,11 +173,19 @@ export function besideOld(state: ClusterState, work: LrpWork): LrpWork {
   return olds.reduce((next, old) => waitForOldWriter(state, next, old, isLost(state, old.cellId)), work);
 }
 
-/** Returns a running instance's workload as it would be after losing its cell. */
-export function afterLoss(state: ClusterState, work: LrpWork): LrpWork {
+/**
+ * Returns a running instance's workload as it would be after losing its cell.
+ * @param lost all hosts that fail together. A volume stays on its home if its standby host is among them
+ */
+export function afterLoss(state: ClusterState, work: LrpWork, lost?: ReadonlySet<CellId>): LrpWork {
   const { storage } = work;
   const [cellId, ...others] = storage?.volumes.map((id) => failoverTarget(state, volumeOf(state, id))) ?? [];
-  if (storage?.home && cellId !== undefined && others.every((other) => other === cellId))
+  if (
+    storage?.home &&
+    cellId !== undefined &&
+    !lost?.has(cellId) &&
+    others.every((other) => other === cellId)
+  )
     return {
       ...work,
       isFailingOver: true,

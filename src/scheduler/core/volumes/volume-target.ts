@@ -6,8 +6,7 @@ import { isSameVolume, type VolumeId, volumesOf, volumeText } from '../../../mod
 import type { ClusterState } from '../../../store/core/state.ts';
 import { usersOf } from '../../../store/core/volumes.ts';
 import { auction } from '../auction/auction.ts';
-import { claimsOn, Tally } from '../auction/tally.ts';
-import { auctionCell } from '../auction/usage.ts';
+import { cellWithoutDrills } from '../auction/usage.ts';
 import { settledOptions, withoutPreemption } from '../plan/plan-cells.ts';
 import { lrpToPlace } from './storage.ts';
 
@@ -19,13 +18,8 @@ export function obstacleOn(
 ): string | undefined {
   const presence = state.cells.get(cellId)?.value;
   if (presence === undefined) return `host ${cellId} is down`;
-  const drills = drillClaimsOn(state, cellId);
-  const tally = new Tally();
-  claimsOn(state, cellId, (key, claim) => {
-    if (!drills.has(key)) tally.add(claim);
-  });
 
-  const cell = withoutPreemption(auctionCell(state, presence, tally));
+  const cell = withoutPreemption(cellWithoutDrills(state, presence));
   if (cell.unusable !== undefined) return `host ${cellId} is unschedulable: ${cell.unusable}`;
   const users = volumes.flatMap((id) => usersOf(state, id).filter(({ kind }) => kind === 'lrp'));
   const work = [...new Set(users.map(({ guid }) => guid as ProcessGuid))].flatMap((guid) =>
@@ -37,16 +31,6 @@ export function obstacleOn(
   const { work: unplacedWork, refusal } = refused;
   const why = refusal.nearest === undefined ? refusal.message : `it lacks ${refusal.nearest.lacks}`;
   return `host ${cellId} cannot run ${unplacedWork.kind === 'lrp' ? instanceName(unplacedWork.guid, unplacedWork.index) : unplacedWork.guid}: ${why}`;
-}
-
-/** A failover drill is cancelled as soon as volumes need its host, so its instances are no obstacle. */
-function drillClaimsOn({ claimsByCell, rehearsals }: ClusterState, cellId: CellId): Set<string> {
-  const claims = [...(claimsByCell.get(cellId)?.values() ?? [])];
-  return new Set(
-    claims.flatMap(({ record }) =>
-      rehearsals.get(record.value.domain)?.value.purpose === 'failover' ? record.key : [],
-    ),
-  );
 }
 
 function workOf(

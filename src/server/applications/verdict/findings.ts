@@ -226,7 +226,12 @@ function externalVolumeFindings(state: ClusterState, lrp: DesiredLrp): Finding[]
 }
 
 /** The images and mounted files of a service with volumes are checked on their standby host instead. */
-function spareHostFindings(state: ClusterState, parts: Parts, { lrp }: ServicePart, lost: Lost): Finding[] {
+function spareHostFindings(
+  state: ClusterState,
+  parts: Parts,
+  { lrp, hosts }: ServicePart,
+  lost: Lost,
+): Finding[] {
   if (hasLocalVolumes(state, lrp)) return [];
 
   const text = `the images and mounts of ${lrp.guid} have not been checked on another host`;
@@ -237,6 +242,10 @@ function spareHostFindings(state: ClusterState, parts: Parts, { lrp }: ServicePa
   );
   if (spare?.failure !== undefined)
     return [{ text: spare.failure, hint: 'fix that host, or exclude it with a placement constraint' }];
+
+  // Skep prepares only one spare host, so waiting would not help.
+  if (lost.size > 1 && (spare ? lost.has(spare.host) : hosts.length > 1))
+    return [{ text, hint: 'make sure that the remaining hosts can pull its images', state: 'unchecked' }];
 
   const isReady = spare?.isChecked === true && state.cells.has(spare.host) && !lost.has(spare.host);
   return isReady ? [] : [{ text, hint: 'wait for the check to finish', state: 'pending' }];
