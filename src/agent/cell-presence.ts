@@ -47,6 +47,7 @@ export function presenceOf(
     os: facts.os,
     arch: facts.arch,
     engine: { ok, name, ...(reason === undefined ? {} : { reason }) },
+    ...(cell.engine.downAt !== undefined && { engineDownAt: cell.engine.downAt }),
     ...cellWords(
       wordsOf('cells').filter(
         (word) =>

@@ -35,6 +35,8 @@ export interface Engine {
   readonly answersSince: number;
   /** How long this agent has seen it fail without a break. 0 while it responds. */
   readonly downForMs: number;
+  /** The wall-clock time at which it stopped responding, for display. */
+  readonly downAt?: number | undefined;
   /** Probes the engine now and returns whether it responded. Concurrent callers share one probe. */
   check(): Promise<boolean>;
   /** Whether the error was caused by an engine outage rather than by the container. */
@@ -63,6 +65,7 @@ export function watchEngine(options: EngineOptions): Engine {
   let isKnown = false;
   let answersSince = 0;
   let downSince: number | undefined;
+  let downAt: number | undefined;
   let asking: Promise<boolean> | undefined;
 
   async function ask(): Promise<boolean> {
@@ -86,6 +89,7 @@ export function watchEngine(options: EngineOptions): Engine {
     isKnown = true;
     if (turned && next.ok) answersSince = clock.now();
     downSince = next.ok ? undefined : (downSince ?? clock.monotonic());
+    downAt = next.ok ? undefined : (downAt ?? clock.now());
     if (!changed) return;
     if (next.ok) log.info('engine.answers', { engine: next.name });
     else if (turned || next.reason !== undefined) log.error('engine.away', { reason: next.reason });
@@ -110,6 +114,9 @@ export function watchEngine(options: EngineOptions): Engine {
     },
     get answersSince() {
       return answersSince;
+    },
+    get downAt() {
+      return downAt;
     },
     get downForMs() {
       return downSince === undefined ? 0 : clock.monotonic() - downSince;

@@ -97,6 +97,8 @@ export const cellPresenceSchema = z.object({
   version: z.string(),
   /** If `ok` is false, the container engine is not responding and nothing new is scheduled here. */
   engine: z.object({ ok: z.boolean(), name: z.string(), reason: z.string().optional() }),
+  /** When the agent first found the container engine unresponsive. Not reported by older agents. */
+  engineDownAt: z.number().optional(),
   /** Whether this host can be a server, why not (`reason`), and whether it is one. Not reported by older agents. */
   serving: z.object({ can: z.boolean(), is: z.boolean(), reason: z.string().optional() }).optional(),
   /** Whether the host's settings let users open a shell on it. */

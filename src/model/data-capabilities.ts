@@ -151,12 +151,13 @@ export const dataCapabilities = {
     format: 1,
     fields: { volume: ['mirror.mayFallBack'] },
   },
-  // The leader repeats its checks if an older server drops these.
+  // The leader and hosts repeat their checks if an older server drops these.
   failoverVerdicts: {
     what: 'failover verdicts',
     format: 1,
     fields: {
       application: ['hasFailover', 'spareHosts'],
+      presence: ['engineDownAt'],
       volume: ['failover.attemptAt', 'failover.obstacle.isPending', 'failover.obstacle.isHomeSilent'],
     },
   },

@@ -1,4 +1,4 @@
-/** What is happening to the applications of a host that is down. */
+/** What is happening to the applications of a host that is down, or whose Docker is. */
 import { z } from 'zod';
 
 export const outageSchema = z.object({

@@ -25,7 +25,7 @@ export const isInstanceCount = ({ code }: Problem): boolean => code.startsWith('
 
 const ranks = new Map(Object.keys(problemKinds).map((code, at) => [code, at]));
 
-/** Whether the problem is a lost host whose applications have not finished failing over. */
+/** Whether the problem is a lost host or engine whose applications have not finished failing over. */
 export const isFailingOver = ({ outage }: Problem): boolean =>
   outage?.steps.some(({ state }) => state !== 'done') === true;
 

@@ -49,6 +49,7 @@ function restoreOf({ restored }: ClusterState, now: Millis): Incident[] {
 export function endTitle(state: ClusterState, { code, subject = '', title }: AlertFacts): string | undefined {
   // A failover's countdown would make no sense in the message about the host's return.
   if (code === 'cell.lost' && title.startsWith(`${subject} is down. `)) return `host ${subject} is down`;
+  if (code === 'engine.down' && title.startsWith('Docker is down')) return `Docker is down on ${subject}`;
   if (code.startsWith('schedule.'))
     return state.schedules.has(subject) ? undefined : `schedule ${subject} was removed`;
   if (code !== 'lrp.unhealthy' || subject.startsWith('*:')) return undefined;

@@ -4,11 +4,11 @@ import { messageOf, SkepError } from '../../base/core/errors.ts';
 import type { CellId } from '../../model/ids.ts';
 import { standbyHostOf, type Volume } from '../../model/volume.ts';
 import { disarmed, type FailoverObstacle } from '../../model/volume-failover.ts';
-import { blockedPairOf, isEngineDown } from '../../store/core/failover.ts';
+import { blockedPairOf, canHandOver, isEngineDown, pairIdOf } from '../../store/core/failover.ts';
 import type { ApiContext, Call } from '../context.ts';
 import { changeVolumes } from '../volumes/change.ts';
 import { startMove } from '../volumes/copy-handlers.ts';
-import { askToBlock, canHandOver, pairIdOf } from '../volumes/home-block.ts';
+import { askToBlock } from '../volumes/home-block.ts';
 import { chooseDestination, refuseSources } from '../volumes/move-plan.ts';
 import type { Group } from './obstacles.ts';
 

@@ -99,6 +99,8 @@ export class Causes {
       );
       return [this.#all('zone.lost').find((zone) => zone.subject === storm?.zone)];
     }
+    // A failover leads the screens, even if a full disk is what stopped Docker.
+    if (one.outage !== undefined) return [];
     if (code === 'cells.none') return this.#all('cell.lost');
     if (code === 'update.waiting')
       return [this.#find(['lrp.unhealthy'], subject)].filter((lrp) => lrp?.severity === 'error');
@@ -228,6 +230,11 @@ export class Causes {
     if (volume === undefined) return undefined;
     const { code, subject } = one;
     if (code === 'volume.takeover') return this.#find(['volume.home'], subject);
+
+    const engine = this.#find(['engine.down'], volume.home);
+    const needsEngine = ['volume.home', 'volume.standby', 'volume.unprotected'].includes(code);
+    if (needsEngine && engine?.outage !== undefined) return engine;
+
     if (code === 'volume.home') return this.#find(['cell.lost', ...diskBroken], volume.home);
     if (code === 'volume.backup' || code === 'volume.backup-late') return this.#find(hostBroken, volume.home);
     if (code === 'volume.unprotected') {

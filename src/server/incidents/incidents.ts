@@ -112,7 +112,7 @@ function incidentOf(context: CauseContext, root: FoundProblem, effects: readonly
   const isDown = (one: FoundProblem) => one.code === 'lrp.unhealthy' && isOutage(one);
   const down = effects.find(isDown);
   // A lost host takes its services down immediately, so there is no later escalation.
-  const isEscalated = down !== undefined && code !== 'cell.lost' && code !== 'zone.lost';
+  const isEscalated = down !== undefined && code !== 'cell.lost' && code !== 'zone.lost' && !root.outage;
   const logOf = logOfProblem(state, isEscalated ? down : root);
   return {
     key: keyOf(root) + (isEscalated ? outageMark : ''),
@@ -122,9 +122,8 @@ function incidentOf(context: CauseContext, root: FoundProblem, effects: readonly
     applications: [...new Set(applications)].sort(),
     title: isLoop
       ? `${subject} keeps crashing`
-      : code === 'cell.lost'
-        ? (root.outage?.headline ?? withOutages(`host ${subject} is down`, effects))
-        : root.short,
+      : (root.outage?.headline ??
+        (code === 'cell.lost' ? withOutages(`host ${subject} is down`, effects) : root.short)),
     ...sentenceOf(root, effects),
     affected: affectedBy(state, root, effects, moved),
     covers: (isEscalated ? all : effects).map(keyOf),
@@ -144,6 +143,7 @@ function incidentOf(context: CauseContext, root: FoundProblem, effects: readonly
 function sentenceOf({ code, text, hint, outage }: FoundProblem, effects: readonly FoundProblem[]) {
   const volumes = effects.filter((one) => one.code === 'volume.home' && one.severity === 'error');
   const volume = volumes.find(({ ways = [] }) => ways.length > 1) ?? volumes[0];
+  if (code === 'engine.down' && outage?.needsAction && volume?.ways) return { text, hint: volume.hint };
   if (code !== 'cell.lost' || volume === undefined || outage?.needsAction === false) return { text, hint };
   return {
     text: `${text}. A replacement cannot start without volume ${volume.subject}, which is on that host`,

@@ -1,25 +1,29 @@
-/** How far a volume's automatic failover from a lost host has come. */
+/** How far a volume's automatic failover has come, from a host that is lost or whose Docker is down. */
 
+import { handoverDelayMs } from '../../api/failover/handover.ts';
 import { failoverDelayMs, permitMs } from '../../api/failover/rules.ts';
 import { type Advice, advice } from '../../base/core/advice.ts';
 import { calmSpan } from '../../base/core/words.ts';
 import type { CellId, Millis } from '../../model/ids.ts';
-import type { Volume } from '../../model/volume.ts';
+import { type Volume, wasActive } from '../../model/volume.ts';
 import { isAutomatic, isMirrored, protectionOf } from '../../model/volume-protection.ts';
+import { blockedPairOf, canHandOver, isEngineDown } from '../../store/core/failover.ts';
 import type { ClusterState } from '../../store/core/state.ts';
 
 /** In the order in which they happen. A failover can become blocked in any phase. */
-export const phases = ['blocked', 'probing', 'fencing', 'activating', 'switched'] as const;
+export const phases = ['blocked', 'probing', 'awaitingDocker', 'fencing', 'activating', 'switched'] as const;
 
 export type Progress =
   | { readonly phase: 'blocked'; readonly reason: string }
-  | { readonly phase: 'fencing'; readonly to: CellId; readonly leftMs: number }
+  | { readonly phase: 'awaitingDocker' | 'fencing'; readonly to: CellId; readonly leftMs: number }
   | { readonly phase: 'probing' | 'activating' | 'switched'; readonly to: CellId };
 
 /** After this long, whatever is still wrong is no longer reported as part of the failover. */
 const aftermathMs = 15 * 60_000;
 /** Checking a large copy or replaying a backlog takes time, but beyond this, someone should look. */
 const overdueMs = 5 * 60_000;
+
+const blocked = (reason: string): Progress => ({ phase: 'blocked', reason });
 
 /** Undefined if the loss of the host has not caused a failover of this volume. */
 export function failoverProgress(
@@ -44,7 +48,6 @@ export function failoverProgress(
 
   const { kind, failover, pairedHost: to } = protection;
   const { obstacle } = failover;
-  const blocked = (reason: string): Progress => ({ phase: 'blocked', reason });
   if (to !== undefined && !state.cells.has(to)) return blocked(`the standby host ${to} is also down`);
   if (obstacle && !obstacle.isPending && !obstacle.isHomeSilent) return blocked(obstacle.text);
   if (to === undefined) return blocked('no standby host is ready to take over');
@@ -62,6 +65,40 @@ export function failoverProgress(
   if (kind === 'mirror') return { phase: 'activating', to };
   if (failover.attempt === undefined || obstacle) return { phase: 'probing', to };
   return leftMs > 0 ? { phase: 'fencing', to, leftMs } : { phase: 'activating', to };
+}
+
+/** Like `failoverProgress`, for a host whose agent is up but whose Docker is down. */
+export function handoverProgress(
+  state: ClusterState,
+  volume: Volume,
+  host: CellId,
+  now: Millis,
+): Progress | undefined {
+  const [{ home }, protection] = [volume, protectionOf(volume)];
+  // A drained host keeps its volumes, because Docker may have been stopped for maintenance.
+  if (!isAutomatic(protection) || home === undefined || state.cellSpecs.get(host)?.value.drain)
+    return undefined;
+
+  const downAt = state.cells.get(host)?.value.engineDownAt ?? now;
+  if (home !== host) {
+    const hasSwitched = volume.sets.some(
+      (set) => wasActive(set) && set.cellId === host && set.at > Math.max(downAt, now - aftermathMs),
+    );
+    return hasSwitched && state.cells.has(home) ? { phase: 'switched', to: home } : undefined;
+  }
+
+  const { kind, failover, pairedHost: to } = protection;
+  if (kind === 'mirror') return blocked('a mirror does not take over while the host is still up');
+  if (volume.job?.kind === 'move' && blockedPairOf(volume)) return { phase: 'activating', to: volume.job.to };
+  if (to === undefined) return blocked('no standby host is ready to take over');
+  if (!canHandOver(state, [volume], host)) return blocked('a host runs an older Skep version');
+  if (!state.cells.has(to)) return blocked(`the standby host ${to} is down`);
+  if (isEngineDown(state, to)) return blocked(`Docker is also down on the standby host ${to}`);
+  if (failover.obstacle && !failover.obstacle.isPending) return blocked(failover.obstacle.text);
+
+  const leftMs = downAt + handoverDelayMs - now;
+  if (leftMs < -overdueMs) return blocked(`${to} has not taken over after ${calmSpan(now - downAt)}`);
+  return { phase: 'awaitingDocker', to, leftMs };
 }
 
 /** The only advice for a volume that is about to fail over, since every other option loses more. */

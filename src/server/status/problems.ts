@@ -63,8 +63,7 @@ function allProblems(
     ...zoneProblems(state, now),
     ...loopbackProblems(state),
     ...addressProblems(state),
-    ...engineProblems(cells),
-    ...lostCellProblems(state, now).map((lost) =>
+    ...[...engineProblems(cells), ...lostCellProblems(state, now)].map((lost) =>
       isLeaderless(statuses) ? lost : withOutage(context, state, lost, now),
     ),
     ...reachProblems(state, trulyUnreached(state, mesh, dispatcher.unreached?.())),

@@ -8,6 +8,7 @@ import { standbyHostOf, type Volume } from '../../model/volume.ts';
 import { periodicSyncOf } from '../../model/volume-protection.ts';
 import { volumeText } from '../../model/volume-use.ts';
 import { clipReason } from '../../model/workload.ts';
+import { isEngineDown } from '../../store/core/failover.ts';
 import { groupCandidates, type MountSet } from '../../store/core/recovery-groups.ts';
 import { fellowsOf, groupIntervalMs, groupPauseLimitMs, separated } from './group-membership.ts';
 import type { RunningJob } from './running-job.ts';
@@ -54,9 +55,10 @@ export async function syncAsGroup(
     const intervals = joining.length > 0 ? 1 : memberIntervalsMax;
     await syncWithin(job, intervals * groupIntervalMs(volumes), 'raise the data loss limit', sync);
   } catch (error) {
-    // A host failure says nothing about whether the volumes can sync together, and must not split their failover.
-    const { cells } = job.context.replica.state;
-    if (![volumes[0].home, to].every((host) => host && cells.has(host))) throw error;
+    // A failed host or Docker says nothing about whether the volumes can sync together, so the group stays intact.
+    const { state } = job.context.replica;
+    if (![volumes[0].home, to].every((host) => host && state.cells.has(host))) throw error;
+    if (isEngineDown(state, volumes[0].home)) throw error;
 
     const what = `${someOf(volumes.map(volumeText).sort(), 3)} could not sync together`;
     if (joining.length > 0) await separate(job, joining, { what, error, wasMember: false });

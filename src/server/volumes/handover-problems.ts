@@ -7,9 +7,8 @@ import { spanOf } from '../../base/core/words.ts';
 import { standbyHostOf, type Volume } from '../../model/volume.ts';
 import { protectionOf } from '../../model/volume-protection.ts';
 import { volumeText } from '../../model/volume-use.ts';
-import { blockedPairOf, isEngineDown } from '../../store/core/failover.ts';
+import { blockedPairOf, canHandOver, isEngineDown } from '../../store/core/failover.ts';
 import type { ClusterState } from '../../store/core/state.ts';
-import { canHandOver } from './home-block.ts';
 
 export function handoverProblems(state: ClusterState, volume: Volume): VolumeView['problems'] {
   const [{ home }, protection, to] = [volume, protectionOf(volume), standbyHostOf(volume)];

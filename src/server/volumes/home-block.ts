@@ -8,31 +8,15 @@ import {
 } from '../../api/failover/handover.ts';
 import { SkepError } from '../../base/core/errors.ts';
 import { spanOf } from '../../base/core/words.ts';
-import { capabilities, cellKnows } from '../../model/capabilities.ts';
 import type { CellId } from '../../model/ids.ts';
 import type { Volume } from '../../model/volume.ts';
-import { protectionOf } from '../../model/volume-protection.ts';
 import { volumeText } from '../../model/volume-use.ts';
-import { isEngineDown } from '../../store/core/failover.ts';
-import { olderServer } from '../../store/core/older-hosts.ts';
-import type { ClusterState } from '../../store/core/state.ts';
+import { pairIdOf } from '../../store/core/failover.ts';
 import { askCell } from '../ask-cell.ts';
 import type { ApiContext } from '../context.ts';
 
 /** The home reads /proc, applies a fence and writes a file. */
 const askTimeoutMs = 30_000;
-
-export function pairIdOf(volume: Volume): string | undefined {
-  const protection = protectionOf(volume);
-  return protection.kind === 'copies' ? protection.failover.pair?.id : undefined;
-}
-
-/** Whether Docker is down on the home, and the volumes can leave without it. */
-export const canHandOver = (state: ClusterState, volumes: readonly Volume[], home: CellId): boolean =>
-  isEngineDown(state, home) &&
-  volumes.every((volume) => pairIdOf(volume) !== undefined) &&
-  cellKnows(state.cells.get(home)?.value, capabilities.handovers) &&
-  olderServer(state, capabilities.handovers) === undefined;
 
 export function askToBlock(
   context: ApiContext,

@@ -13,6 +13,7 @@ import type { Millis, ProcessGuid } from '../../model/ids.ts';
 import { type Volume, wasActive } from '../../model/volume.ts';
 import { isFull } from '../../model/volume-disk.ts';
 import { volumeText } from '../../model/volume-use.ts';
+import { isEngineDown } from '../../store/core/failover.ts';
 import type { ClusterState } from '../../store/core/state.ts';
 import { waysWithoutHome } from '../../store/core/volume-ways.ts';
 import { usersOf, volumeOf } from '../../store/core/volumes.ts';
@@ -319,7 +320,8 @@ function homeShort(state: ClusterState, volume: Volume): string {
   if (home === undefined) return 'has no data';
   if (!state.cells.has(home)) return `is on ${home}, which is down`;
   if (state.cells.get(home)?.value.volumeDisk?.problem !== undefined) return `cannot be read on ${home}`;
-  return isOutOfReach(state, volume) ? `is missing on ${home}` : 'is on a full disk';
+  if (isOutOfReach(state, volume)) return `is missing on ${home}`;
+  return isEngineDown(state, home) ? `is on ${home}, where Docker is down` : 'is on a full disk';
 }
 
 const draftOf = (code: ProblemCode, name: string, { severity, text, hint, ways }: VolumeProblem): Draft => ({

@@ -10,7 +10,7 @@ import { jobEnded } from '../../api/volumes/volume-jobs.ts';
 import { messageOf, SkepError } from '../../base/core/errors.ts';
 import { type DataSet, switchData, type Volume } from '../../model/volume.ts';
 import { type VolumeId, volumeText } from '../../model/volume-use.ts';
-import { isEngineDown } from '../../store/core/failover.ts';
+import { canHandOver, isEngineDown, pairIdOf } from '../../store/core/failover.ts';
 import { failoverGroupOf } from '../../store/core/recovery-groups.ts';
 import type { ClusterState } from '../../store/core/state.ts';
 import { askCell } from '../ask-cell.ts';
@@ -19,7 +19,7 @@ import { refuseOlderHome } from '../mounts/image-data.ts';
 import { latestState } from '../write.ts';
 import { changeVolumes } from './change.ts';
 import { checkCopy } from './check-copy.ts';
-import { canHandOver, fenceForTakeover, pairIdOf, requireBlock } from './home-block.ts';
+import { fenceForTakeover, requireBlock } from './home-block.ts';
 import { existingVolume } from './lookup.ts';
 import { hasSet, refuseFixed, togetherWith } from './targets.ts';
 

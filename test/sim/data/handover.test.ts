@@ -105,13 +105,15 @@ test('surviving processes raise an alert, and a manual takeover fences them for 
   await stage.advance(150_000);
   expect([homes(), home.failover.hasEverFenced]).toEqual([[home.name, home.name], false]);
 
+  expect((await shop.ask('status', {})).verdict?.items[0]?.text).toContain('shop cannot fail over');
   const found = findProblems(
     shop.api,
     shop.state,
     { servers: [], statuses: undefined, reason: '' },
     stage.now,
   );
-  const alert = incidentsOf(shop.state, found, stage.now).find(({ code }) => code === 'volume.home');
+  expect(found.map(({ code }) => code)).not.toContain('volume.separated');
+  const alert = incidentsOf(shop.state, found, stage.now).find(({ code }) => code === 'engine.down');
   expect(JSON.stringify(alert)).toMatch(/may still be running.*restart Docker.*skep volume takeover/);
 
   shop.writes.agreeToLeave('db');

@@ -1,9 +1,10 @@
-/** What the status, `skep why` and alerts say while a host is down. */
+/** What the status, `skep why` and alerts say while a host or its Docker is down. */
 
-import { expect, test } from 'vitest';
+import { describe, expect, test } from 'vitest';
 import { fixCost } from '../../../src/api/status/fix-costs.ts';
 import { problemGroups } from '../../../src/api/status/problem-groups.ts';
 import type { CellId } from '../../../src/model/ids.ts';
+import { type SimHost } from '../host.ts';
 import { blogScene, blogSpec, withVolume } from './blog-scene.ts';
 import { runSkep } from './shop-cli.ts';
 
@@ -15,7 +16,7 @@ async function protectedBlog() {
   const home = blog.hostOf('db');
   const standby = shop.host(shop.volume('blog/db')?.failover?.pair?.standby.cellId);
   const headline = async () => (await blog.status()).verdict?.items[0]?.text;
-  const incident = () => blog.incidents().find(({ key }) => key === `cell.lost ${home.name}`);
+  const incident = () => blog.incidents().find(({ subject }) => subject === home.name);
   return { ...blog, home, standby, headline, incident };
 }
 
@@ -104,4 +105,73 @@ test('the headline names a service that the failover will not bring back', async
   expect(await headline()).toMatch(
     new RegExp(`in about \\d+ s, but blog_web cannot run without ${home.name}$`),
   );
+});
+
+describe('while Docker is down', () => {
+  function crashDocker({ engine }: SimHost): void {
+    engine.fault('down');
+    for (const { id } of engine.running()) engine.exit(id, 137);
+  }
+
+  test('every screen leads with the handover, and promises it only once the containers have stopped', async () => {
+    const { shop, stage, home, standby, headline, incidents, status, view } = await protectedBlog();
+    const down = `Docker is down on ${home.name}. blog`;
+    crashDocker(home);
+    await stage.until(() => shop.state.cells.get(home.name as CellId)?.value.engine.ok === false, 60_000);
+    await stage.advance(82_000);
+
+    const sentence = `${down} fails over to ${standby.name} in about 40 s if no containers are left running`;
+    const leads = [
+      await headline(),
+      problemGroups((await status()).problemList ?? [])[0]?.title,
+      (await shop.ask('why', { params: { guid: 'blog_db' } })).outage,
+      (await view()).why,
+      (await shop.ask('getVolume', { params: { domain: 'blog', name: 'db' } })).outage,
+    ];
+    expect(leads).toEqual(leads.map(() => sentence));
+    const alerts = incidents().filter(({ applications }) => applications.includes('blog'));
+    expect(alerts).toMatchObject([{ title: sentence, hint: expect.stringContaining('restart docker') }]);
+    expect(JSON.stringify(alerts)).not.toContain('full disk');
+
+    await stage.until(() => shop.volume('blog/db')?.job?.kind === 'move', 60_000);
+    expect(await headline()).toBe(`${down} is failing over to ${standby.name}; no action is needed`);
+
+    await stage.advance(30_000);
+    expect(await headline()).toBe(`${down} failed over to ${standby.name}`);
+    expect((await view()).outage).toBeUndefined();
+  });
+
+  test('surviving containers block the failover, which is alerted again', async () => {
+    const { stage, home, headline, incident } = await protectedBlog();
+    home.engine.fault('down');
+    await stage.advance(150_000);
+
+    expect(await headline()).toContain('blog cannot fail over: its containers may still be running');
+    expect(incident()?.outages).toContain(`engine.down ${home.name} blocked`);
+  });
+
+  test.for([
+    ['a constraint', {}],
+    ['a volume without failover', withVolume('files')],
+  ] as const)('the headline names a service that stays behind because of %s', async ([, web]) => {
+    const { shop, stage, home, headline, deploy } = await protectedBlog();
+    const placement = { constraints: [`node.id == ${home.name}`] };
+    await deploy(blogSpec({ db: withVolume('db'), web: { ...web, placement } }));
+    if (shop.volume('blog/files'))
+      await shop.ask('removeFailover', { params: { domain: 'blog', name: 'files' } });
+    await stage.advance(60_000);
+
+    crashDocker(home);
+    await stage.advance(180_000);
+    expect(await headline()).toContain(`, but blog_web cannot run without ${home.name}`);
+  });
+
+  test('an earlier move is not reported as a failover', async () => {
+    const { shop, stage, home, standby, headline } = await protectedBlog();
+    expect((await runSkep(shop, `volume move blog/db ${standby.name} --yes`)).code).toBe(0);
+
+    crashDocker(home);
+    await stage.advance(150_000);
+    expect(await headline()).not.toContain('over to');
+  });
 });
