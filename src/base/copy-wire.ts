@@ -50,6 +50,8 @@ const messageSchema = z.discriminatedUnion('kind', [
     kind: z.literal('sent'),
     at: size,
     pausedMs: size,
+    /** Nothing had changed, so the sender did not pause the containers. */
+    isUnchanged: z.boolean().optional(),
     sets: each(
       z.object({
         fingerprint: z.string().max(100),

@@ -1,4 +1,4 @@
-/** Finds the processes of containers in /proc, for when Docker cannot be asked. */
+/** Finds the processes of containers in /proc, without asking Docker. */
 import { readdir, readFile, realpath } from 'node:fs/promises';
 import { locate, mountsAny, parseMounts } from '../core/mount-table.ts';
 
@@ -11,13 +11,34 @@ export async function hasProcesses(
   const paths = await Promise.all(directories.map((path) => realpath(path)));
   const located = paths.flatMap((path) => locate(ownMounts, path));
 
-  for (const pid of (await readdir('/proc')).filter((name) => /^\d+$/.test(name))) {
+  for (const pid of await listProcesses()) {
     const { cgroup = '', mountinfo = '' } = (await readLiveThread(pid)) ?? {};
     if (containerIds.some((id) => cgroup.includes(id)) || mountsAny(parseMounts(mountinfo), located))
       return true;
   }
   return false;
 }
+
+/** Returns /proc/PID/maps for each process of the containers. Throws if any is unreadable. */
+export async function readMappings(containerIds: readonly string[]): Promise<Map<number, string>> {
+  const mappings = new Map<number, string>();
+  for (const pid of await listProcesses()) {
+    const cgroup = await readFile(`/proc/${pid}/cgroup`, 'utf8').catch(ignoreExited);
+    if (!containerIds.some((id) => cgroup?.includes(id))) continue;
+
+    // A main thread that has exited shows no mappings.
+    for (const thread of (await readdir(`/proc/${pid}/task`).catch(ignoreExited)) ?? []) {
+      const maps = await readFile(`/proc/${pid}/task/${thread}/maps`, 'latin1').catch(ignoreExited);
+      if (!maps) continue;
+      mappings.set(Number(pid), maps);
+      break;
+    }
+  }
+  return mappings;
+}
+
+const listProcesses = async (): Promise<string[]> =>
+  (await readdir('/proc')).filter((name) => /^\d+$/.test(name));
 
 /** Undefined for a zombie. A process whose main thread has exited looks like one, but has other threads. */
 async function readLiveThread(pid: string): Promise<{ cgroup: string; mountinfo: string } | undefined> {

@@ -42,6 +42,10 @@ export const directoryProver =
       sample: (listings) => digests.sample(listings),
       findMismatch: (listing, samples) => digests.findMismatch(listing, samples),
       read,
+      async isUnchanged(listing, signal) {
+        if (digests.hasVersion) await prepare(listing, signal);
+        return digests.isUnchanged(listing);
+      },
       async prove(listing, settledAt, signal) {
         await read(listing, { settledAt, isLive: false }, signal);
         await prepare(listing, signal);

@@ -19,6 +19,7 @@ import { coarseTickMs } from '../volumes/core/listing.ts';
 import { cloneChanges, makeNames } from './clone-changes.ts';
 import { directoryProver } from './directory-prover.ts';
 import { compressedShare, forEachFile } from './file-digest.ts';
+import { mayHideWrites } from './hidden-writes.ts';
 import { listDirectory } from './list-directory.ts';
 
 const [partial, vanished] = [23, 24];
@@ -69,6 +70,7 @@ export function rsyncCopier(clock: Clock, searchPath = process.env['PATH']): Cop
       return at;
     },
     list: (path, options, signal) => listDirectory(clock, path, options, signal),
+    mayHideWrites,
     prover: directoryProver(clock),
     clone: (from, to, changes, source, signal) =>
       cloneChanges({ from, to, changes, source, isLive: false }, { clock, signal }),

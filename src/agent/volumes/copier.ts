@@ -1,4 +1,5 @@
 /** The interface to the programs that copy a directory to another host. agent/host/rsync-copier.ts implements it. */
+import type { Container } from '../runtime.ts';
 import type { Changes } from './core/changes.ts';
 import type { Digests, Proof, ReadOptions } from './core/copy-proof.ts';
 import type { CopyRun } from './core/copy-runs.ts';
@@ -46,6 +47,8 @@ export interface Prover extends Pick<Digests, 'sample' | 'findMismatch'> {
   ): Promise<void>;
   /** Safe to call after writes resume, provided `read` has covered every changed file in the listing. */
   prove(listing: Listing, settledAt: number, signal: AbortSignal): Promise<Proof>;
+  /** Whether the listing is exactly that of the last remembered proof, and that proof had no recent or mapped files. */
+  isUnchanged(listing: Listing, signal: AbortSignal): Promise<boolean>;
   /** Saves the digests from the last proof for the copy's next prover. */
   remember(): Promise<void>;
 }
@@ -60,6 +63,12 @@ export interface Copier {
    */
   flush(path: string, signal: AbortSignal): Promise<number>;
   list(path: string, options: ListOptions, signal: AbortSignal): Promise<Listed>;
+  /** Whether the containers could change a listed file without changing its ctime. True if that cannot be determined. */
+  mayHideWrites(
+    path: string,
+    listing: Listing,
+    containers: readonly Pick<Container, 'id' | 'pid'>[],
+  ): Promise<boolean>;
   /**
    * @param setFolder holds the copy's label and saved digests
    * @param isAnew ignore the digests saved by earlier provers

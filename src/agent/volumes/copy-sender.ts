@@ -27,7 +27,7 @@ export interface Copying extends Pick<CellContext, 'volumes' | 'clock' | 'rng'> 
   readonly signal: AbortSignal;
 }
 
-type Moment = Pick<CopyMessageOf<'sent'>, 'at' | 'pausedMs'>;
+type Moment = Pick<CopyMessageOf<'sent'>, 'at' | 'pausedMs' | 'isUnchanged'>;
 
 export function sendVolumes(copying: Copying, ask: SendAsk): Promise<void> {
   return inAll(
@@ -152,6 +152,9 @@ class Sender {
 
   /** Runs the final pass of a standby copy, or returns `late` if it does not fit within the pause limit. */
   async #lastInPause(limitMs: number): Promise<CopyMessageOf<'sent' | 'late'>> {
+    const unchanged = this.#ask.maySkipPause ? await this.#confirmUnchanged() : undefined;
+    if (unchanged !== undefined) return await this.#prove(unchanged);
+
     const expectedMs = this.#byClones ? undefined : await this.#passUntilItFits(limitMs);
     if (expectedMs !== undefined) return { kind: 'late', pausedMs: 0, expectedMs };
 
@@ -167,6 +170,19 @@ class Sender {
     const sent = await this.#prove(moment);
     await this.#each((source) => source.remember());
     return sent;
+  }
+
+  /** Every volume is scanned after the returned moment, so all of them were still unchanged at that instant. */
+  async #confirmUnchanged(): Promise<Moment | undefined> {
+    const { volumes, clock, signal } = this.#copying;
+    for (const source of this.#sources) if (!(await source.looksUnchanged(signal))) return undefined;
+
+    const at = clock.now();
+    for (const [place, { id }] of this.#ask.volumes.entries()) {
+      const containers = await volumes.mounting(id, signal);
+      if (!(await this.#sources[place]?.confirmUnchanged(containers, signal))) return undefined;
+    }
+    return { at, pausedMs: 0, isUnchanged: true };
   }
 
   /**
@@ -226,9 +242,9 @@ class Sender {
     }
   }
 
-  async #prove({ at, pausedMs }: Moment): Promise<CopyMessageOf<'sent'>> {
+  async #prove({ at, pausedMs, isUnchanged }: Moment): Promise<CopyMessageOf<'sent'>> {
     const sets = await this.#each((source) => source.prove(this.#copying.signal));
-    return { kind: 'sent', at, pausedMs, sets };
+    return { kind: 'sent', at, pausedMs, isUnchanged, sets };
   }
 
   /**

@@ -2,6 +2,7 @@
  * The sending side of one volume in a transfer. Tracks what the receiver has, to determine what each pass must send.
  */
 import type { Clock } from '../../base/clock.ts';
+import type { Container } from '../runtime.ts';
 import type { Copier, Listed, ListOptions, Prover } from './copier.ts';
 import { type Changes, changesBetween, type Held, heldSince, withoutChanges } from './core/changes.ts';
 import { type CopyRun, cloneLimit, type PlannedRun, runsFor, runsFromClones } from './core/copy-runs.ts';
@@ -55,11 +56,27 @@ export class CopySource {
     this.#hasLinks ||= totalsOf(listing).hasLinks;
   }
 
+  /** Whether the last scan found the volume exactly as the previous sync did. */
+  looksUnchanged(signal: AbortSignal): Promise<boolean> {
+    return this.#options.prover.isUnchanged(this.#listed.listing, signal);
+  }
+
+  /** Scans again, to confirm that the receiver has everything and that nothing was written while it was sent. */
+  async confirmUnchanged(containers: readonly Container[], signal: AbortSignal): Promise<boolean> {
+    if (await this.#options.copier.mayHideWrites(this.path, this.#listed.listing, containers)) return false;
+
+    await this.findChanges({ isLive: true }, signal);
+    return this.#changes.files.size === 0 && (await this.looksUnchanged(signal));
+  }
+
   /**
    * Defers large files until the pause, which clones them quickly. They are then read and sent only once, however often
    * they change.
    */
   async leaveLargeFiles(signal: AbortSignal): Promise<void> {
+    // The receiver's spare is one sync behind. Deferring what it lacks would force a pause.
+    if (await this.looksUnchanged(signal)) return;
+
     const sizes: number[] = [];
     for await (const directory of eachDirectory(this.#changes.files, this.#options.clock, signal))
       for (const { size } of filesOf(directory)) sizes.push(size);

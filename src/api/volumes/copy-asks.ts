@@ -10,6 +10,8 @@ export const sendAskSchema = z.object({
   volumes: z.array(z.object({ id: drawnIdSchema, data: drawnIdSchema, epoch: z.number() })).min(1),
   /** Allows the cell to clone changed files during the pause and send them afterwards. */
   maySnapshot: z.boolean(),
+  /** Allows the cell to skip the pause if no volume has changed since its last sync. Older cells always pause. */
+  maySkipPause: z.boolean().optional(),
   /**
    * True if the leader ensures that merged `VOLUME` directories never move to an older cell. Older leaders do not check
    * this.

@@ -20,7 +20,7 @@ test('estimates the pause and suggests fixes for a volume too large for its limi
 });
 
 test.each<[string, Partial<PauseFacts>, string, boolean]>([
-  ['the last pause', { pause: { at: 0, ms: 400 } }, 'The last sync paused the containers for 0.4 s.', false],
+  ['the last pause', { pause: { at: 0, ms: 400 } }, 'The containers were last paused for 0.4 s.', false],
   ['the size, when no container ran', { pause: { at: 0, ms: 0 } }, 'about 17 s', true],
   [
     'a pause that hit its limit',

@@ -77,7 +77,7 @@ function estimate({ limitMs, bytes, canSnapshot, pause, expectedMs }: PauseFacts
   }
   // A pause of 0 only means that no container was running.
   if (pause !== undefined && pause.ms > 0)
-    return { text: `The last sync paused the containers for ${secondsText(pause.ms)}.`, ms: pause.ms };
+    return { text: `The containers were last paused for ${secondsText(pause.ms)}.`, ms: pause.ms };
   if (canSnapshot === true)
     return {
       text: `The host supports snapshots, so how long containers are paused depends on the number of files rather than their size. The pause limit is ${limitText(limitMs)}.`,

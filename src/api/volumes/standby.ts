@@ -89,11 +89,14 @@ function restedRefreshAt(...[volume, standby, isCopyInPlace]: Parameters<typeof 
   return Math.max(due, rested, last === undefined ? 0 : last.at + waitMs);
 }
 
-/** Replaces the standby copy. Unless the old one is retained, the next sync to the same host reuses its files. */
+/**
+ * Replaces the standby copy. Unless the old one is retained, the next sync to the same host reuses its files.
+ * @param pausedMs undefined if the sync needed no pause. The last real pause then remains the basis for estimates
+ */
 export function refreshed(
   volume: Volume,
   copy: Omit<DataSet, 'kind'>,
-  pausedMs: number,
+  pausedMs: number | undefined,
   missingSamples = 0,
 ): Volume {
   const old = standbyCopyOf(volume);
@@ -102,6 +105,9 @@ export function refreshed(
     old?.cellId === copy.cellId && !retained
       ? [{ id: old.id, cellId: old.cellId, baseline: old.baseline }]
       : [];
+  const { pause } = volume.standby || {};
+  const lastPause = pause?.ranOut ? undefined : pause;
+
   return {
     ...volume,
     sets: [
@@ -113,7 +119,7 @@ export function refreshed(
     bytes: copy.bytes,
     standby: volume.standby && {
       ...volume.standby,
-      pause: { at: copy.at, ms: pausedMs },
+      pause: pausedMs === undefined ? lastPause : { at: copy.at, ms: pausedMs },
       failed: undefined,
       ...(old?.cellId !== copy.cellId && { obstacle: undefined }),
       ...(copy.recoveryGroup !== undefined && { separation: undefined }),

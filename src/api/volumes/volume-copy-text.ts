@@ -17,6 +17,10 @@ export function progressText({ progress, tries, cancelledBy }: VolumeJob): strin
   return mb < 1 ? progress.text : `${progress.text} (${formatMb(mb)} so far)`;
 }
 
+/** A scheduled sync of an existing standby copy, which lists do not announce. */
+export const isRoutineSync = (volume: VolumeView): boolean =>
+  volume.job?.kind === 'copy' && volume.job.by === undefined && standbyCopyOf(volume) !== undefined;
+
 export function jobText({ job }: VolumeView): string {
   if (job === undefined) return '';
   return job.kind === 'move' ? `move to ${job.to}` : jobLabels[job.kind];

@@ -17,6 +17,10 @@ const progressEveryMs = 2_000;
 
 type Change = VolumeChange['change'];
 
+/** Sizes, durations and the receiving host vary between attempts, and a stored text may be truncated. */
+const reasonOf = (text = ''): string =>
+  text.replace(/^host \S+: | \d[\d.]* ?(?:[BKMGT](?:i?B)?|s|min|h)\b/g, '').slice(0, 200);
+
 export class RunningJob<K extends VolumeJob['kind'] = VolumeJob['kind']> {
   readonly context: ApiContext;
   /** Scoped to the leader's term, so it outlives a cancelled job. */
@@ -90,7 +94,8 @@ export class RunningJob<K extends VolumeJob['kind'] = VolumeJob['kind']> {
     const line = (volume: Volume): VolumeLine | undefined => {
       const { text } = endOf(volume);
       // An automatic job can fail repeatedly, so log the same error only once.
-      if (this.job.by === undefined && volume.ended?.[kind]?.text === text) return undefined;
+      if (this.job.by === undefined && reasonOf(volume.ended?.[kind]?.text) === reasonOf(text))
+        return undefined;
       return { type: 'volume.failed', message: `the ${jobLabels[kind]} was aborted: ${text}` };
     };
     await this.#write(ids, line, (volume) =>

@@ -252,8 +252,8 @@ async function syncTo(
   );
   if ('lateMs' in arrival) return await failForPause(job, arrival, limitMs, maySnapshot);
 
-  const { pausedMs } = arrival;
-  const text = `synced the standby copy to ${to}. ${pausedMs === 0 ? 'No containers were running' : `The pause took ${secondsText(pausedMs)}`}`;
+  const pausedMs = arrival.isUnchanged ? undefined : arrival.pausedMs;
+  const text = `synced the standby copy to ${to}. ${pauseText(pausedMs)}`;
   const isNews = standbyCopyOf(lead)?.cellId !== to || standby.failed !== undefined;
   await job.finish(
     (volume) =>
@@ -266,6 +266,11 @@ async function syncTo(
     text,
     isNews ? 'volume.copied' : undefined,
   );
+}
+
+function pauseText(pausedMs: number | undefined): string {
+  if (pausedMs === undefined) return 'Nothing had changed, so no containers were paused';
+  return pausedMs === 0 ? 'No containers were running' : `The pause took ${secondsText(pausedMs)}`;
 }
 
 /** Fails a sync whose pause would exceed the limit or has timed out. A timed-out pause is recorded. */

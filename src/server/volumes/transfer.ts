@@ -48,8 +48,9 @@ export interface Route {
 }
 
 export interface Arrival {
-  /** 0 if no container was running. */
+  /** 0 if no container was running, or nothing had changed. */
   readonly pausedMs: number;
+  readonly isUnchanged: boolean;
   /** The receiver's complete set for a volume. */
   setOf(volume: Volume): Omit<DataSet, 'kind'>;
   /** How many of the files sampled from the previous standby copy are gone. */
@@ -138,7 +139,13 @@ export class Transfer {
   async open(): Promise<void> {
     const { from, to, maySnapshot, isStandby, images } = this.#route;
     const volumes = this.#sets.map(({ volume: { id, data, epoch } }) => ({ id, data, epoch }));
-    await this.#ask(from, { action: 'send', volumes, maySnapshot, isHomeChecked: true });
+    await this.#ask(from, {
+      action: 'send',
+      volumes,
+      maySnapshot,
+      maySkipPause: isStandby,
+      isHomeChecked: true,
+    });
     const { bytes } = await this.#with(from, (wire) => wire.receive('offer'));
 
     await this.#changeSpares((spares, id) => [...spares, { id, cellId: to }]);
@@ -197,6 +204,7 @@ export class Transfer {
     const at = Math.min(sent.at, this.#job.context.clock.now());
     return {
       pausedMs: Math.round(sent.pausedMs),
+      isUnchanged: sent.isUnchanged === true,
       missingSamplesOf: (volume) => received?.[this.#placeOf(volume)]?.missingSamples ?? 0,
       setOf: (volume) => {
         const place = this.#placeOf(volume);

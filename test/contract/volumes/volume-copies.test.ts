@@ -4,29 +4,13 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, onTestFinished, test, vi } from 'vitest';
 import { manyFiles } from '../../../src/agent/host/digest-files.ts';
-import { rsyncCopier } from '../../../src/agent/host/rsync-copier.ts';
-import { volumeDirectories } from '../../../src/agent/host/volume-directories.ts';
-import type { Runtime } from '../../../src/agent/runtime.ts';
-import { CellCopies } from '../../../src/agent/volumes/cell-copies.ts';
-import { CellVolumes } from '../../../src/agent/volumes/cell-volumes.ts';
-import type { ReceiveAsk, SendAsk } from '../../../src/api/volumes/copy-asks.ts';
-import { refreshed, standbyCopyOf } from '../../../src/api/volumes/standby.ts';
 import { untilAborted } from '../../../src/base/clock.ts';
-import { silentLog as log } from '../../../src/base/log.ts';
 import { directSockets } from '../../../src/base/node/direct-sockets.ts';
-import { systemClock as clock } from '../../../src/base/node/system-clock.ts';
-import { systemRng as rng } from '../../../src/base/node/system-rng.ts';
 import type { Socket } from '../../../src/base/socket.ts';
-import { wordsOf } from '../../../src/model/capabilities.ts';
-import type { CellId } from '../../../src/model/ids.ts';
-import type { Volume } from '../../../src/model/volume.ts';
-import { withTransfer } from '../../../src/server/volumes/transfer.ts';
-import { buildState } from '../../kit/builders.ts';
-import { socketPair } from '../../kit/socket-pair.ts';
 import { nextRelease, shell, signal, twoReleases } from '../../kit/volumes/backup-cell.ts';
 import { randomWriter } from '../../kit/volumes/random-writer.ts';
 import { type SmallDisk, smallDisk } from '../../kit/volumes/small-disk.ts';
-import { buildVolume, volumeCell } from '../../kit/volumes/volume-play.ts';
+import { twoCells } from '../../kit/volumes/two-cells.ts';
 
 let xfs: SmallDisk;
 beforeAll(() => {
@@ -34,7 +18,6 @@ beforeAll(() => {
 });
 afterAll(() => xfs?.close());
 
-const listing = `find . -printf '%p %y %m %U:%G %l\\n' -type f -printf '%p %n %T@\\n' -exec cksum {} ';' | sort`;
 /** A copy only trusts ctimes that are older than the coarsest file system timestamp resolution. */
 const settle = 'sleep 1.1';
 const spoil = 'echo price=00 >current/conf; touch -d 2020-01-01 current/conf';
@@ -46,75 +29,6 @@ const bytesRead = (): number =>
     (sum, file) => sum + Number(/\d+/.exec(readFileSync(file, 'utf8'))),
     0,
   );
-
-function cellOn(disk: string) {
-  const dataDir = mkdtempSync(join(disk, 'skep-copies-'));
-  onTestFinished(() => rmSync(dataDir, { recursive: true }));
-  const [folders, copier] = [volumeDirectories({ dataDir, clock }), rsyncCopier(clock)];
-  const users: object[] = [];
-  const runtime = { list: async () => users } as unknown as Runtime;
-  const owner = () => ({}) as never;
-  const volumes = new CellVolumes({ volumeDirectories: folders, runtime, clock, log, signal, owner });
-  const images = { ensure: async () => undefined };
-  const sockets = directSockets(0);
-  const copies = new CellCopies({ volumes, images, clock, log, rng }, { copier, directSockets: sockets });
-  return { folders, copier, sockets, copies, users };
-}
-
-async function twoCells(disk = tmpdir()) {
-  const cells = { a: cellOn(disk), b: cellOn(disk) };
-  const standby = { everyMs: 300_000, pauseLimitMs: 60_000, since: 0 };
-  let volume = buildVolume('data', 'a', { standby });
-  await cells.a.folders.begin({ ...volume, id: volume.data, volumeId: volume.id });
-  await cells.a.folders.complete(volume.data, { signal });
-  const home = () => cells.a.folders.pathOf(volume.data);
-  const knows = { a: wordsOf('cells'), b: wordsOf('cells') };
-  const progress = vi.fn<(text: string, bytes?: number) => void>();
-
-  /** @param between runs before the last pass */
-  async function copy({
-    isMove = false,
-    between = (_newSet: string): unknown => undefined,
-    limitMs = standby.pauseLimitMs,
-  } = {}): Promise<void> {
-    const served: Promise<void>[] = [];
-    const openStream = async (cellId: 'a' | 'b', { ask }: { ask: SendAsk | ReceiveAsk }) => {
-      const { left, right } = socketPair();
-      const ended = new AbortController();
-      void right.closed.then(() => ended.abort(new Error('the stream has ended')));
-      served.push(cells[cellId].copies.serve(right, ask, ended.signal).finally(() => right.close()));
-      return left;
-    };
-    const state = buildState({
-      cells: (['a', 'b'] as const).map((id) => volumeCell(id, { knows: knows[id], address: '127.0.0.1' })),
-    });
-    const context = { rng, clock, dispatcher: { openStream }, replica: { state } };
-    const save = async (change: (one: Volume) => Volume) => void (volume = change(volume));
-    const job = { context, signal, volumes: [volume], save, progress };
-    const route = {
-      from: 'a' as CellId,
-      to: 'b' as CellId,
-      maySnapshot: !isMove,
-      isStandby: !isMove,
-      images: [],
-    };
-    const failure = await withTransfer(job as never, route, async (transfer) => {
-      await transfer.live();
-      await between(cells.b.folders.pathOf(volume.spares?.at(-1)?.id ?? ''));
-      const arrival = await transfer.last(isMove ? undefined : limitMs);
-      if (!('setOf' in arrival)) throw arrival;
-      volume = refreshed(volume, arrival.setOf(volume), 0);
-    }).then(
-      () => undefined,
-      (error: unknown) => error,
-    );
-    await Promise.all(served);
-    if (failure !== undefined) throw failure;
-    expect(shell(listing, copied())).toBe(shell(listing, home()));
-  }
-  const copied = () => cells.b.folders.pathOf(standbyCopyOf(volume)?.id ?? '');
-  return { ...cells, knows, progress, copy, home, copied, data: volume.data, volumeId: volume.id };
-}
 
 describe.each([
   ['in passes', () => tmpdir()],

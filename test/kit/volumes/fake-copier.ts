@@ -7,12 +7,15 @@ import { SkepError } from '../../../src/base/core/errors.ts';
 import { type FakeVolumeDirectories, listingOf } from './fake-volume-directories.ts';
 
 export interface FakeCopier extends Copier {
-  /** Change it to inject faults. `runMs`: how long each run takes, after it has read the files. */
-  readonly state: { isInstalled: boolean; runMs: number };
+  /**
+   * Change it to inject faults. `runMs`: how long each run takes, after it has read the files. Without `hasCtimes`, every
+   * scan finds changes.
+   */
+  readonly state: { isInstalled: boolean; runMs: number; hasCtimes: boolean };
 }
 
 export function fakeCopier(folders: FakeVolumeDirectories, clock: Clock): FakeCopier {
-  const state = { isInstalled: true, runMs: 0 };
+  const state = { isInstalled: true, runMs: 0, hasCtimes: false };
   const setAt = (path: string) => {
     const set = [...folders.sets.values()].find(({ label }) => folders.pathOf(label.id) === path);
     if (set !== undefined && folders.state.isMounted) return set;
@@ -27,6 +30,19 @@ export function fakeCopier(folders: FakeVolumeDirectories, clock: Clock): FakeCo
     return String(sum);
   };
   const sums = new WeakMap<Listing, string>();
+  const [scanned, remembered] = [new Map<string, Listing>(), new Map<string, Listing | undefined>()];
+
+  /** A change is dated to just before the first scan that finds it. */
+  function scan(path: string): Listing {
+    const [{ files, label }, last] = [setAt(path), scanned.get(path)];
+    if (!state.hasCtimes || !label.hasCounted) return listingOf(files);
+    if (last !== undefined && sums.get(last) === sumAt(path)) return last;
+
+    const listing = listingOf(files, clock.now() - 1, clock.now() - 1);
+    scanned.set(path, listing);
+    return listing;
+  }
+
   return {
     state,
     async check() {
@@ -34,17 +50,19 @@ export function fakeCopier(folders: FakeVolumeDirectories, clock: Clock): FakeCo
     },
     flush: async () => clock.now(),
     async list(path) {
-      const listing = listingOf(setAt(path).files);
+      const listing = scan(path);
       sums.set(listing, sumAt(path));
       return { listing, mapped: new Set(), begunAt: { now: clock.now(), monotonic: clock.monotonic() } };
     },
-    prover: async () => ({
+    mayHideWrites: async () => false,
+    prover: async (path, _folder, isAnew) => ({
+      isUnchanged: async (listing) => !isAnew && remembered.get(path) === listing,
       wasThere: () => true,
       sample: () => [],
       findMismatch: () => undefined,
       read: async () => undefined,
       prove: async (listing) => ({ text: sums.get(listing) ?? '', fingerprint: sums.get(listing) ?? '' }),
-      remember: async () => undefined,
+      remember: async () => void remembered.set(path, scanned.get(path)),
     }),
     async clone(from, to) {
       setAt(to).files = new Map(setAt(from).files);

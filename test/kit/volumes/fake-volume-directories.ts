@@ -25,9 +25,9 @@ export interface FakeVolumeDirectories extends VolumeDirectories {
 }
 
 /** Each file gets a new inode, so a sync always copies it. Its mtime follows its content, and blocks are one byte. */
-export function listingOf(files: FakeSet['files'], changedAt = 0): Listing {
+export function listingOf(files: FakeSet['files'], changedAt = 0, ctime = 0): Listing {
   const record = (kind: string, name: string, text: string) =>
-    `${++inodes} 1 0 0.0 ${kind} ${text.length} ${textHash(text) % 2 ** 31} 644,0:0 ${encodeURIComponent(name)}/`;
+    `${++inodes} 1 0 ${ctime / 1_000} ${kind} ${text.length} ${textHash(text) % 2 ** 31} 644,0:0 ${encodeURIComponent(name)}/`;
   const records = [...files].map(([name, text]) => record('f', name, text));
   const diskBytes = [...files.values()].reduce((sum, text) => sum + text.length, 0);
   return new Map([

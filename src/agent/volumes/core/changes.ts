@@ -174,6 +174,11 @@ export function hidesChanges(listing: Listing, from: number, newestMtime: number
   return false;
 }
 
-/** The inodes of files that `/proc/PID/maps` shows as shared and writable. */
-export const mappedInodes = (maps: string): string[] =>
-  [...maps.matchAll(/^\S+ .w.s \S+ \S+ ([1-9]\d*) /gm)].flatMap(([, inode]) => inode ?? []);
+/**
+ * The inodes of files that `/proc/PID/maps` shows as shared and writable.
+ * @param devices limits them to these file systems, given as in /proc/PID/mountinfo
+ */
+export const mappedInodes = (maps: string, devices?: readonly string[]): string[] =>
+  [...maps.matchAll(/^\S+ .w.s \S+ (\w+):(\w+) ([1-9]\d*) /gm)].flatMap(([, major, minor, inode = '']) =>
+    devices?.includes(`${Number(`0x${major}`)}:${Number(`0x${minor}`)}`) === false ? [] : inode,
+  );

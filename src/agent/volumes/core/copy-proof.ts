@@ -54,6 +54,8 @@ const sampleChars = 2_000;
 interface Part {
   sum: number;
   fingerprint: number;
+  /** Covers every entry's inode and ctime, so it is meaningful only on this disk. */
+  version: number;
   readonly linked: Pick<Entry, 'inode' | 'path'>[];
   /** Whether all digests stay valid for as long as the directory's listing does. */
   isSettled: boolean;
@@ -61,6 +63,7 @@ interface Part {
 
 const fileKey = ({ inode, size, ctime }: Entry): number => textHash(`f ${inode} ${size} ${ctime}`);
 const directoryKey = (path: string, inode: string): number => textHash(`d ${inode} ${path}`);
+const versionKey = textHash('version');
 /** Placeholder digest for a memory-mapped file, which can change without a new ctime. */
 const untrusted = -1;
 
@@ -161,15 +164,41 @@ export class Digests {
   }
 
   /**
-   * Returns the state to save for the next transfer: each file's digest, and when each directory was first seen at its
-   * path.
+   * Returns the state to save for the next transfer: each file's digest, when each directory was first seen at its path,
+   * and the listing's version if any later write is certain to change it.
    */
   memory(proved: Listing, settledAt: number): NumberTable {
     for (const { path, record } of proved.values()) {
       const key = directoryKey(path, inodeOf(record));
       this.#settled.set(key, this.#before.get(key) ?? settledAt);
     }
+
+    const isSettled = [...proved.values()].every(
+      ({ changedAt, hasMapped }) => changedAt < settledAt && !hasMapped,
+    );
+    const version = isSettled ? this.#versionOf(proved) : undefined;
+    if (version !== undefined) this.#settled.set(versionKey, version);
     return this.#settled;
+  }
+
+  /** Whether nothing has changed since the previous transfer. Compares ctimes with each other, never with a clock. */
+  isUnchanged(listing: Listing): boolean {
+    return this.hasVersion && this.#versionOf(listing) === this.#before.get(versionKey);
+  }
+
+  get hasVersion(): boolean {
+    return this.#before.get(versionKey) !== undefined;
+  }
+
+  /** Undefined unless every directory has been prepared and is settled. */
+  #versionOf(listing: Listing): number | undefined {
+    let version = 0;
+    for (const directory of listing.values()) {
+      const part = this.#parts.get(directory);
+      if (part === undefined) return undefined;
+      version = withText(version, `${part.sum} ${part.version}`);
+    }
+    return version;
   }
 
   #digestOf(key: number): number | undefined {
@@ -184,7 +213,7 @@ export class Digests {
   #partOf(directory: Directory): Part | undefined {
     const known = this.#parts.get(directory);
     if (known !== undefined) return known;
-    const part: Part = { sum: 0, fingerprint: 0, linked: [], isSettled: true };
+    const part: Part = { sum: 0, fingerprint: 0, version: 0, linked: [], isSettled: true };
     addOther(part, ownEntry(directory));
     for (const file of filesOf(directory)) {
       if (file.kind !== 'f') addOther(part, file);
@@ -204,13 +233,16 @@ export class Digests {
     const second = comparableSecond(file.mtime);
     part.sum = withText(part.sum, `f ${rights} ${size} ${second} ${digest} ${path}`);
     part.fingerprint = sumOf(part.fingerprint, oldHash(`${size} ${second} ${path}`));
+    part.version = sumOf(part.version, key);
     part.isSettled &&= !this.#unsettled.has(key);
     if (file.links !== 1) part.linked.push({ inode, path });
     return true;
   }
 }
 
-function addOther(part: Part, { kind, rights, path, target }: Entry): void {
+function addOther(part: Part, entry: Entry): void {
+  const { kind, rights, path, target } = entry;
+  part.version = sumOf(part.version, fileKey(entry));
   part.sum = withText(part.sum, `${kind} ${rights} ${path}//${target}`);
   part.fingerprint = sumOf(part.fingerprint, oldHash(`${kind} ${path}`));
 }

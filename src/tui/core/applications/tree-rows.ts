@@ -11,6 +11,7 @@ import { routeProblemText } from '../../../api/routes/route-text.ts';
 import { scheduleProblemText } from '../../../api/schedules/schedule-text.ts';
 import type { ViewRow } from '../../../api/views/view-shapes.ts';
 import { standbyCopyOf } from '../../../api/volumes/standby.ts';
+import { isRoutineSync } from '../../../api/volumes/volume-copy-text.ts';
 import { sidecarCounts } from '../../../api/workloads/sidecar-text.ts';
 import { instanceName } from '../../../model/instance-name.ts';
 import { withSidecarName } from '../../../model/sidecar-use.ts';
@@ -138,7 +139,9 @@ function partsOf(applications: readonly ApplicationRow[], context: RowsContext):
       !backup?.last && 'no backup',
     );
     const why =
-      row.severity || job ? String(row.values['why']).replace(`${row.values['USED BY']}; `, '') : calm;
+      row.severity || (job && !isRoutineSync(volume))
+        ? String(row.values['why']).replace(`${row.values['USED BY']}; `, '')
+        : calm;
     const owner = names.has(domain) ? domain : '';
     return { owner, row: partRow(row, { name: `volume ${owner ? name : text}`, on: home, why }) };
   });

@@ -2,7 +2,7 @@
 
 import type { RouteOutput } from '../../../api/endpoints.ts';
 import { standbyCopyOf } from '../../../api/volumes/standby.ts';
-import { jobText, progressText } from '../../../api/volumes/volume-copy-text.ts';
+import { isRoutineSync, jobText, progressText } from '../../../api/volumes/volume-copy-text.ts';
 import type { VolumeView } from '../../../api/volumes/volume-routes.ts';
 import { setName, setPlace, sizeText, volumeFacts } from '../../../api/volumes/volume-text.ts';
 import type { DataSet } from '../../../model/volume.ts';
@@ -48,7 +48,7 @@ export function volumeRow(volume: VolumeView, context: PageContext): Row {
   const { text, problems, job } = volume;
   const [problem] = problems.toSorted((a, b) => a.severity.localeCompare(b.severity));
   const cells = Object.fromEntries(volumeFacts.map(({ title, cell }) => [title, cell(volume, context.now)]));
-  const doing = job && `${jobText(volume)}: ${progressText(job)}`;
+  const doing = job && !isRoutineSync(volume) ? `${jobText(volume)}: ${progressText(job)}` : undefined;
   const copy = offersTakeover(volume) && `can fail over (copy ${cells['COPY']} old)`;
   const [end] = endsOf(volume);
   const hasFailed = end?.outcome === 'failed' && context.now - end.at < failureShownMs;
