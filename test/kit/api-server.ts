@@ -106,7 +106,9 @@ export async function startApiServer({
     lateCells: () => [],
     async openStream(cellId, request) {
       const { left, right } = socketPair();
-      if (request.kind !== 'image' || state.heldImage === undefined) {
+      if (isProjectSearch(request)) {
+        await right.send(packFrame('stdout', Buffer.from(JSON.stringify({ hostname: cellId, volumes: [] }))));
+      } else if (request.kind !== 'image' || state.heldImage === undefined) {
         opened.push({ cellId, request, cell: right });
       } else if (state.heldImage === null) right.close(1000, 'no engine');
       else await right.send(packFrame('stdout', Buffer.from(JSON.stringify({ held: state.heldImage }))));
@@ -217,4 +219,10 @@ export async function startApiServer({
       rmSync(folder, { recursive: true, force: true });
     },
   };
+}
+
+/** `skep up` looks for a Compose project before it creates a service. The fake hosts have none. */
+function isProjectSearch(request: StreamRequest): boolean {
+  if (request.kind !== 'volume' || request.ask.action !== 'foreign') return false;
+  return request.ask.foreign.action === 'survey' && request.ask.foreign.project !== undefined;
 }

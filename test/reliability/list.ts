@@ -4,6 +4,8 @@ import { openApiRow } from './api/rows.ts';
 import { threeBareHosts } from './app-failover/cluster.ts';
 import { powerCutRows } from './app-failover/power-cuts.ts';
 import { rebootWithMoves } from './app-failover/reboot.ts';
+import { fromCompose } from './apps/from-compose.ts';
+import { interruptedMigration } from './apps/interrupted-migration.ts';
 import { realApplications } from './apps/scenario.ts';
 import type { ListedRow, Playable, Testbed } from './definition.ts';
 import { newestEngineRow } from './engines/migration.ts';
@@ -166,6 +168,8 @@ export const rows: readonly ListedRow[] = [
     highAvailabilityGuide,
     mirrorOperations,
     realApplications,
+    fromCompose,
+    interruptedMigration,
     newestEngineRow,
     manualEtcdUpgrade,
     soakRow,

@@ -2,8 +2,10 @@
 
 import type { ApplicationPlan } from '../../api/applications/application-shapes.ts';
 import { SkepError } from '../../base/core/errors.ts';
+import { serviceLabel } from '../../compose/import/engine.ts';
 import type { Reading } from '../../compose/read/reading.ts';
 import { some } from '../../compose/translate/location.ts';
+import { isDirectoryNote } from '../../compose/translate/volumes.ts';
 import { type ApplicationSpec, withoutDependencyRestarts } from '../../model/application.ts';
 import { heldBackText, withoutDockerDefaults } from '../../model/docker-defaults.ts';
 import type { CellId } from '../../model/ids.ts';
@@ -25,10 +27,12 @@ import type { Loaded } from './load.ts';
 import { defaultLines, missingSettings } from './plan-end.ts';
 import { findRenewals, renewVolumes, withRenewals } from './renew.ts';
 import { takeOver } from './take-over.ts';
-import { type Move, warnOfOld } from './take-over-facts.ts';
+import { type HostedProject, type Move, warnOfOld } from './take-over-facts.ts';
+import { findHostedProject } from './take-over-source.ts';
 
 export interface UpFlags extends ApplyFlags, RehearseFlags, SnapshotFlag {
   readonly rehearse?: boolean;
+  readonly from?: string;
   readonly pull?: boolean;
   readonly deps?: boolean | undefined;
   readonly renewAnonVolumes?: boolean;
@@ -40,7 +44,11 @@ export interface UpFlags extends ApplyFlags, RehearseFlags, SnapshotFlag {
 /** Returns the exit status. */
 export async function bringUp(cli: Cli, project: Loaded, flags: UpFlags): Promise<number> {
   const selected = selectServices(project);
-  printFindings(cli, selected.findings);
+  // A migration's plan says where each volume's data comes from.
+  printFindings(
+    cli,
+    selected.findings.filter((finding) => !(flags.takeOver && isDirectoryNote(finding))),
+  );
 
   // Reject invalid input before the build, which can take minutes.
   const { reading } = selected;
@@ -59,9 +67,19 @@ export async function bringUp(cli: Cli, project: Loaded, flags: UpFlags): Promis
 
   if (project.remark !== undefined) await confirmSurprise(cli, project.remark, flags);
 
+  const hosted = flags.takeOver
+    ? await findHostedProject(cli, reading.project, selected.spec, flags.from)
+    : undefined;
+
   // Build the images, and assemble the request.
   const keep = only === undefined ? await keptByProfile(cli, reading) : undefined;
-  const { spec, warnings, missing } = await buildImages(cli, selected, flags, project.builds);
+  const { spec, warnings, missing } = keepsAllBuilds(selected, hosted, flags)
+    ? {
+        ...(await buildImages({ ...cli, note: () => undefined }, selected, { plan: true }, project.builds)),
+        warnings: [],
+        missing: [],
+      }
+    : await buildImages(cli, selected, flags, project.builds);
   const empty = flags.empty?.map((name) => volumeNamed(name, reading, spec));
   const noDeps = (only !== undefined && flags.deps === false) || undefined;
   const request = { spec, only, noDeps, keep, pull: flags.pull, refill, adopt, empty, ...waiverOf(flags) };
@@ -88,6 +106,7 @@ export async function bringUp(cli: Cli, project: Loaded, flags: UpFlags): Promis
 
   const code = await deploy(cli, {
     project: reading.project,
+    hosted,
     request,
     fills: selected.fills,
     flags,
@@ -99,6 +118,13 @@ export async function bringUp(cli: Cli, project: Loaded, flags: UpFlags): Promis
     cli.note('Unlike in Compose, -d does not wait for the services to start. To wait for them, add --wait.');
   return code === exitCodes.done ? await setBackups(cli, spec.name, backups) : code;
 }
+
+/** A migration that keeps the running image of every service with `build` does not need Docker on this machine. */
+const keepsAllBuilds = ({ builds }: Loaded, hosted: HostedProject | undefined, { pull }: UpFlags): boolean =>
+  !pull &&
+  builds.every(({ service }) =>
+    hosted?.containers.some(({ Config }) => Config.Labels?.[serviceLabel] === service),
+  );
 
 /** The fields in which a service's configuration and sources differ from what is deployed. Builds nothing. */
 export async function undeployedChanges(cli: Cli, project: Loaded, service: string): Promise<string[]> {

@@ -11,20 +11,17 @@ import {
   type ReplacedDirectory,
   refuseReplaced,
   replacedDirectories,
+  secondCopyWarnings,
 } from '../../compose/take-over/directories.ts';
 import { holdsData } from '../../compose/take-over/order.ts';
 import { type TakeOverFacts, titleOf } from '../../compose/take-over/review.ts';
 import type { Cli } from '../cli.ts';
 import { ifAllowed } from '../lookup.ts';
-import { type Move, surveyDeadlineMs } from './take-over-facts.ts';
+import { glanceMs, type Move, surveyDeadlineMs } from './take-over-facts.ts';
 
 /** Finds nothing for a user who may not inspect the hosts, or through an older server. */
-async function findProject({ client, signal }: Cli, project: string) {
-  const asking = client.call(
-    'surveyEngines',
-    { body: { volumes: [], project } },
-    { signal, deadlineMs: surveyDeadlineMs },
-  );
+export async function findProject({ client, signal }: Cli, project: string, deadlineMs = surveyDeadlineMs) {
+  const asking = client.call('surveyEngines', { body: { volumes: [], project } }, { signal, deadlineMs });
   const survey = await ifAllowed(asking).catch((error: unknown): undefined => {
     if (!(error instanceof SkepError) || error.field !== 'project') throw error;
   });
@@ -35,6 +32,10 @@ async function findProject({ client, signal }: Cli, project: string) {
   );
   return { containers, silent: survey?.silent.map(({ cellId }) => cellId) ?? [] };
 }
+
+/** With no data at stake, a slow host must not hold up the deployment. */
+const glanceAtHosts = (cli: Cli, project: string) =>
+  findProject(cli, project, glanceMs).catch(() => ({ containers: [], silent: [] }));
 
 /** The original services of a migration, whose host need not be in the cluster. */
 const migratedContainers = ({ own, engine }: TakeOverFacts): HostedContainer[] =>
@@ -60,17 +61,20 @@ export async function checkDirectories(
     .filter(({ action }) => action === 'create' || action === 'fill' || action === 'refill')
     .map(({ name }) => name)
     .filter((name) => !empty.includes(name) && !refill.includes(name));
-  if (volumes.length === 0 || move.flags.deleteData === true) return plan;
+  const created = plan.services.flatMap(({ name, action }) => (action === 'create' ? name : []));
+  if (volumes.length + created.length === 0) return plan;
 
   const { containers, silent } = migration
     ? { containers: migratedContainers(migration), silent: [] }
-    : await findProject(cli, spec.name);
-  for (const one of replacedDirectories(spec, volumes, containers))
+    : await (volumes.length > 0 ? findProject : glanceAtHosts)(cli, spec.name);
+  for (const one of replacedDirectories(spec, move.flags.deleteData ? [] : volumes, containers))
     refuseReplaced(one, await isCopied(move, one));
 
-  if (silent.length === 0) return plan;
-  const warning = `could not check whether Docker Compose has data for ${spec.name} on ${someOf(silent, 5)}`;
-  return { ...plan, warnings: [...plan.warnings, warning] };
+  const duplicated = migration ? [] : containers.filter(({ service }) => created.includes(service));
+  const warnings = secondCopyWarnings(spec.name, duplicated, plan.revision === undefined);
+  if (silent.length > 0 && volumes.length > 0)
+    warnings.push(`could not check whether Docker Compose has data for ${spec.name} on ${someOf(silent, 5)}`);
+  return { ...plan, warnings: [...plan.warnings, ...warnings] };
 }
 
 async function isCopied(
@@ -92,7 +96,7 @@ export async function withMigrationHint(cli: Cli, project: string, error: unknow
   const host = found?.containers.find(({ isRunning }) => isRunning)?.host;
   if (host === undefined) return error;
 
-  const migrate = `Docker Compose is running ${project} on ${host}. To migrate it with its data, run 'skep up --take-over' there`;
+  const migrate = `Docker Compose is running ${project} on ${host}. To migrate it with its data, run 'skep up --take-over'`;
   const hint = error.hint === undefined ? migrate : `${migrate}. Otherwise, ${error.hint}`;
   return new SkepError(error.code, error.message, { field: error.field, hint });
 }

@@ -1,10 +1,12 @@
 /** Gathers engine and cluster state for an application that is still managed by Swarm or Compose. */
 
+import type { InspectedProject } from '../../api/applications/compose-projects.ts';
 import { withDeadline } from '../../base/clock.ts';
 import { SkepError } from '../../base/core/errors.ts';
 import type { Project } from '../../compose/read/project.ts';
 import { refuseUnseenData, type TakeOverFacts, titleOf } from '../../compose/take-over/review.ts';
 import type { ApplicationSpec } from '../../model/application.ts';
+import type { CellId } from '../../model/ids.ts';
 import type { Cli } from '../cli.ts';
 import { ifAllowed } from '../lookup.ts';
 import type { ApplyFlags, ApplyRequest, DeployHooks } from './apply.ts';
@@ -12,11 +14,17 @@ import { applicationIfAny } from './find.ts';
 import type { Loaded } from './load.ts';
 import { OldServices } from './old-services.ts';
 
-/** A short timeout, because `skep up` may not need the local engine at all. */
-const glanceMs = 3_000;
+/** A short timeout for checks that `skep up` can do without. */
+export const glanceMs = 3_000;
 export const surveyDeadlineMs = 30_000;
 
+/** A Compose project that is migrated through its host's agent. */
+export interface HostedProject extends InspectedProject {
+  readonly host: CellId;
+}
+
 export interface Move {
+  readonly hosted?: HostedProject | undefined;
   readonly project: Project;
   readonly request: ApplyRequest & { readonly spec: ApplicationSpec };
   readonly fills: Loaded['fills'];
@@ -58,17 +66,26 @@ export async function gatherTakeOverFacts(
   refuseUnseenData(scene);
   return {
     scene,
+    deployed: view?.services
+      .filter(({ image }) => image !== undefined || view.state === 'changing')
+      .flatMap(({ name, sidecars = [] }) => [name, ...sidecars.map((one) => one.name)]),
+    succeededAt: view?.history.find(({ outcome }) => outcome === 'done')?.at ?? -Infinity,
     hasWorked: view?.state !== 'down' && view?.history.some(({ outcome }) => outcome === 'done') === true,
   };
+}
+
+/** Returns undefined if this machine has no Docker, or it is slow to respond. */
+export function glanceAtLocalEngine(cli: Cli, project: Project, spec: ApplicationSpec) {
+  const late = () => new SkepError('Timeout', 'the container engine is not responding');
+  return withDeadline(cli.io.clock, glanceMs, cli.signal, late, (signal) =>
+    new OldServices({ ...cli, signal }, project, spec).look(),
+  ).catch(() => undefined);
 }
 
 /** Warns if Docker still runs the application and --take-over was omitted. Does nothing on a machine without Docker. */
 export async function warnOfOld(cli: Cli, move: Move): Promise<void> {
   const { spec } = move.request;
-  const late = () => new SkepError('Timeout', 'the container engine is not responding');
-  const found = await withDeadline(cli.io.clock, glanceMs, cli.signal, late, (signal) =>
-    new OldServices({ ...cli, signal }, move.project, spec).look(),
-  ).catch(() => undefined);
+  const found = await glanceAtLocalEngine(cli, move.project, spec);
   const names = found?.own.filter(({ isUp }) => isUp).map(titleOf) ?? [];
   if (found === undefined || (names.length === 0 && found.elsewhere === undefined)) return;
   cli.warn(

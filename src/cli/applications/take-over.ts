@@ -4,10 +4,9 @@
  */
 
 import type { ApplicationPlan } from '../../api/applications/application-shapes.ts';
-import type { RouteList } from '../../api/routes/edge-routes.ts';
 import { pause } from '../../base/clock.ts';
 import { messageOf, SkepError } from '../../base/core/errors.ts';
-import type { Old } from '../../compose/take-over/old.ts';
+import { hasRunSince, type Old } from '../../compose/take-over/old.ts';
 import {
   inOneStep,
   returnsEarly,
@@ -26,54 +25,47 @@ import {
 } from '../../compose/take-over/review.ts';
 import type { ApplicationSpec } from '../../model/application.ts';
 import type { ProcessGuid } from '../../model/ids.ts';
-import { routeName } from '../../model/route.ts';
 import { allMounts } from '../../model/volume-use.ts';
 import type { Cli } from '../cli.ts';
 import { exitCodes } from '../core/exit-codes.ts';
-import { follow, whenChanged } from '../follow.ts';
-import { settleEdge } from '../in-force.ts';
+import { follow } from '../follow.ts';
 import { logs } from '../logs/command.ts';
 import { type ApplyRequest, planAndApply } from './apply.ts';
 import { checkDirectories } from './compose-project.ts';
 import { applicationIfAny } from './find.ts';
 import { followApply } from './follow.ts';
 import { applyTimeoutMs } from './follow-flags.ts';
+import { handBack } from './hand-back/command.ts';
 import { applicationInForce } from './in-force.ts';
 import { OldServices } from './old-services.ts';
 import { gatherTakeOverFacts, type Move, surveyDeadlineMs, surveyOf } from './take-over-facts.ts';
+import { HostMigration, planOnHost } from './take-over-host.ts';
 import { keepRunningImages } from './take-over-images.ts';
+import { waitForRoutes } from './take-over-routes.ts';
 
 const lookEveryMs = 300;
 /** Time for the old proxy's in-flight requests to finish. */
 const drainMs = 3_000;
-const certificateMs = 120_000;
 /** Swarm nodes release a port several seconds after its service does. */
 const portMs = 45_000;
 
 /** Returns the exit status. */
-export async function takeOver(cli: Cli, move: Move): Promise<number> {
-  const { project, request, flags } = move;
-  const { name } = request.spec;
-  if (flags.detach === true)
+export async function takeOver(cli: Cli, asked: Move): Promise<number> {
+  if (asked.flags.detach === true)
     throw new SkepError(
       'InvalidRequest',
       '--take-over cannot run in the background, because this command must stop the original Docker services',
       { field: '--detach', hint: 'remove --detach' },
     );
-  const olds = new OldServices(cli, project, request.spec);
-  const found = await olds.look();
-  if (found.elsewhere !== undefined) throw found.elsewhere;
-  if (found.own.length === 0)
-    throw new SkepError(
-      'ResourceNotFound',
-      `no Docker stack, project or container named ${name} with these services was found on this host`,
-      {
-        hint: "run the command on a Swarm manager or the project's host, using the name shown by Docker",
-      },
-    );
-  const { scene, hasWorked } = await gatherTakeOverFacts(cli, move, found);
+  const { move, scene, hasWorked, succeededAt, olds } = await (asked.hosted
+    ? planOnHost(cli, asked, asked.hosted)
+    : planLocally(cli, asked));
+  if (scene.own.length === 0) throw notFound(scene.spec.name);
+
   // Once a service has been migrated, it may have been updated since.
-  const pending = scene.own.filter(({ isUp }) => isUp || !hasWorked);
+  const pending = scene.own.filter(({ isUp, containers }) =>
+    scene.hosted ? !hasWorked && containers.some((one) => hasRunSince(one, succeededAt)) : isUp || !hasWorked,
+  );
   const pinned = await keepRunningImages(cli, move, pending);
   const run = new TakeOver(cli, pinned, { ...scene, spec: pinned.request.spec }, olds);
   const mayGoBack = (!hasWorked || scene.own.some(({ isUp }) => isUp)) && outgrown(scene).length === 0;
@@ -100,6 +92,26 @@ export async function takeOver(cli: Cli, move: Move): Promise<number> {
   return code;
 }
 
+async function planLocally(cli: Cli, move: Move) {
+  const { spec } = move.request;
+  const olds = new OldServices(cli, move.project, spec);
+  const found = await olds.look().catch((error: unknown) => {
+    cli.signal.throwIfAborted();
+    throw notFound(spec.name, `. This machine's Docker could not be checked: ${messageOf(error)}`);
+  });
+  if (found.elsewhere !== undefined) throw found.elsewhere;
+  return { ...(await gatherTakeOverFacts(cli, move, found)), move, olds };
+}
+
+const notFound = (name: string, ending = ' or on this machine'): SkepError =>
+  new SkepError(
+    'ResourceNotFound',
+    `no Docker stack, project or container named ${name} with these services was found in the cluster${ending}`,
+    {
+      hint: "'skep host show HOST' lists a host's Compose projects. If yours has another name, add -p NAME. For a stack, run the command on a Swarm manager",
+    },
+  );
+
 /** Keeps standard output for the result of the first deployment. */
 const asideOf = (cli: Cli): Cli => ({ ...cli, format: 'table', print: cli.note });
 
@@ -109,31 +121,23 @@ function refusalOf(error: unknown): SkepError {
   throw error;
 }
 
-/** Returns why Skep cannot serve these routes yet, or an empty string if it can. */
-function obstacleOf(names: readonly string[], { rows, edge }: RouteList): string {
-  const host = edge.hosts.find(({ address, problem }) => address !== undefined && problem !== undefined);
-  if (edge.front === undefined && host === undefined) return '';
-  const bare = rows.find(
-    ({ name, certificate }) => names.includes(name) && certificate && certificate.notAfter === undefined,
-  );
-  if (bare !== undefined) return `${bare.name} has no certificate yet. To check its status: skep https ls`;
-  return host === undefined ? '' : `edge host ${host.cellId}: ${host.problem}`;
-}
-
 class TakeOver {
   hasBegun = false;
   readonly #cli: Cli;
   readonly #move: Move;
   readonly #scene: TakeOverFacts;
-  readonly #olds: OldServices;
+  readonly #olds: OldServices | HostMigration;
+  readonly #onHost: HostMigration | undefined;
   readonly #spec: ApplicationSpec;
 
-  constructor(cli: Cli, move: Move, facts: TakeOverFacts, olds: OldServices) {
+  constructor(cli: Cli, move: Move, facts: TakeOverFacts, olds: OldServices | HostMigration) {
     this.#cli = cli;
     this.#move = move;
     this.#scene = facts;
     this.#olds = olds;
-    this.#spec = withOrder(facts.spec, move.project, facts.own.some(({ isUp }) => isUp) ? facts.own : []);
+    this.#onHost = olds instanceof HostMigration ? olds : undefined;
+    const isGradual = facts.own.some(({ isUp, stopsFirst }) => isUp && !stopsFirst);
+    this.#spec = withOrder(facts.spec, move.project, isGradual ? facts.own : []);
   }
 
   #up(...turns: readonly Turn[]): Old[] {
@@ -143,7 +147,8 @@ class TakeOver {
   async all(): Promise<number> {
     const code = await this.#startNew();
     if (code !== exitCodes.done || this.#move.flags.plan === true) return code;
-    if (!(await this.#servesClients())) return exitCodes.partial;
+    if (this.#up('port', 'last').length > 0 && !(await waitForRoutes(this.#cli, this.#spec)))
+      return exitCodes.partial;
     const withPorts = await this.#handOverPorts();
     if (withPorts !== exitCodes.done) return withPorts;
     const rest = this.#up('volume', 'last');
@@ -151,7 +156,8 @@ class TakeOver {
     await this.#olds.stop(rest);
     // Deploy the original spec, or the next plan would show the migration's ordering and pacing as changes.
     const quiet: Cli = { ...this.#cli, flags: { ...this.#cli.flags, quiet: true }, note: () => undefined };
-    if ((await this.#applyAgain(this.#scene.spec, 'finish the migration', [], quiet)) !== exitCodes.done)
+    const final = (await this.#onHost?.withFinalDigests(this.#scene.spec)) ?? { spec: this.#scene.spec };
+    if ((await this.#applyAgain(final, 'finish the migration', [], quiet)) !== exitCodes.done)
       return exitCodes.partial;
     this.#cli.note(
       `${this.#spec.name} is now running on Skep. Do not redeploy it with Docker: both deployments would write to the same volumes.`,
@@ -166,9 +172,11 @@ class TakeOver {
     const [cli, scene, spec] = [this.#cli, this.#scene, this.#spec];
     // If the old service is still running, its directory has the latest data.
     const mounted = this.#up('first').flatMap((old) => allMounts(serviceFor(spec, old)?.lrp ?? {}));
-    const refill = spec.volumes.flatMap(({ name, fill }) =>
-      fill && mounted.some((one) => one.kind === 'volume' && one.volume === name) ? name : [],
-    );
+    const refill =
+      this.#onHost?.refill ??
+      spec.volumes.flatMap(({ name, fill }) =>
+        fill && mounted.some((one) => one.kind === 'volume' && one.volume === name) ? name : [],
+      );
     const planned = () => ({ ...request, refill: [...(request.refill ?? []), ...refill] });
     // Pin the Docker volumes to adopt. Once the old container stops, there is no way to tell which ones it used.
     const applied = ({ volumes }: ApplicationPlan): ApplyRequest => ({
@@ -182,12 +190,16 @@ class TakeOver {
     let watching: Promise<void> = Promise.resolve();
     const amend = async (plan: ApplicationPlan): Promise<ApplicationPlan> => {
       refuseTakeOver(scene, plan);
-      await checkDirectories(cli, this.#move, plan, scene);
-      const amended = await hooks.amend(plan);
+      const amended = await hooks.amend(
+        this.#onHost?.amend(plan) ?? (await checkDirectories(cli, this.#move, plan, scene)),
+      );
       return { ...amended, hasChanges: amended.hasChanges || scene.own.some(({ isUp }) => isUp) };
     };
     const onConfirmed = async (plan: ApplicationPlan): Promise<void> => {
+      await this.#onHost?.cutOver(plan, planned());
       this.hasBegun = true;
+      if (this.#onHost) return;
+
       await this.#olds.stop(this.#up('first'));
       await hooks.onConfirmed(plan);
       await this.#untilFree(applied(plan), this.#up('first'));
@@ -250,32 +262,6 @@ class TakeOver {
     });
   }
 
-  /** The old proxy serves HTTPS for a name until Skep has its certificate. */
-  async #servesClients(): Promise<boolean> {
-    const cli = this.#cli;
-    const names = this.#spec.routes.map(routeName);
-    if (names.length === 0 || this.#up('port', 'last').length === 0) return true;
-    if (obstacleOf(names, await settleEdge(cli, () => ({}))) === '') return true;
-    const obstacle = await follow(
-      { ...cli, note: cli.warn },
-      {
-        what: 'route setup',
-        howToWatch: 'skep routes',
-        everyMs: 1_000,
-        ask: async () =>
-          obstacleOf(names, await cli.client.call('listRoutes', { query: {} }, { signal: cli.signal })),
-        isDone: (why, waitedMs) => why === '' || waitedMs > certificateMs,
-        news: whenChanged(
-          (why: string) => why && `The original Docker services are still running because ${why}`,
-        ),
-      },
-    );
-    if (obstacle !== '') return false;
-    // The servers have the certificate before the edge hosts do.
-    await settleEdge(cli, () => ({ certificates: this.#spec.routes.flatMap(({ host }) => host ?? []) }));
-    return true;
-  }
-
   /**
    * Nothing serves the ports between the stop and the deployment, so this part continues even if the terminal closes.
    */
@@ -283,9 +269,9 @@ class TakeOver {
     const holders = this.#up('port');
     if (holders.length === 0) return exitCodes.done;
     const steady: Cli = { ...this.#cli, signal: new AbortController().signal };
-    await new OldServices(steady, this.#move.project, this.#spec).stop(holders);
+    await (this.#onHost ?? new OldServices(steady, this.#move.project, this.#spec)).stop(holders);
     return await this.#applyAgain(
-      inOneStep(this.#spec),
+      { spec: inOneStep(this.#spec) },
       'take over ports from the original Docker services',
       holders,
       steady,
@@ -293,13 +279,13 @@ class TakeOver {
   }
 
   async #applyAgain(
-    spec: ApplicationSpec,
+    { spec, refill = [] }: { readonly spec: ApplicationSpec; readonly refill?: string[] },
     message: string,
     stopped: readonly Old[],
     cli: Cli,
   ): Promise<number> {
     const { request, flags } = this.#move;
-    const [params, body] = [{ name: spec.name }, { ...request, refill: [], pull: false, spec }];
+    const [params, body] = [{ name: spec.name }, { ...request, refill, pull: false, spec }];
     const limits = { signal: cli.signal, deadlineMs: surveyDeadlineMs };
     await this.#untilFree(body, stopped, cli);
     const { basis } = await cli.client.call('planApplication', { params, body }, limits);
@@ -339,7 +325,11 @@ class TakeOver {
       const waiting = { detach: false, timeout: applyTimeoutMs };
       if (id !== undefined && (await followApply(asideOf(cli), name, id, waiting)) !== exitCodes.done)
         return this.tellOpen();
-      await this.#olds.start(own, since);
+      if (!(await this.#onHost?.hasWrittenToCopies())) await this.#olds.start(own, since);
+      else if (
+        (await handBack(asideOf({ ...cli, flags: { ...cli.flags, yes: true } }), name, {})) !== exitCodes.done
+      )
+        return this.tellOpen();
       cli.warn(
         `Docker is restarting the original deployment of ${name}. Fix the Compose file and run the command again.`,
       );

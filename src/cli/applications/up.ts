@@ -91,10 +91,8 @@ export function upCommand(host: Host): Command {
       "replace this volume's data with the contents of its source directory (repeatable)",
       collect,
     )
-    .option(
-      '--take-over',
-      'migrate the running application from Swarm or Compose, stopping one service at a time',
-    )
+    .option('--take-over', 'migrate the running application from Swarm or Compose, with its images and data')
+    .option('--from <host>', 'with --take-over, the host to migrate from if several have the Compose project')
     .option(
       '--adopt <volume=host>',
       "choose which host's existing Docker volume to reuse, if several hosts have a matching volume (repeatable)",
@@ -130,12 +128,14 @@ function refuseMix({
   keep,
   pauseLimit,
   takeOver,
+  from,
   adopt,
   refill,
   check,
   noSnapshot,
   renewAnonVolumes,
 }: Flags): void {
+  if (from !== undefined && !takeOver) throw new SkepError('InvalidRequest', '--from requires --take-over');
   if (renewAnonVolumes && (rehearse || takeOver))
     throw new SkepError('InvalidRequest', '-V cannot be used with --rehearse or --take-over');
   if (rehearse === true && noSnapshot === true)

@@ -2,6 +2,7 @@
 
 import type { ComposeContainer } from '../../api/applications/foreign-shapes.ts';
 import { SkepError } from '../../base/core/errors.ts';
+import { someOf } from '../../base/core/text.ts';
 import type { ApplicationSpec } from '../../model/application.ts';
 
 export interface HostedContainer extends ComposeContainer {
@@ -49,7 +50,7 @@ export function refuseReplaced({ container, source, volume }: ReplacedDirectory,
       'InvalidStateTransition',
       `container ${name} stores its data in ${source} on ${host}, but volume ${volume} would start without that data`,
       {
-        hint: `to migrate it, run 'skep up --take-over' on ${host}, in the project's original directory. To continue without the data, add --empty ${volume}`,
+        hint: `to migrate it, run 'skep up --take-over' with the admin and console roles, or in the project's directory on ${host}. To continue without the data, add --empty ${volume}`,
       },
     );
   if (isRunning && isMigrated !== true)
@@ -60,4 +61,28 @@ export function refuseReplaced({ container, source, volume }: ReplacedDirectory,
         hint: 'add --take-over to stop it first, or stop it yourself',
       },
     );
+}
+
+/** Warns that a deployment without --take-over is separate from the Compose project of the same name. */
+export function secondCopyWarnings(
+  name: string,
+  containers: readonly HostedContainer[],
+  isFirstDeployment: boolean,
+): string[] {
+  return [...Map.groupBy(containers, ({ host }) => host)].flatMap(([host, found]) => {
+    const isRunning = found.some((one) => one.isRunning);
+    if (!isRunning && !isFirstDeployment) return [];
+
+    const state = isRunning
+      ? `Docker Compose is running ${name} on ${host}, and this starts a second copy`
+      : `${host} has a stopped Compose project named ${name}, and this deployment may use newer images`;
+    const paths = found.flatMap(({ service, anonymous = [] }) =>
+      anonymous.map((path) => `${service}:${path}`),
+    );
+    const data =
+      paths.length === 0
+        ? ''
+        : ` The data in its anonymous volumes (${someOf(paths, 5)}) is not carried over.`;
+    return `${state}.${data} To migrate the project instead: skep up --take-over`;
+  });
 }

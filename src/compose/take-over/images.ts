@@ -4,7 +4,7 @@ import { SkepError } from '../../base/core/errors.ts';
 import type { ApplicationSpec } from '../../model/application.ts';
 import { fullImageName, isBuiltName, isExact, splitImage, withoutDigest } from '../../model/image-name.ts';
 import type { Old } from './old.ts';
-import { serviceFor } from './order.ts';
+import { memberFor } from './order.ts';
 import { titleOf } from './review.ts';
 
 export interface RunningImage {
@@ -21,11 +21,7 @@ export const pullHint = 'To use the images in the Compose file instead, add --pu
 /** Throws if the file names a different image. Swarm services that did not resolve their tag have nothing to pin. */
 export function runningImages(spec: ApplicationSpec, olds: readonly Old[]): RunningImage[] {
   return olds.flatMap((old) => {
-    const service = serviceFor(spec, old);
-    const { image } =
-      (service?.name === old.key
-        ? service.lrp
-        : service?.lrp.sidecars?.find(({ name }) => name === old.key)) ?? {};
+    const { image } = memberFor(spec, old) ?? {};
     const containers = old.containers.filter(({ State }) => State.Running || !old.isUp);
     const named = old.service?.Spec.TaskTemplate.ContainerSpec?.Image ?? containers[0]?.Config.Image;
     if (image === undefined || named === undefined) return [];

@@ -38,6 +38,8 @@ export interface Old {
   readonly isUp: boolean;
   /** Where its containers run: ids of nodes, or the name of this host. */
   readonly places: readonly string[];
+  /** Set if the whole project stops before Skep starts anything. */
+  readonly stopsFirst?: boolean;
   /** Whether all desired containers are running. */
   readonly isSteady: boolean;
   /** Ports with their protocol, such as `8080/tcp`. */
@@ -175,6 +177,10 @@ export function findOld(engine: Engine, { name, services }: Project, keys: reado
     left: rest.flatMap(({ old, isOurs }) => (isOurs ? old : [])),
   };
 }
+
+/** True if the engine does not say when the container stopped. */
+export const hasRunSince = ({ State }: Container, time: number): boolean =>
+  State.Running || !(Date.parse(State.FinishedAt ?? '') < time);
 
 interface Had {
   readonly replicas?: number | undefined;

@@ -18,8 +18,28 @@ import { joinsNetwork, type Old, type OldMount } from './old.ts';
  */
 export type Turn = 'first' | 'volume' | 'port' | 'last';
 
-export const serviceFor = ({ services }: ApplicationSpec, { key }: Old): ApplicationService | undefined =>
+export const serviceFor = (
+  { services }: ApplicationSpec,
+  { key }: Pick<Old, 'key'>,
+): ApplicationService | undefined =>
   services.find(({ name }) => name === key) ?? services.find((one) => serviceNamesOf(one).includes(key));
+
+/** The container that replaces an old service: a service's main container, or a sidecar. */
+export function memberFor(spec: ApplicationSpec, old: Pick<Old, 'key'>) {
+  const service = serviceFor(spec, old);
+  return service?.name === old.key
+    ? service.lrp
+    : service?.lrp.sidecars?.find(({ name }) => name === old.key);
+}
+
+/** Groups the services so that each stops before those it depends on, as in `docker compose down`. */
+export function inStopOrder(project: Project, olds: readonly Old[]): Old[][] {
+  const needed = olds.filter(({ key }) =>
+    olds.some((other) => project.services[other.key]?.depends_on?.[key]),
+  );
+  if (needed.length === olds.length) return olds.length === 0 ? [] : [needed];
+  return [olds.filter((old) => !needed.includes(old)), ...inStopOrder(project, needed)];
+}
 
 const withoutSpaces = (text: string | undefined) => text?.replace(/\s/g, '');
 
@@ -50,6 +70,8 @@ export const heldPorts = ({ services }: ApplicationSpec, { ports }: Old): string
   [...new Set(ports)].filter((port) => services.some((one) => portsOf(one).includes(port)));
 
 export function turnOf(spec: ApplicationSpec, old: Old): Turn {
+  if (old.stopsFirst) return 'first';
+
   const isAdopted = (mount: OldMount): boolean => {
     const entry = entryOf(spec, mount);
     return entry !== undefined && entry.driver === undefined;

@@ -1,13 +1,25 @@
 /** Validates a takeover and describes it in the plan. */
+
 import type { ApplicationPlan } from '../../api/applications/application-shapes.ts';
 import type { Survey } from '../../api/applications/foreign-shapes.ts';
 import { SkepError } from '../../base/core/errors.ts';
 import type { ApplicationSpec } from '../../model/application.ts';
+import type { CellId } from '../../model/ids.ts';
 import type { Volume } from '../../model/volume.ts';
 import { volumeText } from '../../model/volume-use.ts';
 import { nameOf } from '../import/engine.ts';
+import type { DataCopy } from './copies.ts';
 import { commandBack, type Engine, isIngress, joinsNetwork, type Old, type OldMount, pinOf } from './old.ts';
-import { entryOf, heldPorts, holdsData, mentions, returnsEarly, serviceFor, turnOf } from './order.ts';
+import {
+  entryOf,
+  heldPorts,
+  holdsData,
+  memberFor,
+  mentions,
+  returnsEarly,
+  serviceFor,
+  turnOf,
+} from './order.ts';
 
 export interface TakeOverFacts {
   readonly spec: ApplicationSpec;
@@ -25,6 +37,13 @@ export interface TakeOverFacts {
   readonly deletesData: boolean;
   /** When the migration started, in ms since 1970. */
   readonly since: number;
+  /** Set if the project is migrated through its host's agent. */
+  readonly hosted?: {
+    readonly host: CellId;
+    readonly copies: readonly DataCopy[];
+    /** The services that Skep is already running. */
+    readonly deployed: readonly string[];
+  };
 }
 
 export const titleOf = ({ names }: Old): string => names.join(', ');
@@ -32,8 +51,9 @@ export const titleOf = ({ names }: Old): string => names.join(', ');
 const refusal = (message: string, hint: string): SkepError =>
   new SkepError('InvalidStateTransition', message, { hint });
 
-const cellAt = ({ survey }: TakeOverFacts, place: string) =>
-  survey.cells.find(({ nodeId, hostname }) => nodeId === place || hostname === place);
+const cellAt = ({ survey: { cells } }: TakeOverFacts, place: string) =>
+  cells.find(({ cellId }) => cellId === place) ??
+  cells.find(({ nodeId, hostname }) => nodeId === place || hostname === place);
 
 const hostAt = ({ engine }: TakeOverFacts, place: string): string =>
   engine.nodes.find(({ ID }) => ID === place)?.Description?.Hostname ?? place;
@@ -60,8 +80,13 @@ export function refuseUnseenData(facts: TakeOverFacts): void {
 
 /** Throws unless each new service gets the data of the old one. */
 export function refuseTakeOver(facts: TakeOverFacts, plan: ApplicationPlan): void {
-  const { own, survey, spec } = facts;
-  for (const old of own.filter(({ isUp }) => isUp)) {
+  const { own, survey, spec, hosted } = facts;
+  const isPending = (old: Old): boolean =>
+    old.isUp ||
+    (hosted?.deployed.includes(old.key) === false && serviceFor(spec, old)?.lrp.completes !== 'must');
+  const copied = hosted?.copies.flatMap(({ uses }) => uses) ?? [];
+
+  for (const old of own.filter(isPending)) {
     const doomed = old.containers.find(({ HostConfig, State }) => HostConfig.AutoRemove && State.Running);
     if (doomed !== undefined)
       throw refusal(
@@ -72,11 +97,17 @@ export function refuseTakeOver(facts: TakeOverFacts, plan: ApplicationPlan): voi
     if (unplaced !== undefined)
       throw refusal(
         `the new ${old.key} cannot be scheduled: ${unplaced.refusal.message}`,
-        'preview the plan without --take-over',
+        unplaced.refusal.change ?? 'preview the plan without --take-over',
       );
-    for (const mount of old.mounts.filter(holdsData))
+    // A project in a system directory such as /etc or /usr/local has data too.
+    const hasData = (mount: OldMount): boolean =>
+      holdsData(mount) ||
+      (hosted !== undefined && !mount.isReadOnly && mountAt(spec, old, mount)?.kind === 'volume');
+    for (const mount of old.mounts.filter(hasData)) {
+      if (copied.some(({ key, target }) => key === old.key && target === mount.target)) continue;
       if (mount.isVolume) refuseVolume(facts, plan, old, mount);
       else refuseFolder(facts, plan, old, mount);
+    }
   }
   const proxy = bypassOf(facts);
   if (proxy !== undefined && !proxy.isMesh) throw refusal(proxy.text, proxy.hint);
@@ -141,19 +172,21 @@ function refuseVolume(facts: TakeOverFacts, plan: ApplicationPlan, old: Old, mou
   );
 }
 
+const mountAt = (spec: ApplicationSpec, old: Old, { target }: OldMount) =>
+  memberFor(spec, old)?.mounts?.find(({ path }) => path === target);
+
 function refuseFolder(facts: TakeOverFacts, plan: ApplicationPlan, old: Old, mount: OldMount): void {
   const { lrp } = serviceFor(facts.spec, old) ?? {};
-  const next = lrp?.mounts?.find(({ path }) => path === mount.target);
-  const isCarried = [...(lrp?.files ?? []), ...(lrp?.secrets ?? [])].some(
-    ({ path }) => path === mount.target,
-  );
+  const { files = [], secrets = [] } = memberFor(facts.spec, old) ?? {};
+  const next = mountAt(facts.spec, old, mount);
+  const isCarried = [...files, ...secrets].some(({ path }) => path === mount.target);
   if (next === undefined) return isCarried ? undefined : refuseLeftData(facts, old, mount);
   const cells = old.places.map((place) => cellAt(facts, place));
   if (next.kind === 'volume') {
     const isFilled = facts.spec.volumes.some(({ name, fill }) => name === next.volume && fill);
     const isHere =
       old.service === undefined || cells.every((cell) => cell?.hostname === facts.engine.hostname);
-    return isFilled && isHere ? undefined : refuseLeftData(facts, old, mount);
+    return isFilled && isHere && !facts.hosted ? undefined : refuseLeftData(facts, old, mount);
   }
   const move = plan.services
     .find(({ name }) => name === old.key)
@@ -199,7 +232,9 @@ function whenText({ spec }: TakeOverFacts, old: Old): string {
  * Returns the rollback commands. Services that share nothing with Skep start first, so they are up when the routes are
  * removed.
  */
-export function wayBack({ spec, own, since }: TakeOverFacts): string[] {
+export function wayBack({ spec, own, since, hosted }: TakeOverFacts): string[] {
+  if (hosted) return [`skep app hand-back ${spec.name}`];
+
   const commands = (olds: readonly Old[]) =>
     olds.flatMap((old) => commandBack(old, since, returnsEarly(spec, old)) ?? []);
   const early = own.filter((old) => returnsEarly(spec, old));
@@ -212,7 +247,7 @@ export const outgrown = ({ volumes }: TakeOverFacts): Volume[] =>
   volumes.filter(({ adopted, data }) => adopted !== undefined && adopted.set !== data);
 
 export function takeOverLines(facts: TakeOverFacts): string[] {
-  const { spec, own, left } = facts;
+  const { spec, own, left, hosted } = facts;
   const up = own.filter(({ isUp }) => isUp);
   const notes = (old: Old): string[] => [
     ...(joinsNetwork(old) ? ['It is stopped no later than the container whose network it shares'] : []),
@@ -221,18 +256,21 @@ export function takeOverLines(facts: TakeOverFacts): string[] {
           `Skep adds the constraint ${pinOf(old)} to the old service so that it restarts on the node with its volume if you roll back`,
         ]
       : []),
-    ...(old.containers.some(({ HostConfig }) => HostConfig.RestartPolicy?.Name === 'always')
+    ...(!hosted && old.containers.some(({ HostConfig }) => HostConfig.RestartPolicy?.Name === 'always')
       ? ['Its restart policy is changed to unless-stopped so that it does not start after a reboot']
       : []),
   ];
   return [
-    'Migration plan. The old services are not removed, and are restarted if a new one fails:',
+    `Migration plan${hosted ? ` for the Compose project on ${hosted.host}` : ''}. The old services are not removed, and are restarted if a new one fails:`,
     ...up.flatMap((old) => [
       `  ${titleOf(old)} ${whenText(facts, old)}`,
       ...notes(old).map((note) => `      ${note}`),
     ]),
     ...own.filter(({ isUp }) => !isUp).map((old) => `  ${titleOf(old)} is not running`),
     ...left.map((old) => `  ${titleOf(old)} keeps running because it is not being migrated`),
+    ...(hosted
+      ? ["The old containers' restart policies are disabled, so that they do not start after a reboot."]
+      : []),
     ...warningsOf(facts, up).map((text) => `Warning: ${text}`),
     `To roll back (possible until you remove the original Docker deployment of ${spec.name}):`,
     ...wayBack(facts).map((command) => `  ${command}`),
@@ -240,19 +278,20 @@ export function takeOverLines(facts: TakeOverFacts): string[] {
 }
 
 function warningsOf(facts: TakeOverFacts, up: readonly Old[]): string[] {
-  const { spec, others } = facts;
+  const { spec, others, hosted } = facts;
   // Only warn for the routing mesh: it listens on every node, but clients may use just some of them.
   const proxy = bypassOf(facts);
   const callers = up.flatMap((old) => {
     const names = others
       .filter(
         ({ networks, text }) =>
-          networks.some((one) => old.networks.includes(one)) && mentions(text, [old.key, ...old.names]),
+          networks.some((one) => old.networks.includes(one)) &&
+          (hosted !== undefined || mentions(text, [old.key, ...old.names])),
       )
       .map(titleOf);
     return names.length === 0
       ? []
-      : `${names.join(', ')} refers to ${titleOf(old)}, whose name will no longer resolve after the migration. Migrate the dependent service next, or connect it through a route or published port.`;
+      : `${names.join(', ')} ${hosted ? 'shares a network with' : 'refers to'} ${titleOf(old)}, whose name will no longer resolve after the migration. Migrate the dependent service next, or connect it through a route or published port.`;
   });
   const scattered = up.flatMap((old) =>
     old.service?.Spec.Mode?.Replicated &&
@@ -276,8 +315,6 @@ function warningsOf(facts: TakeOverFacts, up: readonly Old[]): string[] {
   return [
     ...(proxy ? [`${proxy.text}. If clients connect to those hosts, ${proxy.hint}`] : []),
     ...callers,
-    ...older,
-    ...scattered,
-    ...copied,
+    ...(hosted ? [] : [...older, ...scattered, ...copied]),
   ];
 }

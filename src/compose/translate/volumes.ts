@@ -6,6 +6,7 @@ import { convertedVolumeName } from '../../model/convertible-binds.ts';
 import { dockerVolumePatternSchema } from '../../model/docker-volume.ts';
 import { isWithin, systemPath } from '../../model/host-mounts.ts';
 import { fillTemplates } from '../../model/templates.ts';
+import type { Finding } from '../read/finding.ts';
 import type { Service, Volume } from '../read/project.ts';
 import { type Directory, directoryName, type Earlier, markedName, usualName } from './directory-names.ts';
 import { deviceOf, localPathOf } from './disk.ts';
@@ -22,6 +23,10 @@ export type Declared =
 
 const perInstance = /[._-]?\{\{\s*\.(Task\.Slot|Node\.(ID|Hostname))\s*\}\}/g;
 const perService = /\{\{\s*\.Service\.Name\s*\}\}/g;
+
+const becomesVolume = 'becomes volume';
+export const isDirectoryNote = ({ severity, text }: Finding): boolean =>
+  severity === 'note' && text.includes(becomesVolume);
 
 export class Volumes {
   readonly #job: Job;
@@ -144,7 +149,7 @@ export class Volumes {
     const name = directoryName(root, this.#directories, this.#earlier) ?? this.#refuseTwin(root, location);
     if (!this.#all.has(name))
       location.note(
-        `${root} becomes volume ${name}. ${digest === undefined ? 'It starts empty.' : "The directory's contents are copied into the volume once."}`,
+        `${root} ${becomesVolume} ${name}. ${digest === undefined ? 'It starts empty.' : "The directory's contents are copied into the volume once."}`,
       );
     this.#add({ name, fill: digest === undefined ? undefined : { folder: root, digest } }, location);
     return {

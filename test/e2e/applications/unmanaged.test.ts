@@ -96,6 +96,11 @@ describe.skipIf(because(await whyNoHosts()))('unmanaged containers', { timeout: 
     const web = { ...box, image: 'skep-test/wiki:latest', volumes: ['./data:/d', 'db:/db'] };
     for (const directory of ['/root/wiki', '/root/other/wiki'])
       await write(directory, { services: { web }, volumes: { db: {} } });
+    // The agent refuses, so this migration uses the caller's Docker access.
+    await on(
+      'h1',
+      `sed -i 's|"cell":{|&"allowAdopting":["wiki_db"],|' /etc/skep/agent.yaml; kill -HUP $(cat /run/agent.pid)`,
+    );
     await expect(skep('up -f /root/other/wiki/compose.yaml --take-over')).rejects.toThrow('/root/wiki/data');
 
     const up = 'up -f /root/wiki/compose.yaml';
@@ -122,6 +127,54 @@ describe.skipIf(because(await whyNoHosts()))('unmanaged containers', { timeout: 
     await skep(up);
     expect(await read('wiki_web', '/v')).toBe('v2\n');
     await skep('down wiki -d');
+  });
+
+  test("a migration through the agent keeps another host's image and data, and can be run again", async () => {
+    await on('h2', `printf 'FROM ${image}\\nVOLUME /db/inner' | docker build -q -t skep-test/blog -`);
+    await runAsCompose(
+      'h2',
+      'blog',
+      '--restart always -e TOKEN=old-s3cret -p 8081:80 -v /root/blog/data:/d -v blog_db:/db skep-test/blog',
+    );
+    await on(
+      'h2',
+      `docker tag ${image} skep-test/blog; docker exec blog-web-1 sh -c 'echo 1 | tee /db/f /db/inner/f'`,
+    );
+    await on('h2', `docker exec -d blog-web-1 sh -c 'while :; do date >>/d/rows; usleep 20000; done'`);
+
+    const web = {
+      ...box,
+      image: 'skep-test/blog',
+      ports: ['8081:80'],
+      environment: { TOKEN: 'new-s3cret' },
+      volumes: ['./data:/d', 'db:/db'],
+    };
+    await write('/root/blog', { services: { web, worker: box }, volumes: { db: {} } });
+    const up = 'up -f /root/blog/compose.yaml';
+    const { stdout: plan } = await cluster.skep(`${up} --take-over --plan`.split(' '));
+    expect(plan).toContain('web: variable TOKEN has a different value');
+    expect(plan).not.toContain('s3cret');
+
+    const state = () =>
+      on('h2', "docker inspect -f '{{.State.Status}} {{.HostConfig.RestartPolicy.Name}}' blog-web-1");
+    await runAsCompose('h2', 'sync', `-v /root/blog/data:/d ${image}`);
+    await expect(skep(`${up} --take-over`)).rejects.toThrow('sync-web-1 can write');
+    expect(await state()).toContain('running always');
+    await on('h2', 'docker rm -f sync-web-1');
+
+    await skep(`${up} --take-over`);
+    expect(await state()).toContain('exited no');
+    expect(await cluster.insist('exec blog_web -- cat /db/f /db/inner/f /d/rows'.split(' '))).toBe(
+      `1\n1\n${await on('h2', 'cat /root/blog/data/rows')}`,
+    );
+    expect(await on('h2', 'docker ps')).toContain('blog_worker');
+    expect(await skep(`${up} --plan`)).toContain('is up to date');
+    expect(await skep('audit')).toContain('a copy of /root/blog/data');
+
+    await cluster.insist('exec blog_web -- cp /db/f /d/later'.split(' '));
+    await skep(`${up} --take-over`);
+    expect(await read('blog_web', '/d/later')).toBe('1\n');
+    await skep('down blog -d');
   });
 
   test('concurrent tasks with --build both run, and a rollback skips their deployments', async () => {

@@ -19,9 +19,12 @@ const projects = {
 export class Application {
   readonly name: keyof typeof projects;
   readonly #directory: string;
+  readonly #port: number;
   #writer: Promise<unknown> | undefined;
 
-  constructor(name: keyof typeof projects) {
+  /** @param port where clients connect, if there is a reverse proxy */
+  constructor(name: keyof typeof projects, port: number = projects[name].port) {
+    this.#port = port;
     this.name = name;
     this.#directory = `/root/clients/${name}`;
   }
@@ -32,9 +35,13 @@ export class Application {
     await must(laptop, `cp -r ${import.meta.dirname}/projects/${this.name} .`);
   }
 
-  /** Runs `skep up` and the application's installer, and starts an empty ledger. */
   async deploy(notes: Notes): Promise<void> {
     await type(notes, `cd ${this.name} && skep up --yes`);
+    await this.install();
+  }
+
+  /** Runs the application's installer, and starts an empty ledger. */
+  async install(): Promise<void> {
     await must(laptop, `mkdir -p ${this.#directory} && cd ${this.#directory} && : >ledger && : >errors`);
     await this.#runClient('set-up');
   }
@@ -70,8 +77,8 @@ export class Application {
   }
 
   async #runClient(action: string, timeoutMs = 900_000): Promise<string> {
-    const { site, port } = projects[this.name];
-    const origins = hosts.map((host) => `http://${addressOf(host)}:${port}`);
+    const { site } = projects[this.name];
+    const origins = hosts.map((host) => `http://${addressOf(host)}:${this.#port}`);
     const words = [
       process.execPath,
       `${import.meta.dirname}/client.ts`,

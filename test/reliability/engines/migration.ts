@@ -12,7 +12,7 @@ import { makeHosts } from '../upkeep/world.ts';
 
 const hosts = ['h1', 'h2'];
 const nas = 'h3';
-const registry = `${clientAddress}:5000`;
+export const registry = `${clientAddress}:5000`;
 
 const wiki = `services:
   web:
@@ -55,12 +55,12 @@ export const newestEngineRow: Playable = {
   },
 };
 
-function writeOn(host: string, path: string, text: string): void {
+export function writeOn(host: string, path: string, text: string): void {
   mkdirSync(dirname(fileOn(host, path)), { recursive: true });
   writeFileSync(fileOn(host, path), text);
 }
 
-async function startRegistry(): Promise<void> {
+export async function startRegistry(): Promise<void> {
   const storage = { filesystem: { rootdirectory: '/root/registry' } };
   writeOn(laptop, 'root/registry.yml', JSON.stringify({ version: '0.1', storage, http: { addr: registry } }));
   await rig('spawn', laptop, 'registry', 'docker-registry', 'serve', '/root/registry.yml');
@@ -109,7 +109,6 @@ async function migrateOnHost(notes: Notes): Promise<void> {
   writeOn(laptop, 'root/wiki/data/.gitkeep', '');
   await startProject('wiki', wiki, ['wiki', 'helper']);
 
-  await checkRefusal(notes, 'DOCKER_HOST=ssh://root@h1 skep up --take-over', '/root/wiki/data');
   await checkRefusal(notes, 'skep up', '--take-over');
   await must('h1', 'cd wiki && docker compose stop');
   await checkRefusal(notes, 'skep up', '/root/wiki/data');
@@ -129,7 +128,13 @@ async function migrateRemotely(notes: Notes): Promise<void> {
   await startProject('notebook', notebook, ['notebook']);
   await must('h1', "docker exec notebook-web-1 sh -c 'echo kept >/pages/first'");
 
-  await type(notes, 'cd notebook && DOCKER_HOST=ssh://root@h1 skep up --take-over --yes');
+  // If the agent may not migrate the project, Skep uses the caller's Docker access.
+  await must(
+    'h1',
+    "sed -i 's/^cell:.*/&\\n  allowAdopting: [notebook_pages]/' /etc/skep/agent.yaml; systemctl reload skep",
+  );
+  const output = await type(notes, 'cd notebook && DOCKER_HOST=ssh://root@h1 skep up --take-over --yes');
+  notes.holds("the migration uses the laptop's Docker access", output.includes('your own Docker access'));
   await checkFile(notes, 'notebook_web', '/pages/first', 'kept');
   await checkFile(notes, 'notebook_web', '/version', 'notebook v1');
 }
