@@ -70,11 +70,11 @@ test.each([
   ['a missing source', 'rm -r app/data', undefined, 'data/rows'],
   ['a subdirectory of the volume', 'mkdir -p volume/a/b; mv volume/rows volume/a/b', 'a/b', 'data/rows'],
   ['a single file', 'rm -r app/data; printf old >app/data', 'rows', 'data'],
-])('restores %s', async (_name, script, subpath, path) => {
+])('restores %s', async (name, script, subpath, path) => {
   const { stage, swap, read } = setUp(script);
   await stage(subpath);
   await swap();
-  await swap();
+  expect((await swap()) === undefined).toBe(name === 'a missing source');
   expect(read(path)).toBe('new');
 });
 

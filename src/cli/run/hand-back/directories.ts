@@ -133,8 +133,8 @@ export async function stageCopy(
   });
 }
 
-/** Swaps the staged copy in, and returns the path of the previous data. Safe to repeat after an interruption. */
-export async function swapIn(source: string, id: string, call: Call): Promise<string> {
+/** Swaps the staged copy in, and returns the path of the previous data, if there was any. Safe to repeat. */
+export async function swapIn(source: string, id: string, call: Call): Promise<string | undefined> {
   const keptPath = `${source}.before-hand-back-${id}`;
   await requireReplaceable(source);
 
@@ -158,5 +158,6 @@ export async function swapIn(source: string, id: string, call: Call): Promise<st
   });
 
   await discardStaged(source, id, call);
-  return keptPath;
+  const isEmpty = (await lstat(keptPath)).isDirectory() && (await readdir(keptPath)).length === 0;
+  return isEmpty ? undefined : keptPath;
 }

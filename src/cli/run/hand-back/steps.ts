@@ -119,7 +119,10 @@ async function swap(
   await refuseOutsideWriters(host, sources);
 
   const kept: string[] = [];
-  for (const { source } of sources) kept.push(await swapIn(source, id, host));
+  for (const { source } of sources) {
+    const previous = await swapIn(source, id, host);
+    if (previous !== undefined) kept.push(previous);
+  }
 
   const replacedCopies = [...(await adoptedCopies(host, request))].flatMap(([copy, path]) =>
     sources.some(({ source }) => source === path) ? copy : [],
