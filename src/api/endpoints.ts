@@ -12,6 +12,7 @@ import { cellIdSchema, domainNameSchema, processGuidSchema } from '../model/ids.
 import { passphraseLockSchema } from '../model/keyring.ts';
 import { alertRoutes } from './alerts/alert-routes.ts';
 import { applicationRoutes } from './applications/application-routes.ts';
+import { composeProjectSchema } from './applications/compose-projects.ts';
 import { migrationRoutes } from './applications/migration-routes.ts';
 import { authRoutes } from './auth/auth-routes.ts';
 import { serverRoutes } from './auth/server-routes.ts';
@@ -219,6 +220,12 @@ export const routes = {
   getDrain: { ...paths.getDrain, params: cellParams, response: drainViewSchema },
   /** Returns a host's file systems, their free space and what uses them. */
   getHostDisks: { ...paths.getHostDisks, params: cellParams, response: hostDisksSchema },
+  /** Lists the Docker Compose projects on a host that Skep does not manage. Hosts before 0.5.0 report none. */
+  listComposeProjects: {
+    ...paths.listComposeProjects,
+    params: cellParams,
+    response: z.object({ rows: z.array(composeProjectSchema) }),
+  },
   /** Lists the processes that use the most CPU and memory on a host, including those outside containers. */
   listHostProcesses: { ...paths.listHostProcesses, params: cellParams, response: hostProcessesSchema },
   /** Returns the scheduling and server management settings. */

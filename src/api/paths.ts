@@ -232,6 +232,7 @@ export const paths = {
   undrainCell: { method: 'POST', path: '/v1/cells/:id/undrain', right: 'change' },
   listPaths: { method: 'GET', path: '/v1/mesh/paths', right: 'read' },
   getDrain: { method: 'GET', path: '/v1/cells/:id/drain', right: 'read' },
+  listComposeProjects: { method: 'GET', path: '/v1/cells/:id/compose', right: 'read' },
   getHostDisks: { method: 'GET', path: '/v1/cells/:id/disks', right: 'read' },
   listHostProcesses: { method: 'GET', path: '/v1/cells/:id/processes', right: 'read' },
   getHostHealth: { method: 'GET', path: '/v1/hosts/:id/health', right: 'read', isInternal: true },

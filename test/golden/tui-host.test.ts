@@ -59,6 +59,15 @@ test.each([
   );
 });
 
+test('lists unmanaged Compose projects', () => {
+  const rows = [
+    { name: 'wiki', containers: 2, running: 2 },
+    { name: 'old', containers: 1, running: 0 },
+  ];
+  const app = openPage(undefined, { listComposeProjects: { kind: 'answer', value: { rows } } });
+  expect(screen(app)).toContain('Unmanaged Compose projects: wiki (2/2 running), old (0/1 running)');
+});
+
 test('charts start with the stored history, and reach the top at 100%', () => {
   expect(screen(openPage({ columns: 160, rows: 45 }))).toMatch(/ CPU .*\n {5,20}█/);
 });

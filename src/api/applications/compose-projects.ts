@@ -13,6 +13,9 @@ export const composeProjectSchema = z.object({
 });
 export type ComposeProject = z.infer<typeof composeProjectSchema>;
 
+export const composeProjectText = ({ name, running, containers }: ComposeProject): string =>
+  `${name} (${running}/${containers} running)`;
+
 const strings = z.array(z.string()).nullish();
 
 const configSchema = z.object({

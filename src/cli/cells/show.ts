@@ -14,6 +14,7 @@ import { withGlobals } from '../flags.ts';
 import type { Host } from '../io.ts';
 import { isMesh, printPaths } from '../mesh/paths.ts';
 import { printHostProblems } from '../status/host-problems.ts';
+import { composeProjectLines, fetchComposeProjects } from './compose-projects.ts';
 import { diskLines, fetchDisks } from './disk-usage.ts';
 import { rowLine } from './drain-progress.ts';
 
@@ -40,7 +41,13 @@ async function show(cli: Cli, id: CellId): Promise<void> {
   const { client, signal, io } = cli;
   const drain = await client.call('getDrain', { params: { id } }, { signal });
   const cell = drain.present ? await presentCell(cli, id) : undefined;
-  if (isData(cli)) return await printData(cli, { cell, drain, disks: cell && (await fetchDisks(cli, cell)) });
+  if (isData(cli))
+    return await printData(cli, {
+      cell,
+      drain,
+      disks: cell && (await fetchDisks(cli, cell)),
+      composeProjects: cell && (await fetchComposeProjects(cli, cell)),
+    });
   if (cli.format === 'name') return cli.print(id);
 
   for (const line of cellLines(cell, drain, io.clock.now())) cli.print(line);
@@ -49,6 +56,7 @@ async function show(cli: Cli, id: CellId): Promise<void> {
 
   const disks = cell && (await fetchDisks(cli, cell));
   for (const line of disks ? diskLines(disks) : []) cli.print(line);
+  for (const line of composeProjectLines(cell && (await fetchComposeProjects(cli, cell)))) cli.print(line);
 }
 
 /** Undefined when the cell disappeared between the two requests. */

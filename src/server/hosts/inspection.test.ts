@@ -46,12 +46,14 @@ test('the consumers add up to the used space, and old copies are recognised', ()
   expect(summary.reduce((sum, { bytes }) => sum + bytes, 0)).toBe(disk.usedBytes);
 });
 
-test('skep host show separates reservations from real usage', async () => {
+test('skep host show separates reservations from real usage, and lists Compose projects', async () => {
   const api = await start();
   const run = runCli(['host', 'show', 'a'], { server: api.socketPath });
   await answerCell(api, disks);
+  await answerCell(api, [{ name: 'wiki', directory: '/srv/wiki', containers: 2, running: 1 }]);
 
   expect(await run.code).toBe(0);
+  expect(run.out.text).toContain('wiki (1/2 running) in /srv/wiki');
   expect(run.out.text).toMatch(/^DISK .* reserved$/m);
   expect(run.out.text).toMatch(/\/ is 98% full \(20M free of 1000M\)\n +600M +container +web\/0/);
 });

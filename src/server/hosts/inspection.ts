@@ -1,4 +1,4 @@
-/** Asks a host for its disk usage and its busiest processes. */
+/** Asks a host for its disk usage, its busiest processes and its Compose projects. */
 
 import { may } from '../../api/access.ts';
 import type { HostDisks } from '../../api/cells/host-inspection.ts';
@@ -6,6 +6,7 @@ import { diskSummary, diskWarnPercent, usedPercent } from '../../api/cells/host-
 import { SkepError } from '../../base/core/errors.ts';
 import { capabilities, cellKnows } from '../../model/capabilities.ts';
 import type { CellId } from '../../model/ids.ts';
+import { isHandedBack } from '../../model/migration.ts';
 import type { ClusterState } from '../../store/core/state.ts';
 import type { Asking } from '../ask-cell.ts';
 import { askCell } from '../ask-cell.ts';
@@ -57,7 +58,25 @@ const listHostProcesses: Handler<'listHostProcesses'> = async (context, { params
   return await askCell(context, params.id, 'processes', { withCommands }, signal, processesDeadlineMs);
 };
 
-export const inspectionHandlers = { getHostDisks, listHostProcesses };
+const listComposeProjects: Handler<'listComposeProjects'> = async (
+  context,
+  { params: { id } },
+  { signal },
+) => {
+  const state = await currentState(context, signal);
+  const cell = state.cells.get(id)?.value;
+  if (cell === undefined) throw noSuchCell(state, id);
+  if (!cellKnows(cell, capabilities.composeProjects)) return { rows: [] };
+
+  // A migrated project leaves its containers behind for a hand-back. They matter only if they run again.
+  const migrated = [...state.migrations.values()].flatMap(({ value }) =>
+    value.host === id && value.deployed && !isHandedBack(value) ? value.project : [],
+  );
+  const projects = await askCell(context, id, 'composeProjects', {}, signal, answerDeadlineMs);
+  return { rows: projects.filter(({ name, running }) => running > 0 || !migrated.includes(name)) };
+};
+
+export const inspectionHandlers = { listComposeProjects, getHostDisks, listHostProcesses };
 
 /** Sentences for a disk alert that name the largest consumers. Empty for other alerts, or if the host does not respond. */
 export async function diskAlertDetails(

@@ -98,6 +98,7 @@ const points = Array.from({ length: 16 }, (_, minute) => ({
 
 const answers: Partial<Record<RouteName, unknown>> = {
   getHostDisks: fullDisks,
+  listComposeProjects: { rows: [] },
   listHostProcesses: { rows: processes },
   getMetricHistory: { series: [{ points }] },
 };

@@ -10,7 +10,7 @@ import { outerOf } from '../../../model/address.ts';
 import { grouped } from '../columns-format.ts';
 import { type Facts, samplesOf } from '../facts.ts';
 import { drawHostCharts, historyWant } from '../hosts/host-charts.ts';
-import { hostProblemLines } from '../hosts/host-summary.ts';
+import { composeProjectsLine, composeProjectsWant, hostProblemLines } from '../hosts/host-summary.ts';
 import type { DrawContext, PageContext } from '../page.ts';
 import type { Canvas } from '../screen/frame.ts';
 import { clip, widthOf } from '../screen/text.ts';
@@ -28,7 +28,8 @@ export function cellHead(id: string, facts: Facts, context: PageContext): Shared
   const problems = hostProblemLines(id, context);
   const notes = [...problems.slice(0, Math.ceil(rows / 12)), ...noteLines(facts, context)];
 
-  const top = notes.length + (drain ? 2 : 1);
+  const projects = rows < 12 ? undefined : composeProjectsLine(facts);
+  const top = notes.length + (drain ? 2 : 1) + (projects ? 1 : 0);
   const chartRows = rows >= 32 ? Math.min(10, Math.floor(rows / 5)) : rows - top >= 15 ? 4 : 0;
   const y = top + chartRows + (rows >= 32 ? 1 : 0);
 
@@ -42,6 +43,8 @@ export function cellHead(id: string, facts: Facts, context: PageContext): Shared
     }
 
     drawFacts(facts, problems.length > 0, from(notes.length), drawing);
+    if (projects)
+      canvas.text(0, notes.length + 1, clip(projects, canvas.columns, theme.glyphs.more), theme.attr('dim'));
     if (drain) drawDrain(drain, from(top - 1), drawing);
     drawHostCharts(from(y - chartRows), facts, theme);
     return y;
@@ -50,7 +53,7 @@ export function cellHead(id: string, facts: Facts, context: PageContext): Shared
   return {
     page: { x: 0, y, columns, rows: Math.max(0, rows - y) },
     area: { x: 1, y: 0, columns: columns - 2, rows: y },
-    part: { wants: [historyWant(id)], draw },
+    part: { wants: [historyWant(id), composeProjectsWant(id)], draw },
   };
 }
 

@@ -1,5 +1,6 @@
 /** A host's problems and free disk space, which come first on every page about it. */
 
+import { composeProjectText } from '../../../api/applications/compose-projects.ts';
 import { diskSummary, usedPercent } from '../../../api/cells/host-inspection.ts';
 import { groupsOfHost, problemGroups, withOutages } from '../../../api/status/problem-groups.ts';
 import type { CellId } from '../../../model/ids.ts';
@@ -24,3 +25,13 @@ export const diskSummaryLines = (facts: Facts): TextLine[] =>
     const level = levelRole(usedPercent(disk));
     return { key: 'file system', text: diskSummary(disk), role: level === 'ok' ? 'text' : level };
   });
+
+export const composeProjectsWant = (id: string): Want =>
+  poll('compose', 'listComposeProjects', { params: { id: id as CellId } }, 10_000);
+
+export function composeProjectsLine(facts: Facts): string | undefined {
+  const { rows = [] } = answerOf(facts, 'compose', 'listComposeProjects') ?? {};
+  return rows.length === 0
+    ? undefined
+    : `Unmanaged Compose projects: ${rows.map(composeProjectText).join(', ')}`;
+}
