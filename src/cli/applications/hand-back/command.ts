@@ -125,7 +125,9 @@ async function carryOut(cli: Cli, host: OriginalHost, recorded: Migration): Prom
       `The hand-back is incomplete, and ${migration.name} may be down. Run the same command to resume.`,
     );
     if (!isHandedBack(migration))
-      cli.warn("No data has been replaced. To stay on Skep instead, run 'skep up'. Then resume any schedules and Git deployments, which stay paused, and enable failover again unless the Compose file sets it.");
+      cli.warn(
+        "No data has been replaced. To stay on Skep instead, run 'skep up'. Then resume any schedules and Git deployments, which stay paused, and enable failover again unless the Compose file sets it.",
+      );
     throw error;
   }
 }
