@@ -59,6 +59,8 @@ Installation source (default: this file or checkout):
   --allow-unsigned      accept a release file without a signature
 
 Other options:
+  --storage-size SIZE   store volumes in an XFS pool of this size, such as 100G
+  --storage-device DEV  store volumes in an XFS pool on this empty disk or partition
   --install-docker      install the distribution's Docker if no engine is running
   --allow-selinux       install even if SELinux is in enforcing mode
   --demo                also build a small image offline and run three instances of
@@ -92,7 +94,7 @@ Exit status:
   3 another installation is running  10 not confirmed
   4 this machine cannot run Skep     11 the demo failed
   5 the release file was rejected    12 uninstalling failed
-  6 Docker or etcd setup failed
+  6 Docker or etcd setup failed      13 the storage pool could not be created
 With 2 to 5 and 10, nothing was changed. With 6 to 9, changes are rolled back unless
 the host has already joined a cluster.
 
@@ -125,6 +127,8 @@ from_environment() {
   ALLOW_UNSIGNED=${SKEP_INSTALL_ALLOW_UNSIGNED:-}
   INSTALL_DOCKER=${SKEP_INSTALL_INSTALL_DOCKER:-}
   ALLOW_SELINUX=${SKEP_INSTALL_ALLOW_SELINUX:-}
+  STORAGE_SIZE=${SKEP_INSTALL_STORAGE_SIZE:-}
+  STORAGE_DEVICE=${SKEP_INSTALL_STORAGE_DEVICE:-}
   DEMO=${SKEP_INSTALL_DEMO:-}
   DRY_RUN=${SKEP_INSTALL_DRY_RUN:-}
   PURGE=''
@@ -143,13 +147,14 @@ parse_flags() {
     case $1 in
       both | server | cell | cli) value_flag --role "$1" ;;
       --role | --join | --token-file | --token | --advertise-addr | --name | --zone | --labels | --init | --from-file | \
-        --endpoint | --mesh-range | --offline | --release-key | --log)
+        --endpoint | --mesh-range | --offline | --release-key | --log | --storage-size | --storage-device)
         if [ $# -lt 2 ]; then misuse "$1 requires a value"; fi
         value_flag "$1" "$2"
         shift
         ;;
       --role=* | --join=* | --token-file=* | --token=* | --advertise-addr=* | --name=* | --zone=* | --labels=* | --init=* | \
-        --endpoint=* | --mesh-range=* | --from-file=* | --offline=* | --release-key=* | --log=*)
+        --endpoint=* | --mesh-range=* | --from-file=* | --offline=* | --release-key=* | --log=* | \
+        --storage-size=* | --storage-device=*)
         value_flag "${1%%=*}" "${1#*=}"
         ;;
       *) plain_flag "$1" ;;
@@ -179,6 +184,8 @@ value_flag() {
     --from-file) FROM_FILE=$2 ;;
     --offline) OFFLINE=$2 ;;
     --release-key) RELEASE_KEY=$2 ;;
+    --storage-size) STORAGE_SIZE=$2 ;;
+    --storage-device) STORAGE_DEVICE=$2 ;;
     --log) LOG_FILE=$2 ;;
   esac
 }
@@ -232,6 +239,10 @@ check_usage() {
   fi
   case $ADDRESS in [fF][eE][89abAB]?:*) misuse "--advertise-addr requires an address that is not link-local, such as fd00::11" ;; esac
   check_mesh_usage
+  if [ -n "$STORAGE_SIZE" ] && [ -n "$STORAGE_DEVICE" ]; then misuse "use either --storage-size or --storage-device, not both"; fi
+  if [ -n "$STORAGE_SIZE" ] && ! printf '%s' "$STORAGE_SIZE" | grep -qiE '^[0-9]+(\.[0-9]+)?[MGT](i?B)?$'; then
+    misuse "--storage-size requires a size such as 100G"
+  fi
   if [ -n "$NAME" ] && ! printf '%s' "$NAME" | grep -qE '^[A-Za-z0-9][A-Za-z0-9._-]{0,62}$'; then
     misuse "--name must start with a letter or digit and contain only letters, digits, dots, dashes and underscores"
   fi
@@ -318,7 +329,7 @@ places() {
 
 load() {
   # parts: begin (a built install.sh has them here)
-  for part in say disk journal check confinement release packages engine choices join rejoin program agent service services shells mesh firewall demo rollback volumes uninstall; do
+  for part in say disk journal check confinement release packages engine choices join rejoin program agent service services shells mesh firewall demo rollback volumes storage uninstall; do
     if [ ! -r "$HERE/packaging/install/$part.sh" ]; then
       echo "install.sh: $HERE/packaging/install/$part.sh is missing: run install.sh from a complete checkout" >&2
       exit 1
@@ -341,6 +352,7 @@ install_skep() {
   step_agent
   step_answer
   commit_run
+  if [ -n "$STORAGE_SIZE$STORAGE_DEVICE" ]; then step_storage; fi
   if [ -n "$DEMO" ]; then
     step_demo_image
     step_demo_run

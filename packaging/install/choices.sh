@@ -47,6 +47,7 @@ count_steps() {
     *) STEPS=7 ;;
   esac
   if [ -n "$DEMO" ]; then STEPS=$((STEPS + 2)); fi
+  if [ -n "$STORAGE_SIZE$STORAGE_DEVICE" ]; then STEPS=$((STEPS + 1)); fi
 }
 
 # The host is set up as a cell. With "auto" the cluster may make it a server later. A server that the cluster has
@@ -70,6 +71,7 @@ check_choices() {
   check_address
   check_mesh
   check_join
+  check_storage
   case $INIT in
     systemd) [ -d /run/systemd/system ] || problem 'systemd is not running' 'remove --init, or use --init none' ;;
     openrc) have rc-service || [ -n "$ROOT" ] || problem 'OpenRC is not running' 'remove --init, or use --init none' ;;

@@ -200,7 +200,8 @@ end_run() {
   if [ "$status" -ne 0 ] && [ -n "$UNDO" ]; then
     keep_if_joined >&2 || undo_all >&2
   elif [ "$status" -ne 0 ] && [ -n "$COMMITTED" ]; then
-    echo '  Skep itself was installed successfully; only the demo failed.' >&2
+    if [ "$status" = 13 ]; then extra='storage pool'; else extra=demo; fi
+    echo "  Skep itself was installed successfully; only the $extra failed." >&2
   fi
   if [ -n "$WORK" ]; then rm -rf "$WORK"; fi
   exit "$status"

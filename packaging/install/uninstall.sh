@@ -252,7 +252,7 @@ farewell() {
     return 0
   fi
   if [ -n "$PURGE" ]; then
-    if [ -n "$(volume_sets)" ]; then
+    if has_volumes; then
       echo 'Skep was removed with all its data, except for the volumes.'
       volumes_farewell
     else

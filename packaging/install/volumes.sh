@@ -7,6 +7,9 @@ find_volumes() {
   USUAL_VOLUMES=$(data_folder)/volumes
   VOLUMES=$(cat "$(data_folder)/volume-folder" 2>/dev/null) || VOLUMES=
   case $VOLUMES in /?*) ;; *) VOLUMES=$USUAL_VOLUMES ;; esac
+  POOL_RECORD=$(data_folder)/pool.json
+  POOL=$(sed -n 's/.*"mountPoint":"\([^"]*\)".*/\1/p' "$POOL_RECORD" 2>/dev/null) || POOL=
+  POOL=${POOL:-$VOLUMES}.pool
   VOLUME_ROOTS=$({
     readlink -m "$VOLUMES" "$USUAL_VOLUMES"
     for place in "$(data_folder)" "$DATA" "$OPT" "${CONFIG%/*}"; do marked_below "$place"; done
@@ -33,15 +36,18 @@ volume_sets() {
   done
 }
 
+has_volumes() { [ -n "$(volume_sets)" ] || has_pool; }
+
 list_volumes() {
   volume_sets | while IFS= read -r set; do
     name=$(sed -n 's|.*"domain":"\([A-Za-z0-9._-]*\)","name":"\([A-Za-z0-9._-]*\)".*|\1/\2|p' "$set/set.json")
     echo "    ${name#default/}  $set/data"
   done | sort
+  if has_pool; then echo "    the storage pool  $POOL"; fi
 }
 
 announce_volumes() {
-  if [ -z "$(volume_sets)" ]; then return 0; fi
+  if ! has_volumes; then return 0; fi
   if [ -n "$DELETE_VOLUMES" ]; then
     echo '  and these volumes, copies and snapshots, permanently:'
   else
@@ -54,7 +60,7 @@ announce_volumes() {
 }
 
 ask_about_volumes() {
-  if [ -z "$PURGE" ] || [ -n "$DELETE_VOLUMES$YES$DRY_RUN" ] || [ -z "$(volume_sets)" ]; then return 0; fi
+  if [ -z "$PURGE" ] || [ -n "$DELETE_VOLUMES$YES$DRY_RUN" ] || ! has_volumes; then return 0; fi
   printf 'Delete the volumes too? This cannot be undone. [y/N] ' >&2
   read -r answer || answer=
   case $answer in y | Y | yes) DELETE_VOLUMES=1 ;; esac
@@ -64,6 +70,7 @@ ask_about_volumes() {
 delete_volumes() {
   volume_sets | while IFS= read -r set; do rm -rf -- "$set"; done
   printf '%s\n' "$VOLUME_ROOTS" | while IFS= read -r root; do rm -f -- "$root/.skep-volumes"; done
+  delete_pool
 }
 
 is_mount_point() { [ ! -L "$1" ] && mountpoint -q "$1" 2>/dev/null; }
@@ -77,13 +84,13 @@ has_mount_point() {
 
 # remove_but_volumes FOLDER: a disk that is mounted in it stays too.
 remove_but_volumes() {
-  if [ -z "$(volume_sets)" ] && ! has_mount_point "$1"; then
+  if ! has_volumes && ! has_mount_point "$1"; then
     rm -rf "$1"
     return 0
   fi
   if [ -e "$1/.skep-volumes" ]; then return 0; fi
   for entry in "$1"/* "$1"/.[!.]*; do
-    if is_mount_point "$entry"; then continue; fi
+    if is_mount_point "$entry" || is_part_of_pool "$entry"; then continue; fi
     if [ -z "$(volume_sets)" ] || ! leads_to_volumes "$entry"; then rm -rf -- "$entry"; fi
   done
   rmdir "$1" 2>/dev/null || true
@@ -100,7 +107,7 @@ leads_to_volumes() {
 }
 
 volumes_farewell() {
-  if [ -z "$(volume_sets)" ]; then return 0; fi
+  if ! has_volumes; then return 0; fi
   echo 'These volumes were kept. If the host joins a cluster again, recover them with "skep volume use":'
   list_volumes
 }

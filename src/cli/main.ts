@@ -70,10 +70,11 @@ const dial: Dial = async (url, options) => {
 
 /**
  * Exits quietly when the pipe closes, as with `| head`. `skep agent` and `skep dev` keep running: Ctrl-C in
- * `skep dev | tee log` kills tee first, and skep must still stop the cluster.
+ * `skep dev | tee log` kills tee first, and skep must still stop the cluster. `skep storage-step` must outlive its SSH
+ * connection.
  */
 function handleClosedPipe(verb: string | undefined): void {
-  const keepsRunning = verb === 'dev' || verb === 'agent';
+  const keepsRunning = verb === 'dev' || verb === 'agent' || verb === 'storage-step';
   for (const stream of [process.stdout, process.stderr]) {
     stream.on('error', (error: NodeJS.ErrnoException) => {
       if (!keepsRunning) process.exit(error.code === 'EPIPE' ? 0 : 1);

@@ -303,7 +303,7 @@ export const clusterVerbs: readonly Verb[] = [
     plural: 'hosts',
     summary: 'list, set up, drain, reboot and remove hosts',
     group: cluster,
-    commands: ['add', 'reboot', 'rm', 'wipe', ...cellVerbs],
+    commands: ['add', 'reboot', 'rm', 'storage', 'wipe', ...cellVerbs],
     reads: ['ls', 'show'],
     load: async () => (await import('./hosts/command.ts')).hostCommand,
   },

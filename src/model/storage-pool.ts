@@ -1,6 +1,12 @@
 /** A host's XFS storage pool. `skep host storage` records it in the data directory, where the agent reads it. */
 import { z } from 'zod';
 
+/** A loop file of this size, or a spare device. */
+export type PoolRequest = { readonly bytes: number } | { readonly device: string };
+
+/** From the `pool-latency` scenario. */
+export const loopFileCost = 'where each database commit takes about 0.1 ms longer';
+
 export const poolRecordName = 'pool.json';
 
 export const poolRecordSchema = z.object({
@@ -16,5 +22,9 @@ export const poolRecordSchema = z.object({
   isActive: z.boolean(),
   /** The directories that hold the data from before the move. */
   originals: z.array(z.string()),
+  /** The Docker volumes that were copied in, with the ID of each copy. */
+  adopted: z
+    .array(z.object({ id: z.string(), name: z.string(), path: z.string(), inode: z.number() }))
+    .optional(),
 });
 export type PoolRecord = Readonly<z.infer<typeof poolRecordSchema>>;

@@ -26,6 +26,8 @@ import { meshRow } from './mesh/rows.ts';
 import { mirrorOperations } from './mirror/operations.ts';
 import { mirrorFaultRows } from './mirror/random-faults.ts';
 import { loopFileCuts, loopFileKernels, loopFileLatency } from './pool/loop-file.ts';
+import { poolOperations } from './pool/operations.ts';
+import { wordpressInPool } from './pool/wordpress.ts';
 import { drillRow } from './rehearsals/drill.ts';
 import { rehearsalRow } from './rehearsals/migration.ts';
 import { closedPortsRow, rentedHostsRow } from './rented/rows.ts';
@@ -184,7 +186,7 @@ export const rows: readonly ListedRow[] = [
   ...on(testbeds.ownHosts, [...mirrorFaultRows, manyHostsRow]),
   ...on(testbeds.ownVm, [meshVmRow]),
   ...on({ ...testbeds.ownVm, quietHosts: [] }, loopFileKernels),
-  ...on(testbeds.ownBareHosts, loopFileCuts),
+  ...on(testbeds.ownBareHosts, [...loopFileCuts, wordpressInPool, poolOperations]),
   ...on(testbeds.thisMachine, [loopFileLatency]),
   ...on(testbeds.thisMachine, [resticRow, podman4, podman5, containerdStore, longRunRow]),
 ];

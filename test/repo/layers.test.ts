@@ -98,7 +98,7 @@ const packageName = (spec: string): string =>
 
 /** Composition roots assemble a process, so they may import anything. */
 const isRoot = (path: string): boolean =>
-  /^src\/(cli\/(run\/|main\.ts)|daemon\/(agent|agent-config-file|cell|explain|failover|fence|firewall|mirror|mirror-tunnel|program-doctor|reload|router|server|server-doctor|watchdog-program)\.ts)/.test(
+  /^src\/(cli\/(run\/|main\.ts)|daemon\/(agent|agent-config-file|cell|explain|failover|fence|firewall|mirror|mirror-tunnel|pool\/[a-z-]+|program-doctor|reload|router|server|server-doctor|watchdog-program)\.ts)/.test(
     path,
   );
 

@@ -9,8 +9,8 @@ const root = new URL('../../', import.meta.url);
 
 function hiddenIn(line: string): string[] {
   if (/^\s*(\/?\*|\/\/)/.test(line)) return [];
-  // Skep runs `backup step` itself, over SSH.
-  const calls = line.split(/\bskep (?!backup step)/).slice(1);
+  // Skep runs `backup step` and `storage-step` itself, over SSH.
+  const calls = line.split(/\bskep (?!backup step|storage-step)/).slice(1);
   const inCalls = calls.flatMap((call) => hiddenSpellings(program, call.split(/[^\w-]+/)));
   // No command shows these flags, so they are also wrong in a sentence that names no command.
   const inProse = line.match(/(?<= )--(cell|cron|monitor|abort|continue)(?![\w-])/g) ?? [];

@@ -20,15 +20,16 @@ import { DiskCopy } from './disk-copy.ts';
 import { listDirectory } from './list-directory.ts';
 import { runTreeProgram } from './tree-program.ts';
 
-const labelName = 'set.json';
+export const labelName = 'set.json';
 /** A marker file that shows that the right disk is mounted. */
-const markName = '.skep-volumes';
+export const markName = '.skep-volumes';
+export const memoryName = 'volume-folder';
 const pausePrefix = '.paused-';
 /**
  * A marker next to an adopted Docker volume's files. It is deleted with the volume, so a new volume with the same name
  * is not mistaken for it.
  */
-const adoptedMark = (path: string, id: string): string => join(dirname(path), `skep-set-${id}`);
+export const adoptedMark = (path: string, id: string): string => join(dirname(path), `skep-set-${id}`);
 const xfs = 0x58465342;
 const btrfs = 0x9123683e;
 
@@ -283,7 +284,7 @@ class DiskFolders implements VolumeDirectories {
    * mount point.
    */
   get #memory(): string {
-    return join(this.#options.dataDir, 'volume-folder');
+    return join(this.#options.dataDir, memoryName);
   }
 
   async #requireMounted(): Promise<void> {

@@ -3,6 +3,7 @@
 import { SkepError } from '../../base/core/errors.ts';
 import { plural } from '../../base/core/text.ts';
 import { ipAddress } from '../../model/ip.ts';
+import type { PoolRequest } from '../../model/storage-pool.ts';
 import { type Cli, isData, printData, runCli } from '../cli.ts';
 import { Command, Option } from '../command.ts';
 import { checkContextName } from '../core/context.ts';
@@ -10,6 +11,7 @@ import { exitCodes } from '../core/exit-codes.ts';
 import { withGlobals } from '../flags.ts';
 import type { Host } from '../io.ts';
 import { confirm } from '../prompt.ts';
+import { addPools, poolLines } from './add-pools.ts';
 import { type AddPlan, behindNat, getsRelease, type HostPlan } from './core/plan.ts';
 import { endText } from './core/plan-prose.ts';
 import { checkDestination } from './core/ssh-words.ts';
@@ -24,6 +26,7 @@ import {
 import { refuseTakenName } from './save-context.ts';
 import { setUp } from './set-up.ts';
 import { showPlan } from './show-plan.ts';
+import { deviceOption, sizeOption } from './storage-flags.ts';
 import { type AddOptions, printRefusals, survey } from './survey.ts';
 
 const manual = `
@@ -67,6 +70,8 @@ interface Flags extends RestoreFlags {
   readonly etcd?: readonly string[];
   readonly allowSelinux?: boolean;
   readonly firewall?: boolean;
+  readonly storageSize?: PoolRequest;
+  readonly storageDevice?: PoolRequest;
   readonly anyway?: boolean;
 }
 
@@ -99,6 +104,18 @@ export function hostAddCommand(host: Host): Command {
       '--etcd <file>',
       "etcd release file, one per CPU architecture (default: the etcd installed on a host, or its distribution's package)",
       (text, before: readonly string[] | undefined) => [...(before ?? []), text],
+    )
+    .addOption(
+      sizeOption('--storage-size', 'store volumes in an XFS pool of this size on each new host').conflicts([
+        'storageDevice',
+        'restore',
+      ]),
+    )
+    .addOption(
+      deviceOption(
+        '--storage-device',
+        'store volumes in an XFS pool on this empty device of each new host',
+      ).conflicts('restore'),
     )
     .option('--allow-selinux', 'install even if SELinux is in enforcing mode')
     .addOption(
@@ -156,12 +173,14 @@ async function add(
   cli: Cli,
   visits: Visits,
   options: AddOptions,
-  { name: contextName, plan: isOnlyPlan }: Flags,
+  { name: contextName, plan: isOnlyPlan, storageSize, storageDevice }: Flags,
 ): Promise<number> {
   const found = await survey(cli, visits, options);
   const { plan, cluster } = found;
   refuseTakenName(cli, contextName, cluster?.id);
   showPlan(cli, found);
+  const pool = storageSize ?? storageDevice;
+  for (const line of pool ? poolLines(plan.hosts, pool) : []) (isData(cli) ? cli.note : cli.print)(line);
   if (isOnlyPlan === true) {
     await printHosts(cli, plan, (host) => !getsRelease(host));
     return exitCodes.done;
@@ -181,13 +200,15 @@ async function add(
     !failures.some((one) => one.destination === destination);
   const done = plan.hosts.filter(isIn);
   const isUsable = server !== undefined && (await finish(cli, server, done, contextName));
+  const hasPools =
+    pool === undefined || (server !== undefined && (await addPools(cli, visits, server, done, pool)));
   await printHosts(cli, plan, isIn);
   if (failures.length > 0) {
     cli.warn(`skep: ${failures.length} of ${plural(plan.hosts.length, 'host')} could not be added`);
     cli.warn('  hint: fix the cause, then run the same command again to resume');
     return done.length > 0 ? exitCodes.partial : exitCodes.failed;
   }
-  if (!isUsable) return exitCodes.partial;
+  if (!isUsable || !hasPools) return exitCodes.partial;
   cli.note(endText(done));
   return exitCodes.done;
 }

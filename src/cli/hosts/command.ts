@@ -7,6 +7,7 @@ import { hostAddCommand } from './add.ts';
 import { hostRebootCommand } from './reboot.ts';
 import { hostRmCommand } from './remove.ts';
 import { hostWipeCommand } from './restore/wipe.ts';
+import { hostStorageCommand } from './storage.ts';
 
 export function hostCommand(host: Host): Command {
   return cellCommand(host)
@@ -15,5 +16,6 @@ export function hostCommand(host: Host): Command {
     .addCommand(hostAddCommand(host))
     .addCommand(hostRebootCommand(host))
     .addCommand(hostRmCommand(host))
+    .addCommand(hostStorageCommand(host))
     .addCommand(hostWipeCommand(host));
 }

@@ -1,21 +1,17 @@
 /** `skep host rm`. Each step checks the cluster state first, so rerunning the command resumes it. */
 
 import type { RemovalPlan } from '../../api/hosts/upkeep-routes.ts';
-import type { Status } from '../../api/status/status-shapes.ts';
 import { sizeText } from '../../api/volumes/volume-text.ts';
-import { SkepError } from '../../base/core/errors.ts';
 import { plural } from '../../base/core/text.ts';
-import { didYouMean } from '../../base/core/words.ts';
-import { allPages } from '../../client/pages.ts';
 import type { CellId } from '../../model/ids.ts';
 import { type Cli, isData, printData, runCli } from '../cli.ts';
 import { Command, Option } from '../command.ts';
 import { withGlobals } from '../flags.ts';
 import type { Host } from '../io.ts';
 import { confirm } from '../prompt.ts';
-import type { ExpectedHost } from './core/wrong-host.ts';
 import { handOverKey } from './hand-over.ts';
 import { addressesOf, dropFromContext, viaOthers } from './other-servers.ts';
+import { expectedHosts, noSuchHost, type Reached, reachHost } from './reach.ts';
 import {
   awaitRestarts,
   emptyHost,
@@ -24,9 +20,8 @@ import {
   refuseObstacles,
   removalPlan,
   revokeHost,
-  unless,
 } from './remove-steps.ts';
-import { type Reached, reachHost, uninstallFrom } from './uninstall.ts';
+import { uninstallFrom } from './uninstall.ts';
 import { timeoutOption } from './wait.ts';
 
 const manual = `
@@ -82,19 +77,11 @@ async function remove(cli: Cli, given: string, flags: Flags): Promise<undefined>
   const { client, signal } = cli;
   const status = await client.call('status', {}, { signal });
 
-  // This also rejects viewers before any SSH prompt. A cluster without TLS has no certificates.
-  const certificates = await client.call('listCertificates', {}, { signal }).catch(unless('InvalidRequest'));
-  const trusted = (certificates?.rows ?? []).filter(
-    ({ roles, revokedAt }) => (roles.includes('cell') || roles.includes('server')) && revokedAt === undefined,
-  );
-  const names = await hostNames(cli, status, trusted);
-  const reached = flags.uninstall
-    ? await reachHost(cli, given, { clusterId: status.clusterId, names, trusted }).catch((error: unknown) => {
-        throw names.includes(given) || didYouMean(given, names) === undefined || given.includes('@')
-          ? error
-          : noSuchHost(given, names);
-      })
-    : undefined;
+  const known = await expectedHosts(cli, status);
+  const { names } = known;
+  const hint =
+    "Specify another SSH destination with 'skep host rm USER@ADDRESS'. If the host is permanently gone, run: skep host rm NAME --no-uninstall";
+  const reached = flags.uninstall ? await reachHost(cli, given, known, hint) : undefined;
   try {
     const host = (reached?.name ?? given) as CellId;
     if (reached === undefined && !names.includes(host)) throw noSuchHost(given, names);
@@ -122,26 +109,6 @@ function refuseLeftData(plan: RemovalPlan): void {
   }));
   refuseObstacles({ ...plan, obstacles });
 }
-
-async function hostNames(
-  { client, signal }: Cli,
-  { servers }: Status,
-  trusted: ExpectedHost['trusted'],
-): Promise<string[]> {
-  const cells = await allPages((after) =>
-    client.call('listCells', { query: after === undefined ? {} : { after } }, { signal }),
-  );
-  const { lost = [] } = await client.call('listCells', { query: { limit: 1 } }, { signal });
-  const cellIds = [...cells.map(({ presence }) => presence), ...lost].map(({ cellId }) => cellId);
-  return [
-    ...new Set([...cellIds, ...servers.map(({ server }) => server), ...trusted.map(({ name }) => name)]),
-  ].sort();
-}
-
-const noSuchHost = (given: string, names: readonly string[]): SkepError =>
-  new SkepError('ResourceNotFound', `host ${JSON.stringify(given)} not found`, {
-    hint: didYouMean(given, names) ?? "list hosts with 'skep hosts' and 'skep server ls'",
-  });
 
 function planLines(plan: RemovalPlan, reached: Reached | undefined): string[] {
   const { host, cell, isServer, isTrusted, moves, tasks, volumes, edgeHosts, notes, obstacles } = plan;

@@ -154,7 +154,12 @@ async function releasesOf(
  * Waits until the cluster lists the host as a cell and, for a server, as a voter. install.sh checks only the local
  * agent.
  */
-async function awaitArrival(cli: Cli, { server }: Door, host: HostPlan, tell: Tell): Promise<void> {
+export async function awaitArrival(
+  cli: Cli,
+  { server }: Pick<Door, 'server'>,
+  host: HostPlan,
+  tell: Tell,
+): Promise<void> {
   const { clock } = cli.io;
   const until = clock.monotonic() + arriveDeadlineMs;
   const lack = async (): Promise<string | undefined> => {

@@ -32,6 +32,13 @@ export const verbs: readonly Verb[] = [
     load: async () => (await import('./server-command.ts')).serverCommand,
   },
   {
+    name: 'storage-step',
+    isHidden: true,
+    summary: "change this host's storage pool",
+    group: care,
+    load: async () => (await import('./storage-step-command.ts')).storageStepCommand,
+  },
+  {
     name: 'unfence',
     summary: 'restore network access for fenced services on this host',
     group: care,

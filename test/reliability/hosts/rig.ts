@@ -32,7 +32,7 @@ export const mixedRig = withInit('systemd', { RIG_DEBIAN: '12 13', RIG_ENGINE: '
 export const oldestRig = withInit('systemd', { RIG_DEBIAN: '12', RIG_ENGINE: 'default' });
 export const newestRig = withInit('systemd', { RIG_DEBIAN: '13', RIG_ENGINE: 'newest' });
 /** Hosts that can mount a storage pool. */
-export const poolRig = withInit('systemd', { RIG_POOLS: '1' });
+export const poolRig = withInit('systemd', { RIG_POOLS: '1', RIG_DISK: '32G' });
 
 export const { folder: rigDirectory, addressOf, rootOf, shell, must, attempt: tryRig } = usualRig;
 export const rig = (...words: readonly string[]): Promise<string> => usualRig.run(words);

@@ -4,7 +4,10 @@ import { poolRig, rigScript } from '../hosts/rig.ts';
 import * as qemu from '../vm/host.ts';
 
 export const ledgerPackages = ['mariadb-server-core', 'python3-pymysql'];
-export const scripts = [join(import.meta.dirname, 'pool.sh'), join(import.meta.dirname, 'ledgers.py')];
+export const scripts = [
+  join(import.meta.dirname, '../../../packaging/pool.sh'),
+  join(import.meta.dirname, 'ledgers.py'),
+];
 
 export interface Machine {
   /** A directory on ext4. */

@@ -8,6 +8,12 @@ set -eu
 
 # Direct I/O avoids caching every page twice. Detaching a mounted device takes effect when it is unmounted.
 attach() { # FILE
+  # For a missing file, losetup would reuse any device that was attached under the same path.
+  if [ ! -f "$1" ]; then
+    echo "$1 is missing" >&2
+    exit 1
+  fi
+
   device=$(losetup --find --show --nooverlap --direct-io=on "$1")
   trap 'losetup --detach "$device"' EXIT
 
@@ -39,7 +45,10 @@ mount_pool() { # SOURCE DIRECTORY
   case $1 in
     UUID=*)
       # A disk can appear late during boot.
-      for _ in $(seq 30); do findfs "$1" >/dev/null 2>&1 && break || sleep 1; done
+      for _ in $(seq 30); do
+        if findfs "$1" >/dev/null 2>&1; then break; fi
+        sleep 1
+      done
       device=$1
       ;;
     *) attach "$1" ;;

@@ -1,0 +1,82 @@
+/** The paths, record and tools of this host's storage pool. This directory runs as root, outside the agent. */
+import { existsSync, readFileSync } from 'node:fs';
+import { join, resolve } from 'node:path';
+import { volumeDirectories } from '../../agent/host/volume-directories.ts';
+import type { VolumeDirectories } from '../../agent/volumes/directories.ts';
+import { messageOf, SkepError } from '../../base/core/errors.ts';
+import { readJson } from '../../base/core/read-json.ts';
+import { writeDurably } from '../../base/durable.ts';
+import { systemClock } from '../../base/node/system-clock.ts';
+import { outputOfFailure, runShortProgram } from '../../base/short-program.ts';
+import { type PoolRecord, poolRecordName, poolRecordSchema } from '../../model/storage-pool.ts';
+import type { AgentConfig } from '../core/agent-config.ts';
+import { refusal } from '../core/pool-plan.ts';
+
+const programDeadlineMs = 60 * 60_000;
+
+export class PoolHost {
+  readonly config: AgentConfig;
+  readonly signal: AbortSignal;
+  readonly report: (line: string) => void;
+  /** The volume directory, where the pool is mounted. */
+  readonly root: string;
+  /** Next to the volume directory, so that one rename moves the originals aside. */
+  readonly directory: string;
+  readonly file: string;
+  readonly originals: string;
+  /** Where the pool is mounted while it is being filled. */
+  readonly staging: string;
+  readonly recordPath: string;
+
+  constructor(config: AgentConfig, signal: AbortSignal, report: (line: string) => void) {
+    this.config = config;
+    this.signal = signal;
+    this.report = report;
+    this.root = resolve(this.volumes().root);
+    this.directory = `${this.root}.pool`;
+    this.file = join(this.directory, 'pool.img');
+    this.originals = join(this.directory, 'originals');
+    this.staging = join(this.directory, 'staging');
+    this.recordPath = join(config.dataDir, poolRecordName);
+  }
+
+  volumes(volumeDir = this.config.cell.volumeDir): VolumeDirectories {
+    return volumeDirectories({ dataDir: this.config.dataDir, volumeDir, clock: systemClock });
+  }
+
+  /** Moving the originals aside activates the pool, even if the host crashed before recording it. */
+  readRecord(): PoolRecord | undefined {
+    if (!existsSync(this.recordPath)) return undefined;
+
+    const record = readJson(poolRecordSchema, readFileSync(this.recordPath, 'utf8'));
+    if (record === undefined)
+      throw refusal(`${this.recordPath} is damaged`, 'see docs/reference/storage-pools.md');
+    if (record.isActive || !existsSync(this.originals)) return record;
+    return { ...record, isActive: true, originals: [this.originals] };
+  }
+
+  async saveRecord(change: Partial<PoolRecord>): Promise<void> {
+    const record = poolRecordSchema.parse({ ...this.readRecord(), ...change });
+    await writeDurably(this.recordPath, `${JSON.stringify(record)}\n`);
+  }
+}
+
+/** Ignores interrupts, so that it also works during cleanup. */
+export async function run(program: string, ...args: readonly string[]): Promise<string> {
+  try {
+    const limits = { deadlineMs: programDeadlineMs, maxOutputBytes: 2 ** 26 };
+    return (await runShortProgram(program, args, limits)).stdout.trim();
+  } catch (cause) {
+    const reason = outputOfFailure(cause).stderr.trim().slice(-1_000) || messageOf(cause);
+    const hint = 'fix the cause, then run the same command again';
+    throw new SkepError('InvalidStateTransition', reason, { cause, hint });
+  }
+}
+
+export const succeeds = (work: Promise<unknown>): Promise<boolean> =>
+  work.then(
+    () => true,
+    () => false,
+  );
+
+export const isMountPoint = (path: string): Promise<boolean> => succeeds(run('mountpoint', '-q', path));

@@ -1,0 +1,34 @@
+/** Lists the directories that still have to move into the pool. */
+import { existsSync, readdirSync } from 'node:fs';
+import { join } from 'node:path';
+import type { SetLabel } from '../../agent/volumes/core/set-label.ts';
+import { drawnIdSchema } from '../../model/volume.ts';
+import { volumeText } from '../../model/volume-use.ts';
+import type { PoolHost } from './pool-host.ts';
+
+export interface Source {
+  /** Its name in the volume directory. */
+  readonly id: string;
+  readonly path: string;
+  readonly volume: string;
+  readonly label: SetLabel | undefined;
+  /** Set if `path` belongs to this adopted Docker volume. */
+  readonly dockerVolume: string | undefined;
+}
+
+export async function listSources(host: PoolHost): Promise<Source[]> {
+  const isActive = host.readRecord()?.isActive === true;
+  const entries = existsSync(host.root) ? readdirSync(host.root, { withFileTypes: true }) : [];
+
+  const sources: Source[] = [];
+  for (const { name: id } of entries.filter((entry) => entry.isDirectory())) {
+    const label = drawnIdSchema.safeParse(id).success ? await host.volumes().read(id) : undefined;
+    // A Docker volume that is only an old copy stays where it is, because Compose may use it again.
+    const docker = label?.replacedIn === undefined ? label?.docker : undefined;
+    if (isActive && docker === undefined) continue;
+
+    const path = docker?.path ?? join(host.root, id);
+    sources.push({ id, path, label, volume: label ? volumeText(label) : id, dockerVolume: docker?.name });
+  }
+  return sources;
+}
