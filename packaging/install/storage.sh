@@ -43,13 +43,13 @@ is_part_of_pool() {
 
 delete_pool() {
   has_pool || return 0
-  pool_device=$(findfs "UUID=$(sed -n '/"device":/s/.*"uuid":"\([0-9a-f-]*\)".*/\1/p' "$POOL_RECORD")" 2>/dev/null) || pool_device=
+  pool_uuid=$(sed -n '/"device":/s/.*"uuid":"\([0-9a-f-]*\)".*/\1/p' "$POOL_RECORD" 2>/dev/null) || pool_uuid=
 
   for place in "$POOL/staging" "${POOL%.pool}"; do
     if ! is_mount_point "$place"; then continue; fi
     quietly umount "$place" || fail "$place is in use" 'stop the programs that use it, then run this again' "$WORK/step.log"
   done
-  if [ -n "$pool_device" ]; then
+  if [ -n "$pool_uuid" ] && pool_device=$(findfs "UUID=$pool_uuid" 2>/dev/null); then
     # The device stays busy until the last mount namespace that had it is gone.
     within 30 quietly wipefs --all "$pool_device" || note "$pool_device still has its XFS signature; to erase it: wipefs --all $pool_device"
   fi

@@ -10,10 +10,10 @@ import { systemClock } from '../../../src/base/node/system-clock.ts';
 
 const parts = fileURLToPath(new URL('../../../packaging/install', import.meta.url));
 const script = `
-. "$PARTS/volumes.sh"; . "$PARTS/uninstall.sh"
+. "$PARTS/volumes.sh"; . "$PARTS/storage.sh"; . "$PARTS/uninstall.sh"
 OPT=$DATA-opt
 data_folder() { printf '%s' "$DATA"; }
-step() { :; }; step_ok() { :; }; change() { :; }
+step() { :; }; step_ok() { :; }; change() { :; }; reload_units() { :; }
 find_volumes; announce_volumes; ask_about_volumes; remove_data`;
 
 test.each([
@@ -114,4 +114,39 @@ test('purge leaves a dedicated volume disk mounted and keeps unrelated files on 
   const env = { PATH: process.env['PATH'], PARTS: parts, DATA: data, ...paths, ...flags };
   execFileSync('sh', ['-euc', script], { env, stdio: 'pipe' });
   expect([readdirSync(data), readdirSync(disk)]).toEqual([['volumes'], ['other']]);
+});
+
+test('purge keeps an unmounted storage pool unless the volumes are deleted', () => {
+  const root = mkdtempSync(join(tmpdir(), 'skep-purge-'));
+  onTestFinished(() => rmSync(root, { recursive: true }));
+  const at = (path: string) => join(root, path);
+  for (const name of ['pki', 'volumes.pool']) mkdirSync(at(`data/${name}`), { recursive: true });
+  writeFileSync(at('data/volumes.pool/pool.img'), '');
+  writeFileSync(at('data/volume-folder'), at('data/volumes'));
+  writeFileSync(at('data/pool.json'), JSON.stringify({ mountPoint: at('data/volumes') }));
+
+  const paths = {
+    DATA: at('data'),
+    CONFIG: at('etc/a'),
+    LOG: at('log/a'),
+    DOCKERD_PID: at('pid'),
+    UNIT: at('unit'),
+  };
+  const env = {
+    PATH: process.env['PATH'],
+    PARTS: parts,
+    INIT: 'none',
+    PURGE: '1',
+    YES: '1',
+    DRY_RUN: '',
+    ...paths,
+  };
+  const purge = (deletes: string) =>
+    execFileSync('sh', ['-euc', script], { env: { ...env, DELETE_VOLUMES: deletes } }).toString();
+
+  expect(purge('')).toContain('the storage pool');
+  expect(readdirSync(at('data'))).toEqual(['pool.json', 'volume-folder', 'volumes.pool']);
+
+  purge('1');
+  expect(existsSync(at('data'))).toBe(false);
 });

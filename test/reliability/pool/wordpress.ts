@@ -33,12 +33,21 @@ export const wordpressInPool: Playable = {
   async play(notes) {
     const blog = await deployLargeBlog(notes);
     await blog.startWriting();
-    const onExt4 = await measurePauses(notes, blog);
+    const onExt4 = await measurePauses(
+      notes,
+      blog,
+      '--to /var/backups/skep/blog --schedule never --pause-limit 5m',
+    );
 
     await waitForProtection();
     const { home = '', failsOverTo: standby = '', epoch } = await showDatabase();
-    for (const host of [home, standby]) await type(notes, `skep host storage ${host} --size 10G --yes`);
+    for (const host of [standby, home]) await type(notes, `skep host storage ${host} --size 10G --yes`);
     await checkWrites(notes, blog, 'the conversion');
+    const copies = (await listVolumes()).flatMap(({ sets }) => sets);
+    notes.holds(
+      'the standby copies are intact',
+      copies.length > 0 && copies.every(({ damage }) => damage === undefined),
+    );
 
     await blog.startWriting();
     for (const host of [home, standby])
@@ -77,11 +86,6 @@ async function deployLargeBlog(notes: Notes): Promise<Application> {
   );
   const { home = '', folder } = await showDatabase();
   notes.count('MB in the database', Number.parseInt(await must(home, `du -sm ${folder}`), 10), 2_048, true);
-
-  await type(
-    notes,
-    `skep volume backup ${volume} --to /var/backups/skep/blog --schedule never --pause-limit 5m >/dev/null`,
-  );
   return blog;
 }
 
@@ -95,23 +99,24 @@ async function runWhenIdle(notes: Notes, command: string): Promise<void> {
   notes.say(`took ${Math.round((Date.now() - startedAt) / 1_000)} s`);
 }
 
-/** Returns the median of three pauses of each kind. */
-async function measurePauses(notes: Notes, blog: Application): Promise<{ sync: number; backup: number }> {
+async function measurePauses(
+  notes: Notes,
+  blog: Application,
+  backupFlags = '',
+): Promise<{ sync: number; backup: number }> {
   await blog.waitForWrites(Date.now());
   // Writes pages continuously, as a database under sustained load does.
   await sql(notes, 'set global innodb_max_dirty_pages_pct = 0');
 
-  const [syncs, backups]: [number[], number[]] = [[], []];
-  for (let round = 0; round < 3; round++) {
-    await runWhenIdle(notes, `skep volume standby ${volume} --now`);
-    syncs.push((await showDatabase()).standby?.pause?.ms ?? Number.NaN);
-    await runWhenIdle(notes, `skep volume backup ${volume}`);
-    backups.push((await showDatabase()).backup?.last?.pauseMs ?? Number.NaN);
-  }
+  await runWhenIdle(notes, `skep volume standby ${volume} --now`);
+  const sync = (await showDatabase()).standby?.pause?.ms ?? Number.NaN;
 
-  notes.say(`pauses in ms: syncs ${syncs.join(', ')}; backups ${backups.join(', ')}`);
-  const median = (values: number[]): number => values.toSorted((a, b) => a - b)[1] ?? Number.NaN;
-  return { sync: median(syncs), backup: median(backups) };
+  // The first backup prints the repository's password.
+  await runWhenIdle(notes, `skep volume backup ${volume} ${backupFlags} >/dev/null`);
+  const backup = (await showDatabase()).backup?.last?.pauseMs ?? Number.NaN;
+
+  notes.say(`the sync paused for ${sync} ms, and the backup for ${backup} ms`);
+  return { sync, backup };
 }
 
 /** Stops the client once it can write again. */
