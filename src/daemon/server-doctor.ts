@@ -173,7 +173,7 @@ async function examine(options: ServerDoctorOptions, signal: AbortSignal): Promi
 
 /** @param agentPid the process whose limits to check. Defaults to this process */
 export function probeThisHost(
-  { dataDir, dockerHost, cell, address: own }: AgentConfig,
+  { name, dataDir, dockerHost, cell, address: own }: AgentConfig,
   agentPid: number | undefined,
   signal: AbortSignal,
 ): Promise<HostProbe> {
@@ -181,6 +181,7 @@ export function probeThisHost(
   const engine =
     address.kind === 'socket' ? { socketPath: address.path } : { host: address.host, port: address.port };
   return probeHost({
+    name,
     dataDir,
     engine,
     agentPid,

@@ -139,6 +139,12 @@ export const dataCapabilities = {
       ]),
     },
   },
+  // If an older server drops these, hosts report their pools again, and the event log still lists deleted snapshots.
+  poolStatus: {
+    what: 'monitoring storage pools',
+    format: 1,
+    fields: { presence: ['volumeDisk.pool'], volume: ['pruned'] },
+  },
   mirrorFallback: {
     servers: 'mirror-fallback',
     what: 'periodic copies for databases that cannot be mirrored',

@@ -29,13 +29,33 @@ const foundSetSchema = z.object({
 });
 export type FoundSet = Readonly<z.infer<typeof foundSetSchema>>;
 
+const poolStatusSchema = z.object({
+  /** While the host is `converting`, its volumes are still on the old disk. */
+  state: z.enum(['converting', 'mounted', 'unmounted']),
+  /** The loop file or device. */
+  source: z.string().max(4_096),
+  /** Present for a readable loop file: its size, whether its space is reserved, and the disk that it is on. */
+  file: z
+    .object({
+      sizeMb: z.number(),
+      isPreallocated: z.boolean(),
+      disk: z.object({ freeMb: z.number(), totalMb: z.number() }),
+    })
+    .optional(),
+  /** Whether the data from before the conversion is still on the host. */
+  hasOriginals: z.boolean(),
+});
+export type PoolStatus = Readonly<z.infer<typeof poolStatusSchema>>;
+
 export const volumeDiskSchema = z.object({
   /** The volume directory on the host. Each copy's data is in `DIR/ID/data`. */
   folder: z.string().max(4_096),
-  /** Only updated after a change of 10% or more. Omitted if the disk cannot be read. */
+  /** Only updated after a change of 10% or more, or when a pool crosses a threshold. Omitted if the disk cannot be read. */
   freeMb: z.number().optional(),
   totalMb: z.number().optional(),
   canSnapshot: z.boolean(),
+  /** Present if the host has a storage pool. */
+  pool: poolStatusSchema.optional(),
   /** Why the disk cannot be read. */
   problem: z.string().max(1_024).optional(),
   /** IDs of copies that are recorded on this host but missing from its disk. */
@@ -57,3 +77,14 @@ const fullBelowMb = 256;
 export function isFull({ freeMb, totalMb = Infinity }: Partial<VolumeDisk> = {}): boolean {
   return freeMb !== undefined && freeMb < Math.min(fullBelowMb, totalMb / 20);
 }
+
+/** What happens when a pool has less than this percentage free. In a full pool, even overwriting a cloned file fails. */
+export const poolThresholds = { alert: 20, refuseCopies: 10, deleteSnapshots: 5 } as const;
+
+export type Space = Pick<VolumeDisk, 'freeMb' | 'totalMb'>;
+
+export const isBelow = ({ freeMb = Infinity, totalMb = 0 }: Space, percent: number): boolean =>
+  100 * freeMb < percent * totalMb;
+
+export const isPoolBelow = (disk: VolumeDisk | undefined, threshold: keyof typeof poolThresholds): boolean =>
+  disk?.pool?.state === 'mounted' && isBelow(disk, poolThresholds[threshold]);

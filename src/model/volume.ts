@@ -131,6 +131,8 @@ export const volumeSchema = z.object({
   mirror: mirrorSchema.optional(),
   /** Replaces `mirror` if the database cannot be mirrored. */
   fallback: fallbackSchema.optional(),
+  /** The last time that Skep deleted one of its snapshots to keep a storage pool from filling. */
+  pruned: z.object({ cellId: cellIdSchema, at: z.number() }).optional(),
   spares: z.array(spareSchema).optional(),
   /** Size in bytes. Updated when it changes by 10%. */
   bytes: z.number().optional(),

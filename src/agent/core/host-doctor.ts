@@ -5,7 +5,7 @@ import { hostProblemText } from '../../api/status/status-text.ts';
 import type { HostProblem } from '../../model/host-problem.ts';
 import { lackedBy, needsText, type Rootless } from '../../model/rootless.ts';
 import { type Owner, ownerText } from './isolation.ts';
-import { type VolumeDirectoryFacts, volumeDirectoryCheck } from './volume-doctor.ts';
+import { poolChecks, type VolumeDirectoryFacts, volumeDirectoryCheck } from './volume-doctor.ts';
 
 export interface EngineFacts {
   /** The engine's name and version, such as `docker 20.10.24`. */
@@ -70,7 +70,9 @@ export function hostChecks(probe: HostProbe, problems: readonly HostProblem[] = 
     clockCheck(probe.clockSynchronised),
     unitCheck(probe.unit),
     ...(probe.lackingPrograms === undefined ? [] : [programsCheck(probe.lackingPrograms)]),
-    ...(probe.volumeFolder === undefined ? [] : [volumeDirectoryCheck(probe.volumeFolder)]),
+    ...(probe.volumeFolder === undefined
+      ? []
+      : [volumeDirectoryCheck(probe.volumeFolder), ...poolChecks(probe.volumeFolder)]),
     ...(probe.busybox === undefined ? [] : [busyboxCheck(probe.busybox)]),
   ];
   const rootless = 'found' in probe.engine ? probe.engine.found.rootless : undefined;

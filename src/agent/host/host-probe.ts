@@ -30,6 +30,8 @@ import { volumeDirectories } from './volume-directories.ts';
 
 export interface HostProbeOptions {
   readonly dataDir: string;
+  /** The host's name, for suggested commands. */
+  readonly name?: string | undefined;
   /** The socket of the engine, or its address. */
   readonly engine: { readonly socketPath: string } | { readonly host: string; readonly port: number };
   /** The process whose open file limit is checked. Defaults to this process. */
@@ -79,7 +81,8 @@ async function askVolumeFolder(options: HostProbeOptions): Promise<VolumeDirecto
     () => false,
     (error: unknown) => errnoOf(error) === 'EROFS',
   );
-  return { path: folders.root, isReadOnly, ...(await folders.disk()) };
+  const { name: host = 'HOST' } = options;
+  return { host, path: folders.root, isReadOnly, pool: await folders.pool(), ...(await folders.disk()) };
 }
 
 function lackingPrograms(): string[] {

@@ -6,11 +6,13 @@
 import { constants } from 'node:fs';
 import * as fs from 'node:fs/promises';
 import { dirname, join } from 'node:path';
+import { remountHint } from '../../api/volumes/storage-pool.ts';
 import type { Clock } from '../../base/clock.ts';
 import { errnoOf } from '../../base/core/errno.ts';
 import { messageOf, SkepError } from '../../base/core/errors.ts';
 import { renameDurably, syncDirectory, writeDurably } from '../../base/durable.ts';
 import { drawnIdSchema } from '../../model/volume.ts';
+import { type PoolStatus } from '../../model/volume-disk.ts';
 import { type Listing } from '../volumes/core/listing.ts';
 import { type SetLabel, type SetNames, setLabelSchema } from '../volumes/core/set-label.ts';
 import { keepsAge } from '../volumes/core/set-state.ts';
@@ -18,6 +20,7 @@ import type { DirectoryImport, LocalCopy, VolumeDirectories, VolumeDisk } from '
 import { directoryImport } from './directory-import.ts';
 import { DiskCopy } from './disk-copy.ts';
 import { listDirectory } from './list-directory.ts';
+import { readPoolStatus } from './pool-status.ts';
 import { runTreeProgram } from './tree-program.ts';
 
 export const labelName = 'set.json';
@@ -205,6 +208,10 @@ class DiskFolders implements VolumeDirectories {
     });
   }
 
+  pool(): Promise<PoolStatus | undefined> {
+    return readPoolStatus(this.#options.dataDir);
+  }
+
   /** Records a pause as an empty file, which needs no data block and so works on a full disk. */
   notePause(containerId: string, isPaused: boolean): Promise<void> {
     const path = join(this.root, `${pausePrefix}${containerId}`);
@@ -290,6 +297,8 @@ class DiskFolders implements VolumeDirectories {
   async #requireMounted(): Promise<void> {
     const mark = join(this.root, markName);
     if ((await orMissing(fs.stat(mark))) !== undefined) return;
+    if ((await this.pool())?.state === 'unmounted')
+      throw new SkepError('Unavailable', `the storage pool is not mounted; ${remountHint}`);
     if ((await orMissing(fs.readFile(this.#memory, 'utf8'))) !== this.root) return;
     const message = `${this.root} is no longer the directory where this host stored its volumes. Mount the disk that contains them. If that disk is permanently lost, run: touch ${mark}`;
     throw new SkepError('Unavailable', message);

@@ -1,5 +1,8 @@
 /** Coordinates access to a cell's volumes by containers, transfers, backups and snapshots. */
+
+import { createPoolFix, spaceOf } from '../../api/volumes/storage-pool.ts';
 import type { Clock } from '../../base/clock.ts';
+import { type Way } from '../../base/core/advice.ts';
 import { SkepError } from '../../base/core/errors.ts';
 import type { Log } from '../../base/log.ts';
 import type { SpecOwner } from '../core/container-spec.ts';
@@ -115,6 +118,12 @@ export class CellVolumes {
   async canSnapshot(setId: string): Promise<boolean> {
     const { folders } = this;
     return (await folders.disk()).canSnapshot && (await folders.read(setId))?.docker?.isApart !== true;
+  }
+
+  /** How to give this host snapshots, unless it has them. */
+  async poolFix(): Promise<Way | undefined> {
+    const disk = await this.folders.disk();
+    return disk.canSnapshot ? undefined : createPoolFix(this.#options.owner().cellId, spaceOf(disk));
   }
 
   isUsed(setId: string): boolean {

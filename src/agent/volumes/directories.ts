@@ -2,6 +2,8 @@
  * The interface to volume storage on disk. Each copy has its own directory, with a label next to the data. Calls throw
  * `InsufficientResources` when the disk is full, and `Unavailable` for other disk errors.
  */
+
+import { type PoolStatus } from '../../model/volume-disk.ts';
 import type { Listing } from './core/listing.ts';
 import type { SetLabel, SetNames } from './core/set-label.ts';
 import type { Stamp } from './core/set-state.ts';
@@ -81,6 +83,8 @@ export interface VolumeDirectories {
   size(id: string, call: Call): Promise<number>;
   sizeAt(path: string, call: Call): Promise<number>;
   disk(): Promise<VolumeDisk>;
+  /** Undefined if the host has no storage pool. Also works while the pool is not mounted. */
+  pool(): Promise<PoolStatus | undefined>;
   /** Records that the cell is pausing a container, so the next agent can unpause it after a crash. */
   notePause(containerId: string, isPaused: boolean): Promise<void>;
   notedPauses(): Promise<string[]>;

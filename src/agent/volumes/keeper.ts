@@ -3,6 +3,7 @@
  * deletes what an operator has removed, and reports what it finds.
  */
 
+import { spaceOf } from '../../api/volumes/storage-pool.ts';
 import { type AssignedVolume, type AssignedVolumes, hasDrifted } from '../../api/volumes/volume-protocol.ts';
 import { pause } from '../../base/clock.ts';
 import { messageOf } from '../../base/core/errors.ts';
@@ -10,13 +11,14 @@ import { type KeyedQueue, keyedQueue } from '../../base/keyed-queue.ts';
 import { type Loop, startLoop } from '../../base/loop.ts';
 import type { CellPresence } from '../../model/cell.ts';
 import { defaults } from '../../model/defaults.ts';
-import type { VolumeDisk } from '../../model/volume-disk.ts';
+import { isPoolBelow, type VolumeDisk } from '../../model/volume-disk.ts';
 import { volumeText } from '../../model/volume-use.ts';
 import type { CellContext } from '../cell-context.ts';
 import type { CellOptions } from '../cell-parts.ts';
 import type { Assigned } from '../core/assignments.ts';
 import type { Container } from '../core/container.ts';
 import { CopyChecker } from './copy-checker.ts';
+import { steadied } from './core/reported-space.ts';
 import type { SetLabel } from './core/set-label.ts';
 import { isAbandoned, isCutOff, isDiscarded, notesOn, stampFor } from './core/set-state.ts';
 import type { VolumeDirectories } from './directories.ts';
@@ -29,7 +31,8 @@ const inUseMs = 2_000;
 const measure = { firstMs: 20_000, maxMs: 600_000 } as const;
 /** The maximum fraction of time spent measuring one volume. */
 const measureShare = 1 / 500;
-const mb = 2 ** 20;
+/** How often a nearly full pool is checked. It also gives XFS time to free a deleted snapshot's blocks. */
+const lowPoolMs = 5_000;
 
 type Ports = Pick<CellOptions, 'hostPaths' | 'volumeDirectories'>;
 
@@ -68,6 +71,8 @@ export class VolumeKeeper {
   /** The last measured size of each copy. Records are updated only for larger changes. */
   readonly #bytes = new Map<string, number>();
   #said: Said = {};
+  /** When this host last deleted a copy or offered to, in monotonic time. */
+  #freedAt = -Infinity;
 
   constructor(ports: Ports, cell: CellContext, options: Options) {
     this.#ports = ports;
@@ -132,11 +137,35 @@ export class VolumeKeeper {
   async #pass(): Promise<void> {
     const { hostPaths, volumeDirectories } = this.#ports;
     const hostMounts = await hostPaths?.allowed();
-    const volumeDisk = volumeDirectories && (await this.#lookAtDisk(volumeDirectories));
+    const pool = await volumeDirectories?.pool();
+    const measuredAt = this.#cell.clock.monotonic();
+    const disk = volumeDirectories && (await this.#lookAtDisk(volumeDirectories));
+    const volumeDisk = disk && steadied({ ...disk, ...(pool && { pool }) }, this.#said.volumeDisk);
+    this.#relievePool(volumeDisk, measuredAt);
+
     const report = { ...(hostMounts && { hostMounts }), ...(volumeDisk && { volumeDisk }) };
     if (JSON.stringify(report) === JSON.stringify(this.#said)) return;
     this.#said = report;
     this.#options.onChange();
+  }
+
+  /** Asks the servers to give up one snapshot at a time, each after measuring what the last deletion freed. */
+  #relievePool(disk: VolumeDisk | undefined, measuredAt: number): void {
+    const { volumes, links, clock, signal } = this.#cell;
+    if (!isPoolBelow(disk, 'alert')) return;
+    this.#chores.push('watch pool', async () => {
+      if (await pause(clock, lowPoolMs, signal)) this.#loop.wake();
+    });
+
+    const isDeleting = this.#assigned?.discards.some(({ id }) => !volumes.isUsed(id)) ?? true;
+    if (!isPoolBelow(disk, 'deleteSnapshots') || isDeleting || measuredAt - this.#freedAt < lowPoolMs) return;
+
+    this.#freedAt = Infinity;
+    this.#chores.push('relieve pool', async () => {
+      await links
+        .request('reportVolumes', { sizes: [], deleted: [], needsSpace: true }, { signal })
+        .finally(() => (this.#freedAt = clock.monotonic()));
+    });
   }
 
   /** Starts any pending work on the copies, and returns the disk status for the presence. */
@@ -144,11 +173,8 @@ export class VolumeKeeper {
     const folder = folders.root;
     try {
       const assigned = this.#assigned;
-      const { freeBytes, totalBytes, canSnapshot } = await folders.disk();
-      const known = this.#said.volumeDisk?.freeMb;
-      const free = Math.floor(freeBytes / mb);
-      const freeMb = hasDrifted(known, free) ? free : known;
-      const disk = { folder, freeMb, totalMb: Math.floor(totalBytes / mb), canSnapshot };
+      const usage = await folders.disk();
+      const disk = { folder, ...spaceOf(usage), canSnapshot: usage.canSnapshot };
       if (assigned === undefined) return disk;
 
       const labels = await folders.list();
@@ -262,6 +288,7 @@ export class VolumeKeeper {
 
     await this.#cell.adopted.release(id, signal);
     await volumes.folders.remove(id, { signal });
+    this.#freedAt = clock.monotonic();
     log.info('volume.set_deleted', { set: id });
     await report();
   }

@@ -14,6 +14,7 @@ import { isDefinite } from '../links/links.ts';
 import type { SetLabel } from './core/set-label.ts';
 import { disagreement, stampFor, writersWith } from './core/set-state.ts';
 import { MountWait } from './mount-wait.ts';
+import { snapshotFailure } from './update-snapshots.ts';
 
 const reportTries = 30;
 
@@ -161,8 +162,7 @@ async function takeSnapshot(opening: Opening, isUpdate: boolean): Promise<Asked[
     signal.throwIfAborted();
     cell.log.warn('volume.snapshot_failed', { volume: text, reason: messageOf(error) });
     if (!isUpdate) return 'none';
-    const message = `the snapshot of volume ${text} failed, so the update did not modify its data: ${messageOf(error)}. To skip the snapshot, add --no-snapshot to 'skep update' or 'skep up'. Without a snapshot, you cannot roll back the data`;
-    throw new SkepError('InvalidStateTransition', message);
+    throw snapshotFailure(record, error);
   }
 }
 

@@ -4,12 +4,13 @@
  */
 import type { AssignedVolume } from '../../api/volumes/volume-protocol.ts';
 import { type Clock, pause } from '../../base/clock.ts';
-import { messageOf } from '../../base/core/errors.ts';
+import { messageOf, SkepError } from '../../base/core/errors.ts';
 import { type Rng, randomName } from '../../base/core/rng.ts';
 import type { Log } from '../../base/log.ts';
 import { volumeText } from '../../model/volume-use.ts';
 import type { CellVolumes } from './cell-volumes.ts';
 import type { LocalCopy } from './directories.ts';
+import { requirePoolSpace } from './free-space.ts';
 import { pidsOf } from './pauses.ts';
 
 /** The longest that other users of the volume are paused for a snapshot. */
@@ -38,6 +39,12 @@ interface Waiting {
   readonly taken: AbortController;
 }
 
+export const snapshotFailure = (record: AssignedVolume, cause: unknown): SkepError =>
+  new SkepError(
+    'InvalidStateTransition',
+    `the snapshot of volume ${volumeText(record)} failed, so the update did not modify its data: ${messageOf(cause)}. To skip the snapshot, add --no-snapshot to 'skep update' or 'skep up'. Without a snapshot, you cannot roll back the data`,
+  );
+
 export class UpdateSnapshots {
   readonly #cell: Cell;
   /** Keyed by the ID of the source data set. */
@@ -49,9 +56,13 @@ export class UpdateSnapshots {
 
   /**
    * Creates or refreshes a draft of the snapshot that the next start will take. If this fails, the start takes the
-   * snapshot from scratch.
+   * snapshot from scratch. Throws if the pool is too full, so that the update fails before the old instance stops.
    */
   async prepare(record: AssignedVolume, signal: AbortSignal): Promise<void> {
+    await requirePoolSpace(this.#cell.volumes.folders).catch((error: unknown) => {
+      throw snapshotFailure(record, error);
+    });
+
     const before = this.#claim(record);
     const draft = before.then((previous) => this.#catchUp(record, previous, signal));
     const waiting = { draft, taken: new AbortController() };
@@ -68,6 +79,7 @@ export class UpdateSnapshots {
     const { id, copy } = (await this.#claim(record)) ?? (await this.#begin(record));
     try {
       return await volumes.using(id, async () => {
+        await requirePoolSpace(volumes.folders);
         if ((await running()).length > 0) await copy.catchUp(signal);
         const { at } = await volumes.pauses.during(
           running,

@@ -40,6 +40,8 @@ export type FileSystemUsage = Readonly<z.infer<typeof fileSystemSchema>>;
 export const hostDisksSchema = z.object({
   /** The host's file systems, fullest first. */
   fileSystems: z.array(fileSystemSchema),
+  /** Describes the storage pool and the disk under it, if the host has one. */
+  pool: z.string().optional(),
   /** A scan is in progress. Repeat the request for its result. */
   isScanning: z.boolean(),
   /** What could not be measured. */

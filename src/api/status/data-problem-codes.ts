@@ -103,10 +103,37 @@ export const volumeKinds = {
     means: "data in one of the image's `VOLUME` paths is not included in backups or volume copies",
   },
   'volume.changed': { ...volumeWarning, means: "an update was rolled back, but the volume's data was not" },
+  'volume.pruned': {
+    ...volumeWarning,
+    means: 'in the last hour, Skep deleted a rollback snapshot to keep a storage pool from filling',
+  },
   'volume.unknown': {
     ...volumeWarning,
     subject: 'volume:host:copy',
     means: 'a host has volume data that is not recorded in the cluster state',
+  },
+} as const;
+
+const pool = { subject: 'host', list: 'cells' } as const;
+
+export const poolKinds = {
+  'pool.unmounted': { ...pool, error: 'pools not mounted', means: "the host's storage pool is not mounted" },
+  'pool.low': {
+    ...pool,
+    error: 'pools almost out of space',
+    warning: 'pools nearly full',
+    means: "the host's storage pool has less than 20% free (warning) or less than 10% free (error)",
+  },
+  'pool.disk-low': {
+    ...pool,
+    warning: 'disks nearly full',
+    means: "the disk that holds the pool's loop file has less than 20% free",
+  },
+  'pool.sparse': {
+    ...pool,
+    warning: 'pools not preallocated',
+    means:
+      "the pool's loop file has lost its preallocation, so a full disk would make writes to volumes fail",
   },
 } as const;
 

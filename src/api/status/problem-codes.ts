@@ -3,7 +3,7 @@
  * warnings, and each in the order of this table. docs/reference/problems.md is generated from it.
  */
 import type { HostProblemCode } from '../../model/host-problem.ts';
-import { backupKinds, volumeKinds } from './data-problem-codes.ts';
+import { backupKinds, poolKinds, volumeKinds } from './data-problem-codes.ts';
 import { integrationKinds } from './integration-problem-codes.ts';
 
 export type Severity = 'error' | 'warning';
@@ -136,6 +136,7 @@ const kinds = {
   'disk.files': { ...disk, means: 'the disk is out of inodes' },
   'disk.readonly': { ...disk, means: 'the disk is read-only' },
   'disk.failing': { ...disk, means: 'the kernel is reporting disk errors' },
+  ...poolKinds,
   'cells.none': { list: 'cells', error: '', means: 'no hosts are connected' },
   'leader.none': { coveredBy: withoutMajority, error: '', means: 'the cluster has no leader' },
   'engine.down': {

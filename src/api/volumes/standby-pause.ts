@@ -1,5 +1,5 @@
 /** Estimates how long a standby sync pauses containers, and suggests fixes if that is too long. */
-import { type Advice, advice, type Way } from '../../base/core/advice.ts';
+import { type Advice, advice, type Way, wayText } from '../../base/core/advice.ts';
 import { formatBytes } from '../../base/core/text.ts';
 import { spanOf } from '../../base/core/words.ts';
 import { pauseLimitMaxMs, type Standby } from '../../model/volume-standby.ts';
@@ -11,6 +11,7 @@ export const pauseBytesPerSecond = 300 * 2 ** 20;
 const limitMargin = 1.5;
 /** A guess, because the remaining work of a timed-out pause is unknown. */
 const ranOutFactor = 2;
+const longPauseMs = 1_000;
 
 export interface PauseFacts {
   /** The volume name as used in commands. */
@@ -25,6 +26,8 @@ export interface PauseFacts {
   readonly expectedMs?: number | undefined;
   /** A cell with snapshots that could be the home. */
   readonly betterHome?: string | undefined;
+  /** How to give the home snapshots. */
+  readonly poolFix?: Way | undefined;
   /** True if the setting comes from a Compose file, so `skep up` would revert a change made by a command. */
   readonly isInFile?: boolean | undefined;
   /** With failover, the loss limit sets the sync interval and the standby copy cannot be disabled. */
@@ -45,10 +48,12 @@ export const declinedText = (expectedMs: number, limitMs: number): string =>
   `the estimated pause of ${secondsText(expectedMs)} exceeds the limit of ${limitText(limitMs)}, so the containers were not paused`;
 
 export function pauseOutlook(facts: PauseFacts): PauseOutlook {
-  const { limitMs } = facts;
+  const { limitMs, poolFix } = facts;
   const { text, ms } = estimate(facts);
   if (ms === undefined) return { text };
-  if (ms <= limitMs) return { text: `${text} The limit is ${limitText(limitMs)}.` };
+
+  const fix = poolFix && ms >= longPauseMs ? ` For shorter pauses, ${wayText(poolFix)}.` : '';
+  if (ms <= limitMs) return { text: `${text} The limit is ${limitText(limitMs)}.${fix}` };
   return {
     text: `${text} This exceeds the pause limit of ${limitText(limitMs)}.`,
     advice: pauseAdvice(facts),
@@ -100,28 +105,25 @@ function estimate({ limitMs, bytes, canSnapshot, pause, expectedMs }: PauseFacts
 
 /** Suggests fixes for a pause that exceeds its limit. */
 export function pauseAdvice(facts: PauseFacts): Advice {
-  const { volume, canSnapshot, betterHome, isInFile } = facts;
+  const { volume, canSnapshot, isInFile } = facts;
   const replication = "for a database, use the database's built-in replication instead of a standby copy";
   return advice(
     ...longerPause(facts),
-    ...(canSnapshot === true
-      ? []
-      : [
-          betterHome === undefined
-            ? {
-                text: 'store the volume on a host with XFS or btrfs, where larger files do not keep containers paused for longer',
-              }
-            : {
-                text: 'move the volume to a host with XFS or btrfs, where larger files do not keep containers paused for longer',
-                command: ['volume', 'move', volume, betterHome],
-              },
-        ]),
+    ...(canSnapshot === true ? [] : snapshotFixes(facts)),
     facts.hasFailover
       ? { text: replication }
       : isInFile === true
         ? { text: `${replication}, with "standby: false"` }
         : { text: replication, command: ['volume', 'standby', volume, '--off'], loses: 'its standby copy' },
   );
+}
+
+function snapshotFixes({ volume, betterHome, poolFix }: PauseFacts): Way[] {
+  const where = 'a host with XFS or btrfs, where larger files do not keep containers paused for longer';
+  if (betterHome === undefined) return [poolFix ?? { text: `store the volume on ${where}` }];
+
+  const move = { text: `move the volume to ${where}`, command: ['volume', 'move', volume, betterHome] };
+  return poolFix ? [move, poolFix] : [move];
 }
 
 /** Suggests a higher pause limit, unless even the maximum is too low. */

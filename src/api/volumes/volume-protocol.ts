@@ -136,6 +136,8 @@ export const volumeRequests = {
         .array(z.object({ ...names, id: drawnIdSchema, bytes: z.number().min(0) }))
         .max(volumeReportMax),
       deleted: z.array(drawnIdSchema).max(volumeReportMax),
+      /** The storage pool is about to fill, so the server should discard this host's oldest snapshot. */
+      needsSpace: z.boolean().optional(),
       /** The result of checking a copy. `epoch` is that of the volume when the check began. */
       checked: copyCheckSchema.extend({ ...names, epoch: z.number(), id: drawnIdSchema }).optional(),
     }),

@@ -29,7 +29,7 @@ export async function prepareDataRollback(
       'ResourceNotFound',
       `no volume in ${view.name} has a snapshot from revision ${target.number}`,
       {
-        hint: 'snapshots are taken before service updates, and only on XFS or btrfs. Roll back without --data, or restore a backup: skep volume restore --help',
+        hint: 'snapshots are taken before service updates, and only on XFS or btrfs (to put a host on XFS: skep host storage HOST --size SIZE). Roll back without --data, or restore a backup: skep volume restore --help',
       },
     );
   }

@@ -32,9 +32,10 @@ export async function fetchDisks(cli: Cli, { presence }: CellView): Promise<Host
   }
 }
 
-export const diskLines = ({ fileSystems, isScanning, warnings }: HostDisks): string[] => [
+export const diskLines = ({ fileSystems, isScanning, warnings, pool }: HostDisks): string[] => [
   '',
   'File systems',
+  ...(pool === undefined ? [] : [`  ${pool}`]),
   ...fileSystems.flatMap((disk) => [
     `  ${fileSystemText(disk)}`,
     ...disk.consumers

@@ -33,6 +33,7 @@ const scenarios: Scenarios = { ...hostScenarios, ...workScenarios, ...volumeScen
 /** Values for the placeholders in hints. */
 const chosen: Readonly<Record<string, string>> = {
   HOST: 'b',
+  DEVICE: '/dev/spare',
   'HOST…': 'b',
   FILE: join(tmpdir(), `skep-state-${process.pid}.json`),
   TARGET: '/other',
@@ -47,6 +48,7 @@ const needRealHost = [
   'cert rotate-ca start',
   'doctor',
   'host add',
+  'host storage',
   'image push',
   'server recover',
   'upgrade',

@@ -3,6 +3,7 @@
 import { may } from '../../api/access.ts';
 import type { HostDisks } from '../../api/cells/host-inspection.ts';
 import { diskSummary, diskWarnPercent, usedPercent } from '../../api/cells/host-inspection.ts';
+import { poolSummary } from '../../api/volumes/storage-pool.ts';
 import { SkepError } from '../../base/core/errors.ts';
 import { capabilities, cellKnows } from '../../model/capabilities.ts';
 import type { CellId } from '../../model/ids.ts';
@@ -44,7 +45,8 @@ async function readDisks(
     ...disk,
     consumers: summarizeConsumers(disk, volumes),
   }));
-  return { ...answer, fileSystems };
+  const pool = poolSummary(id, state.cells.get(id)?.value.volumeDisk);
+  return { ...answer, fileSystems, ...(pool && { pool }) };
 }
 
 const getHostDisks: Handler<'getHostDisks'> = async (context, { params }, { signal }) =>
@@ -84,7 +86,7 @@ export async function diskAlertDetails(
   { code, subject = '' }: { readonly code: string; readonly subject?: string | undefined },
   signal: AbortSignal,
 ): Promise<string[]> {
-  if (!['disk.usage', 'disk.filling', 'disk.full'].includes(code)) return [];
+  if (!['disk.usage', 'disk.filling', 'disk.full', 'pool.low', 'pool.disk-low'].includes(code)) return [];
   const id = subject.split(':')[0] as CellId;
   const disks = await readDisks(context, context.replica.state, id, scanWaitMs.alert, signal).catch(
     () => undefined,

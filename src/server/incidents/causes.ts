@@ -235,7 +235,8 @@ export class Causes {
     const needsEngine = ['volume.home', 'volume.standby', 'volume.unprotected'].includes(code);
     if (needsEngine && engine?.outage !== undefined) return engine;
 
-    if (code === 'volume.home') return this.#find(['cell.lost', ...diskBroken], volume.home);
+    if (code === 'volume.home')
+      return this.#find(['cell.lost', 'pool.unmounted', ...diskBroken], volume.home);
     if (code === 'volume.backup' || code === 'volume.backup-late') return this.#find(hostBroken, volume.home);
     if (code === 'volume.unprotected') {
       const needed = [
@@ -245,7 +246,7 @@ export class Causes {
       return this.#all('cell.lost').find((loss) => needed.includes(loss.subject));
     }
     if (code === 'volume.standby')
-      return this.#find(['cell.lost', ...diskBroken], standbyCopyOf(volume)?.cellId);
+      return this.#find(['cell.lost', 'pool.unmounted', ...diskBroken], standbyCopyOf(volume)?.cellId);
     if (code !== 'volume.changed') return undefined;
     return volume.writers
       ?.map(({ lrp }) => this.#find(['update.failed', 'update.waiting'], lrp))

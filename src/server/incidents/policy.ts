@@ -31,6 +31,7 @@ const policies: Readonly<Partial<Record<ProblemCode, Policy>>> = {
   'certificate.away': { isEvent: true },
   'certificate.user': { isEvent: true },
   'volume.changed': { isEvent: true, afterMs: 10 * second },
+  'volume.pruned': { isEvent: true, afterMs: 10 * second },
   // This is the only sign that a server-only host is lost.
   'server.silent': { afterMs: 40 * second },
   // Alert quickly, because the user who pushed assumes that the commit is deployed.

@@ -136,7 +136,7 @@ test('allows a volume without a snapshot only if the new definition has not writ
 });
 
 test.each([
-  ['require XFS or btrfs', written('data', 2, [], 'ext4')],
+  ['skep host storage ext4', written('data', 2, [], 'ext4')],
   ['has since moved to ext4', written('data', 2, [snapshot(1, 2)], 'ext4')],
   ['is down', written('data', 2, [snapshot(1, 2, 'gone')], 'gone')],
   ['use a driver', buildVolume('data', undefined, { driver: nfs })],

@@ -3,7 +3,7 @@
 import { rebuildWarnings } from '../../api/mirror/text.ts';
 import type { Plan } from '../../api/status/plan-shapes.ts';
 import type { UndoPlan } from '../../api/volumes/undo-routes.ts';
-import { type Advice, advice } from '../../base/core/advice.ts';
+import { type Advice, advice, wayText } from '../../base/core/advice.ts';
 import { SkepError } from '../../base/core/errors.ts';
 import { someOf } from '../../base/core/text.ts';
 import { capabilities, cellKnows } from '../../model/capabilities.ts';
@@ -18,6 +18,7 @@ import type { ClusterState } from '../../store/core/state.ts';
 import { unfinishedTask } from '../../store/core/unfinished-task.ts';
 import { mountersOf, usersOf } from '../../store/core/volumes.ts';
 import { snapshotsKept, writerOf } from './core/volume-snapshots.ts';
+import { poolFixFor } from './pool-fix.ts';
 
 /** All volumes must fit in one transaction. */
 const volumesMax = 1_000;
@@ -55,11 +56,10 @@ const snapshotsOf = ({ sets }: Volume, lrp: DesiredLrp): Snapshot[] =>
   );
 
 /** Returns why a volume cannot have snapshots, or undefined if it can or support is unknown. */
-function whyNoSnapshots({ cells }: ClusterState, { driver, home }: Volume): string | undefined {
+function whyNoSnapshots(state: ClusterState, { driver, home }: Volume): string | undefined {
   if (driver !== undefined) return 'volumes that use a driver do not support snapshots';
-  const disk = home && cells.get(home)?.value.volumeDisk;
-  if (disk === undefined || disk.canSnapshot || disk.problem !== undefined) return undefined;
-  return `snapshots require XFS or btrfs at ${disk.folder} on ${home}`;
+  const fix = poolFixFor(state, home);
+  return fix && `snapshots require XFS or btrfs (to ${wayText(fix)})`;
 }
 
 /**
@@ -212,7 +212,7 @@ function noSnapshot(
 ): SkepError {
   const why =
     volumes.map((volume) => whyNoSnapshots(state, volume)).find(Boolean) ??
-    `snapshots are taken when an update first mounts a volume, and only the latest ${snapshotsKept} are kept`;
+    `snapshots are taken when an update first mounts a volume, and only the latest ${snapshotsKept} are kept${volumes.some(({ pruned }) => pruned) ? '. Some were deleted because a storage pool was nearly full' : ''}`;
   return new SkepError('ResourceNotFound', `no snapshot${which} found for ${listed(volumes)}: ${why}`, {
     hint: withoutSnapshotHint(guid),
   });

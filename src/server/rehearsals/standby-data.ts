@@ -3,6 +3,7 @@
 import { z } from 'zod';
 import type { AskOf } from '../../api/volumes/backup-asks.ts';
 import { secondsText } from '../../api/volumes/standby.ts';
+import { wayText } from '../../base/core/advice.ts';
 import { SkepError } from '../../base/core/errors.ts';
 import type { CellId } from '../../model/ids.ts';
 import type { Volume } from '../../model/volume.ts';
@@ -10,6 +11,7 @@ import { volumeText } from '../../model/volume-use.ts';
 import { volumeOf } from '../../store/core/volumes.ts';
 import { askAboutBackups, homeWithData } from '../backups/volumes/repository.ts';
 import type { ApiContext, Call } from '../context.ts';
+import { poolFixFor } from '../mounts/pool-fix.ts';
 import { checkCopy } from '../volumes/check-copy.ts';
 import { withTransfer } from '../volumes/transfer.ts';
 import { DrillInterrupted, requireStandbyCopy } from './failover-drill.ts';
@@ -22,9 +24,10 @@ interface Clone {
 
 /** A sync reused a standby copy's directory while it was being cloned. */
 export class CopyReplaced extends DrillInterrupted {
-  constructor() {
+  constructor({ replica }: ApiContext, host: CellId) {
+    const fix = poolFixFor(replica.state, host);
     super(
-      'syncs replace the standby copies faster than they can be cloned; sync less often, or use XFS or btrfs on the standby host',
+      `syncs replace the standby copies faster than they can be cloned; sync less often${fix ? `, or ${wayText(fix)}` : ''}`,
     );
   }
 }
@@ -64,7 +67,7 @@ export async function cloneStandbyCopies(
     const areListed = sources.every(({ volume, copy }) =>
       volumeOf(context.replica.state, volume)?.sets.some(({ id }) => id === copy.id),
     );
-    throw areListed ? error : new CopyReplaced();
+    throw areListed ? error : new CopyReplaced(context, host);
   }
 }
 
@@ -98,7 +101,8 @@ export async function copyPrimary(
   });
   if ('setOf' in result) return result.pausedMs;
 
+  const fix = poolFixFor(context.replica.state, route.from);
   throw new DrillInterrupted(
-    `copying ${volumeText(volume)} needs a pause of more than ${secondsText(pauseLimitMs)}; increase --pause-limit, or choose a time with fewer writes`,
+    `copying ${volumeText(volume)} needs a pause of more than ${secondsText(pauseLimitMs)}; increase --pause-limit, or choose a time with fewer writes${fix ? `, or ${wayText(fix)}` : ''}`,
   );
 }

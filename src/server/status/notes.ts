@@ -9,6 +9,7 @@ import { straysOf } from '../../store/core/restore-plan.ts';
 import type { ClusterState } from '../../store/core/state.ts';
 import { imageDataNotes } from '../mounts/image-data.ts';
 import { mirrorNotes } from '../volumes/failover-problems.ts';
+import { poolNotes } from '../volumes/pools.ts';
 import { oldCopyNotes } from '../volumes/problems.ts';
 import { notesOf } from './core/notes.ts';
 
@@ -35,7 +36,7 @@ export function statusNotes(
       .map(({ guid, index }) => ({ guid, index, isWanted: state.desired.has(guid as ProcessGuid) })),
   });
   notes.unshift(...first);
-  notes.push(...mirrorNotes(state), ...oldCopyNotes(state), ...imageDataNotes(state));
+  notes.push(...mirrorNotes(state), ...oldCopyNotes(state), ...imageDataNotes(state), ...poolNotes(state));
   const lists = Map.groupBy(notices, ({ code }) =>
     code.startsWith('certificate.') ? 'cert ls' : 'image watched',
   );

@@ -24,6 +24,7 @@ import { withoutCopies } from '../rehearsals/problems.ts';
 import { addressProblems, certificateProblems, loginProblems } from '../routes/problems.ts';
 import { scheduleProblems } from '../schedules/problems.ts';
 import { updateProblems } from '../updates/problems.ts';
+import { poolProblems } from '../volumes/pools.ts';
 import { allVolumeProblems } from '../volumes/problems.ts';
 import { missedStartProblems } from '../workloads/missed-starts.ts';
 import {
@@ -67,9 +68,12 @@ function allProblems(
       isLeaderless(statuses) ? lost : withOutage(context, state, lost, now),
     ),
     ...reachProblems(state, trulyUnreached(state, mesh, dispatcher.unreached?.())),
+    ...poolProblems(state),
     ...diskProblems(
-      cells.map(({ cellId }) => {
+      cells.flatMap(({ cellId, volumeDisk }) => {
         const host = figures?.ofHost(cellId);
+        if (volumeDisk?.pool?.state === 'mounted' && host?.fullestDisk?.mountPoint === volumeDisk.folder)
+          return [];
         return { cellId, percent: host?.diskPercent ?? 0, ...host?.fullestDisk };
       }),
     ),

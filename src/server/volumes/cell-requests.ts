@@ -4,11 +4,13 @@ import type { CellRequestParams, CellRequestResult } from '../../api/cells/cell-
 import { withCheck } from '../../api/volumes/copy-checks.ts';
 import { type DiskWriter, hasDrifted } from '../../api/volumes/volume-protocol.ts';
 import type { VolumeProblem } from '../../api/volumes/volume-routes.ts';
+import { setName } from '../../api/volumes/volume-text.ts';
 import { SkepError } from '../../base/core/errors.ts';
 import { defaults } from '../../model/defaults.ts';
 import type { DesiredLrp } from '../../model/desired-lrp.ts';
 import type { CellId } from '../../model/ids.ts';
 import type { DataSet, Volume } from '../../model/volume.ts';
+import { isPoolBelow } from '../../model/volume-disk.ts';
 import {
   isSameVolume,
   type VolumeId,
@@ -25,6 +27,7 @@ import {
   type CellContext,
   corruptRefusal,
   type Decision,
+  eventPuts,
   type Slot,
   settleReport,
   slotOf,
@@ -42,6 +45,7 @@ import { put } from '../write.ts';
 import { withHostname, writtenVolumes } from './core/hostnames.ts';
 import { laterStateProblem } from './later-state.ts';
 import { olderImageProblem, olderTaskProblem, withLaterWriters } from './later-writers.ts';
+import { mayPrune, oldestSnapshotOn } from './pools.ts';
 
 type Asked = CellRequestParams<'openVolume'>;
 type User<Kind> = Extract<Asked['user'], { kind: Kind }>;
@@ -257,7 +261,7 @@ export async function recordHostname(
 /** Stores the sizes that a cell has measured, and removes the deletion requests that it has processed. */
 export async function reportVolumes(
   context: CellContext,
-  { sizes, deleted, checked }: CellRequestParams<'reportVolumes'>,
+  { sizes, deleted, checked, needsSpace }: CellRequestParams<'reportVolumes'>,
 ): Promise<Record<string, never>> {
   const { cellId, commits } = context;
   for (const { id, bytes, ...names } of sizes) {
@@ -278,7 +282,32 @@ export async function reportVolumes(
       puts: [],
       deletes: [...new Set(deleted)].map((id) => discardKey(cellId, id)),
     });
+
+  if (needsSpace === true) await pruneOldestSnapshot(context);
   return {};
+}
+
+async function pruneOldestSnapshot(context: CellContext): Promise<void> {
+  const { replica, cellId, clock } = context;
+  const isNeeded = isPoolBelow(replica.state.cells.get(cellId)?.value.volumeDisk, 'deleteSnapshots');
+  const oldest = isNeeded ? oldestSnapshotOn(replica.state, cellId) : undefined;
+  if (oldest === undefined) return;
+
+  await settleVolume(context, oldest.volume, false, (volume) => {
+    const set = volume?.sets.find(({ id, kind }) => id === oldest.set.id && kind === 'snapshot');
+    if (volume === undefined || set === undefined || !mayPrune(replica.state, volume))
+      return { next: volume };
+
+    const at = clock.now();
+    const message = `deleted snapshot ${setName(volume, set)}, because the storage pool on ${cellId} is nearly full`;
+    return {
+      next: { ...volume, sets: volume.sets.filter((other) => other !== set), pruned: { cellId, at } },
+      puts: [
+        discardCopy(volume, set, at),
+        ...eventPuts(context, { type: 'volume.changed', subject: volumeText(volume), message }),
+      ],
+    };
+  });
 }
 
 /** Updates the size of one set. The active copy is updated on significant changes; other sets are sized only once. */

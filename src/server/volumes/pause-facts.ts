@@ -4,6 +4,7 @@ import type { CellId } from '../../model/ids.ts';
 import type { Volume } from '../../model/volume.ts';
 import { volumeText } from '../../model/volume-use.ts';
 import type { ClusterState } from '../../store/core/state.ts';
+import { poolFixFor } from '../mounts/pool-fix.ts';
 import { whyNoTarget, whyOtherOwners } from './targets.ts';
 
 /** @param volumes the volumes that share the pause. Advice refers to the first one with the smallest limit */
@@ -28,6 +29,7 @@ export function pauseFacts(
     pause,
     ...(volume.failover && { hasFailover: true }),
     expectedMs: failed?.expectedMs,
+    poolFix: poolFixFor(state, volume.home),
     betterHome: betterHome(state, volume, bytes ?? 0),
   };
 }

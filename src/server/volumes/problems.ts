@@ -37,6 +37,7 @@ import { laterStateProblem } from './later-state.ts';
 import { laterWriterProblems } from './later-writers.ts';
 import { lostWriteProblems } from './lost-writes.ts';
 import { outsideWriterProblems } from './outside-writers.ts';
+import { prunedProblems } from './pools.ts';
 import { retainedCopyProblems } from './retained-problems.ts';
 import { standbyProblems } from './standby.ts';
 
@@ -208,6 +209,7 @@ function codedProblems(
     ...coded('volume.blocked', blockedProblems(state, volume)),
     ...coded('volume.newer', laterWriterProblems(state, volume)),
     ...coded('volume.changed', returnProblems(state, volume)),
+    ...coded('volume.pruned', prunedProblems(volume, now)),
     ...coded('volume.incomplete', outsideProblems(state, volume)),
     ...coded('volume.failed-over', lostWriteProblems(state, volume)),
     ...coded('volume.retained', retainedCopyProblems(state, volume)),
@@ -266,6 +268,7 @@ export function allVolumeProblems(state: ClusterState, now: Millis): FoundProble
       const draft = {
         ...draftOf(code, name, finding),
         ...ofHome,
+        ...(code === 'volume.pruned' && { since: volume.pruned?.at }),
         ...(finding.oldCopy && { subject: `${name}:${finding.oldCopy}` }),
       };
       problems.push(problem(code, draft));
@@ -303,6 +306,7 @@ const shortOf: Readonly<Partial<Record<ProblemCode, (volume: string) => string>>
   'volume.backup-settings': (volume) => `${volume} has unconfirmed backup settings`,
   'volume.backup-target': (volume) => `${volume} needs another backup target`,
   'volume.incomplete': (volume) => `backups of ${volume} are incomplete`,
+  'volume.pruned': (volume) => `snapshots of ${volume} were deleted`,
   'volume.fenced': (volume) => `${volume} is fenced`,
   'volume.blocked': (volume) => `writes to ${volume} are blocked`,
   'volume.fallback': (volume) => `${volume} is no longer mirrored`,

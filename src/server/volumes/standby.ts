@@ -20,6 +20,7 @@ import { failoverTarget } from '../../store/core/failover.ts';
 import { failoverGroupOf, groupIdOf } from '../../store/core/recovery-groups.ts';
 import type { ClusterState } from '../../store/core/state.ts';
 import { volumeOf } from '../../store/core/volumes.ts';
+import { poolFixFor } from '../mounts/pool-fix.ts';
 import { dropBlockingMember, syncPartners, waitsUntil } from './group-membership.ts';
 import { GroupSyncFailed, mountSetsOf, moveToGroupHost, syncAsGroup } from './group-sync.ts';
 import type { JobKind } from './jobs.ts';
@@ -342,7 +343,7 @@ export function standbyProblems(state: ClusterState, volume: Volume, now: Millis
       onlyReads: true,
     });
 
-  const late = lateness(volume, standby, now);
+  const late = lateness(state, volume, standby, now);
   return late === undefined ? [] : warn(stands + late.why, ...late.ways);
 }
 
@@ -369,7 +370,7 @@ function failure(
 export const graceMs = { waiting: 60_000, begun: 300_000 };
 
 /** Measures lateness against the configured interval, even while Skep is delaying syncs to avoid another pause. */
-function lateness(volume: Volume, standby: Standby, now: Millis) {
+function lateness(state: ClusterState, volume: Volume, standby: Standby, now: Millis) {
   const { everyMs, since, pause } = standby;
   const copy = standbyCopyOf(volume);
   const name = volumeText(volume);
@@ -384,7 +385,8 @@ function lateness(volume: Volume, standby: Standby, now: Millis) {
           text: 'accept the longer sync interval',
           command: ['volume', 'standby', name, '--every', `${Math.ceil((nextAt - copy.at) / 60_000)}m`],
         },
-      ],
+        poolFixFor(state, volume.home),
+      ].filter((way) => way !== undefined),
     };
   if (lateMs <= Math.max(everyMs, graceMs.begun)) return undefined;
 

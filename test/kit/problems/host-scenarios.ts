@@ -28,6 +28,15 @@ const reports = (trouble: HostProblem, ...advises: string[]): Scenario => ({
   advises,
 });
 
+function withPool(
+  { state = 'mounted', freeMb = 5_000, diskFreeMb = 60_000, isPreallocated = true },
+  ...advises: string[]
+): Scenario {
+  const file = { sizeMb: 10_240, isPreallocated, disk: { freeMb: diskFreeMb, totalMb: 100_000 } };
+  const pool = { state, source: '/pool.img', file, hasOriginals: true };
+  return { records: [{ cells: [cell('b', { freeMb, totalMb: 10_000, pool })] }], advises };
+}
+
 const names = ['a', 'h1', 'h2', 'h3', 'h4'];
 export const servers = names.map((server) =>
   raw(keyOf('server', { server }), {
@@ -178,6 +187,13 @@ export const hostScenarios = {
     prepare: ({ figures }) => Object.assign(figures, { ofHost: () => ({ diskPercent: 99 }) }),
     advises: ['host show a', 'image prune --cell a'],
   },
+  'pool.unmounted': withPool({ state: 'unmounted' }),
+  'pool.low': [
+    withPool({ freeMb: 1_999 }, 'host storage b --size 20G', 'host show b'),
+    withPool({ freeMb: 1_999, diskFreeMb: 21_000 }, 'host show b'),
+  ],
+  'pool.disk-low': withPool({ diskFreeMb: 19_999 }, 'host show b', 'host storage b --delete-originals'),
+  'pool.sparse': withPool({ isPreallocated: false }, 'host storage b --size 10G'),
   'disk.filling': { ...fillingDisk(), advises: ['host show a'] },
   'network.loopback': { records: [web, route('a.test', 'web'), { cells: [buildCell('a')] }] },
   'mesh.host': inMesh({ hosts: { h3: { trouble: 'h4 has this key' } } }),

@@ -264,6 +264,10 @@ export const volumeScenarios = {
     ],
     advises: ['volume show shop/files'],
   },
+  'volume.pruned': {
+    records: [volume('a', { pruned: { cellId: b, at: now } })],
+    advises: ['volume show data'],
+  },
   'volume.retained': {
     records: [
       volume('a', {
@@ -286,13 +290,18 @@ export const volumeScenarios = {
     { records: standby({ failed: { count: 1 } }), advises: ['volume standby data --now'] },
     {
       records: standby({ failed: { count: 1 }, pause: { at: now, ms: 9, ranOut: true } }),
-      advises: ['volume standby data --pause-limit 8s --now', 'volume standby data --off'],
+      advises: [
+        'volume standby data --pause-limit 8s --now',
+        'host storage a --device DEVICE',
+        'volume standby data --off',
+      ],
     },
     {
       records: standby({ failed: { count: 1, expectedMs: 17_000 } }, { canSnapshot: true }),
       advises: [
         'volume standby data --pause-limit 26s --now',
         'volume move data b',
+        'host storage a --device DEVICE',
         'volume standby data --off',
       ],
     },

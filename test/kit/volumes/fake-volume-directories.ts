@@ -9,6 +9,7 @@ import type { HostPaths } from '../../../src/agent/volumes/host-paths.ts';
 import type { Clock } from '../../../src/base/clock.ts';
 import { SkepError } from '../../../src/base/core/errors.ts';
 import { type HostMounts, noHostMounts } from '../../../src/model/host-mounts.ts';
+import { type PoolStatus } from '../../../src/model/volume-disk.ts';
 
 export interface FakeSet {
   label: SetLabel;
@@ -21,7 +22,7 @@ export interface FakeSet {
 export interface FakeVolumeDirectories extends VolumeDirectories {
   readonly sets: Map<string, FakeSet>;
   /** Change it to inject faults. */
-  readonly state: { isMounted: boolean; canSnapshot: boolean; freeBytes: number };
+  readonly state: { isMounted: boolean; canSnapshot: boolean; freeBytes: number; pool?: PoolStatus };
 }
 
 /** Each file gets a new inode, so a sync always copies it. Its mtime follows its content, and blocks are one byte. */
@@ -42,7 +43,11 @@ export function fakeVolumeDirectories(clock: Pick<Clock, 'now'>): FakeVolumeDire
   const completedWith = new Map<string, string>();
   const contentOf = (id: string) => JSON.stringify([...existing(id).files]);
   const pauses = new Set<string>();
-  const state = { isMounted: true, canSnapshot: true, freeBytes: 50 * 2 ** 30 };
+  const state: FakeVolumeDirectories['state'] = {
+    isMounted: true,
+    canSnapshot: true,
+    freeBytes: 50 * 2 ** 30,
+  };
   const root = '/fake/volumes';
   const find = (id: string) => (state.isMounted && !sets.get(id)?.lacksDirectory ? sets.get(id) : undefined);
   const existing = (id: string): FakeSet => find(id) ?? fail('ResourceNotFound', `set ${id} is missing`);
@@ -120,6 +125,7 @@ export function fakeVolumeDirectories(clock: Pick<Clock, 'now'>): FakeVolumeDire
         canSnapshot: state.canSnapshot,
       };
     },
+    pool: async () => state.pool,
     notePause: async (id, isPaused) => void (isPaused ? pauses.add(id) : pauses.delete(id)),
     notedPauses: async () => [...pauses],
   };

@@ -44,7 +44,7 @@ export async function exportVolume(work: Work, socket: Socket, { volume, pauseLi
   await cell.volumes.using(volume.data, async () => {
     if ((await cell.volumes.canSnapshot(volume.data)) && (await packCopy(true))) return;
     await requireRoom(work, await folders.size(volume.data, { signal }));
-    if (!(await packCopy(false))) throw pauseTooShort(pauseLimitMs);
+    if (!(await packCopy(false))) throw await pauseTooShort(work, pauseLimitMs);
   });
 }
 

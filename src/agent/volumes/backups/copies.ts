@@ -62,7 +62,7 @@ async function copyInPasses(work: Work, ask: Ask, snapshots: readonly Copy[]): P
   await requireRoom(work, bytes);
 
   const paused = await copyInOnePause(work, copies, ask.pauseLimitMs);
-  if (paused === undefined) throw pauseTooShort(ask.pauseLimitMs);
+  if (paused === undefined) throw await pauseTooShort(work, ask.pauseLimitMs);
   return paused.pausedMs;
 }
 

@@ -4,6 +4,7 @@
  */
 
 import { secondsText } from '../../../api/volumes/standby.ts';
+import { wayText } from '../../../base/core/advice.ts';
 import { SkepError } from '../../../base/core/errors.ts';
 import type { Container } from '../../runtime.ts';
 import { cannotFit } from '../core/copy-runs.ts';
@@ -137,13 +138,16 @@ export async function inPasses<T>(
   throw new SkepError(
     'Timeout',
     `containers may only be paused for ${limitMs / 1_000} s, which is too short: ${needs}`,
-    {
-      hint: 'increase --pause-limit, choose a time with fewer writes, or move the volume to a host with XFS or btrfs',
-    },
+    { hint: await pauseHint(work) },
   );
 }
 
-export const pauseTooShort = (limitMs: number): SkepError =>
+export const pauseTooShort = async (work: Work, limitMs: number): Promise<SkepError> =>
   new SkepError('Timeout', `the pause reached its limit of ${limitMs / 1_000} s`, {
-    hint: 'increase --pause-limit, or choose a time with fewer writes',
+    hint: await pauseHint(work),
   });
+
+async function pauseHint({ cell }: Work): Promise<string> {
+  const fix = await cell.volumes.poolFix();
+  return `increase --pause-limit, or choose a time with fewer writes${fix ? `, or ${wayText(fix)}` : ''}`;
+}

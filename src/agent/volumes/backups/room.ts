@@ -1,6 +1,7 @@
 /** Keeps copies and imports from filling the disk of the volumes. */
 import { pause } from '../../../base/clock.ts';
 import { SkepError } from '../../../base/core/errors.ts';
+import { requirePoolSpace } from '../free-space.ts';
 import type { Work } from './work.ts';
 
 /** The most free space that an import reserves for services on the same disk. */
@@ -8,6 +9,8 @@ const reserveMaxBytes = 512 * 2 ** 20;
 
 /** Throws unless the bytes fit. A full disk would stop the services that write to it. */
 export async function requireRoom({ cell }: Work, bytes: number): Promise<void> {
+  await requirePoolSpace(cell.volumes.folders, bytes);
+
   const { freeBytes } = await cell.volumes.folders.disk();
   const mb = (count: number): number => Math.ceil(count / 2 ** 20);
   if (bytes * 1.1 < freeBytes) return;
@@ -26,6 +29,7 @@ export async function whileThereIsRoom(
   const [full, over] = [new AbortController(), new AbortController()];
   const watch = async (): Promise<void> => {
     do {
+      await requirePoolSpace(cell.volumes.folders);
       const { freeBytes, totalBytes } = await cell.volumes.folders.disk();
       if (freeBytes < Math.min(reserveMaxBytes, totalBytes / 10))
         throw new SkepError('InsufficientResources', `not enough disk space on the host for ${what}`, {

@@ -116,13 +116,17 @@ export function disksContent(host: string, context: RowsContext, pages: PageFact
     fileSystems = [],
     warnings = [],
     isScanning,
+    pool,
   } = answerOf(context.facts, 'disks', 'getHostDisks') ?? {};
   const isFirstScan = isScanning && fileSystems.every(({ consumers }) => consumers.length === 0);
 
   return {
-    above: isFirstScan
-      ? [{ text: 'Measuring disk usage', role: 'dim' }]
-      : warnings.map((text) => ({ text, role: 'warn' })),
+    above: [
+      ...(pool === undefined ? [] : [{ text: pool }]),
+      ...(isFirstScan
+        ? [{ text: 'Measuring disk usage', role: 'dim' as const }]
+        : warnings.map((text) => ({ text, role: 'warn' as const }))),
+    ],
     columns,
     rows: fileSystems.flatMap((disk) => diskRows(host, disk, pages)),
     none: missingAnswerText(context, 'disks'),
