@@ -169,7 +169,7 @@ test('warns at startup if nothing listens on the port, and lists the open ports'
   await expect(all(open())).rejects.toMatchObject({ code: 'ECONNRESET' });
 });
 
-test("a rootless cell never treats a container's address as one on its host", async () => {
+test("a rootless cell never connects to a container's IP from the host network", async () => {
   let connections = 0;
   const { open, states } = await forwarded(await listening(() => connections++), [
     server({ isRootless: true }),

@@ -147,7 +147,7 @@ export const capabilities = {
     format: 3,
     fields: { desired: ['watchImage'], revision: ['services.lrp.watchImage'] },
   },
-  // The next registry response restores the field.
+  // Format 1 is safe: if an older release drops the field, the next registry response restores it.
   highestTags: {
     what: 'notices about new major versions',
     format: 1,

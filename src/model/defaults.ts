@@ -12,7 +12,7 @@ export const defaults = {
   upgradePresenceTtlMs: 90_000,
   leaderLeaseMs: 3_000,
   /**
-   * The lease of a leader whose etcd member is the Raft leader. A successor only waits for it if just the agent died.
+   * The lease of a leader whose etcd member is the Raft leader. A successor waits for it only if the agent dies while its etcd keeps running.
    * Long enough for a leader managing 250,000 instances.
    */
   raftLeaderLeaseMs: 5_000,

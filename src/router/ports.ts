@@ -88,7 +88,7 @@ export interface Finishing {
 export interface Router {
   /** Whether service networking is active on this host. */
   readonly isOn: boolean;
-  /** New containers with a network of their own are bound to their addresses. */
+  /** Whether IP spoofing protection applies to new containers that have their own network namespace. */
   readonly bindsAddresses: boolean;
   /** Why the kernel cannot bind container addresses. */
   readonly unbound?: string | undefined;

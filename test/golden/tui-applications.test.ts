@@ -173,17 +173,20 @@ test.each<[string, RouteName, object]>([
   ['volumes shop/cache|z tab enter', 'cancelVolumeJob', { params: { name: 'cache' } }],
   ['apps shop|H G B tab enter', 'applyApplication', { body: { to: 1, basis: 'seen' } }],
   [`|ctrl-d ${typed('shop')}`, 'removeApplication', { params: { name: 'shop' } }],
-])('%s calls %s, but not before its last key, and not in read-only mode', (line, route, input) => {
-  const ui = open(line.replace(/ enter$/, ''));
-  expect(ui.changes()).toEqual([]);
-  ui.press('enter');
-  expect(ui.changes()).toMatchObject([[route, input]]);
-  const viewer = open(line, { settings: { readOnly: true } });
-  expect([viewer.changes(), viewer.app.model.messages[0]?.text]).toEqual([
-    [],
-    'read-only mode: nothing was changed',
-  ]);
-});
+])(
+  'the key sequence %s calls %s only after its last key, and never in read-only mode',
+  (line, route, input) => {
+    const ui = open(line.replace(/ enter$/, ''));
+    expect(ui.changes()).toEqual([]);
+    ui.press('enter');
+    expect(ui.changes()).toMatchObject([[route, input]]);
+    const viewer = open(line, { settings: { readOnly: true } });
+    expect([viewer.changes(), viewer.app.model.messages[0]?.text]).toEqual([
+      [],
+      'read-only mode: nothing was changed',
+    ]);
+  },
+);
 
 test.each([
   ['volumes shop/db|ctrl-d', 'is in use by shop_db'],

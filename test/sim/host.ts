@@ -68,7 +68,7 @@ export class SimHost {
   /** How far this host's wall clock is ahead. Changing it steps the clock. */
   clockSkewMs = 0;
   #runs = 0;
-  /** Engine calls that the agent may still do before it dies. */
+  /** The number of engine calls left before the simulation kills the agent. */
   #callsLeft = Number.POSITIVE_INFINITY;
 
   constructor(options: HostOptions) {

@@ -281,7 +281,7 @@ describe('messages', () => {
     expect(screen(app)).toContain('message 599');
   });
 
-  test('cannot move the cursor', () => {
+  test('are displayed without control characters', () => {
     const app = open();
     app.send({ kind: 'flash', level: 'error', text: 'a\u001b[2J\u0007b' });
     expect(screen(app).replaceAll('\n', '')).not.toMatch(/\p{Cc}/u);

@@ -148,7 +148,7 @@ function unwantedText(seen: ActivityView): string | undefined {
   return 'the instance is no longer assigned to this host; the host is checking whether to keep the container';
 }
 
-/** If the container has ended, it only has to be removed. */
+/** Returns the stopping phase, with a deadline only while a running container is being stopped. */
 function stopping(seen: ActivityView, reason: string | undefined): Phase {
   const { deed, container } = seen;
   const said = reason === undefined ? {} : { reason };

@@ -9,7 +9,7 @@ export const retainedMax = 3;
 /** Compaction and log rotation usually remove less than this. */
 const emptiedShare = { files: 0.8, bytes: 0.9 };
 
-/** @param missingSamples how many paths in the previous copy's sample the next one lacks */
+/** @param missingSamples the number of paths sampled from `previous` that are missing from `next` */
 function isEmptied(previous: Copy, next: Copy, missingSamples: number): boolean {
   const [before, after] = [previous.bytes ?? 0, next.bytes ?? Infinity];
   if (before > 2 ** 20 && before - after >= emptiedShare.bytes * before) return true;

@@ -89,7 +89,7 @@ export async function planOnHost(cli: Cli, move: Move, hosted: HostedProject) {
 
 type HostedFacts = TakeOverFacts & Required<Pick<TakeOverFacts, 'hosted'>>;
 
-/** Other hosts may have Docker volumes with the same names. */
+/** Adopts volumes only from the host being migrated, since others may have volumes with the same names. */
 function adoptionsOn({ spec, own, volumes, empty, hosted }: HostedFacts) {
   const shared = spec.services
     .flatMap(({ lrp }) => volumeMounts(lrp))

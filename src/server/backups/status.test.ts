@@ -1,4 +1,4 @@
-/** Damage, wrong clocks and late volumes, as the status reports them. */
+/** Tests backup status and retention with damaged repositories, clock skew and incomplete backups. */
 
 import { expect, test } from 'vitest';
 import { lostHosts } from '../../../test/kit/alerts/unhealthy-cluster.ts';

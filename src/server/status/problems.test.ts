@@ -373,7 +373,7 @@ test('the problem list contains no environment values', async () => {
   expect(JSON.stringify(answer)).not.toContain('hunter2');
 });
 
-test('counts down LRPs beyond the list limit without extra reads', async () => {
+test('counts unhealthy LRPs beyond the list limit without extra reads', async () => {
   const reads: number[] = [];
   for (const count of [150, 600]) {
     const all = lrps(Object.fromEntries(Array.from({ length: count }, (_, at) => [`w${at}`, [noPlace]])));

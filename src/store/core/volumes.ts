@@ -98,7 +98,7 @@ function isOwnOfInstance(lrp: DesiredLrp, stem: string, name: string): boolean {
   return /^(0|[1-9]\d*)$/.test(own) && (lrp.instances === 0 || isWanted(lrp, Number(own)));
 }
 
-/** The containers of an LRP that mount the volume: the writers first, and among equals the main container. */
+/** Returns the LRP's containers that mount the volume, writers first, with the main container before sidecars. */
 export function containersMounting(lrp: DesiredLrp, id: VolumeId) {
   const isIt = ({ each, volume }: VolumeMount) =>
     each === true ? id.name.startsWith(`${volume}.`) : volume === id.name;

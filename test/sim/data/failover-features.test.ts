@@ -50,7 +50,7 @@ async function failOver(shop: Shop, text = data, guid = 'shop_db', index = 0): P
   await shop.stage.advance(1_000);
 }
 
-test("the alert, 'why --at' and the terminal UI name the lost period", async () => {
+test("the alert, 'why --at' and the terminal UI show the period of lost writes", async () => {
   const shop = await openShop();
   const failedAt = shop.stage.now;
   await failOver(shop);

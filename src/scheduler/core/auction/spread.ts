@@ -19,7 +19,7 @@ export interface ProcessSpread {
 }
 
 interface InLayout {
-  /** Instances under each value of `Layout.groups`. */
+  /** The number of instances for each label value in `Layout.groups`. */
   readonly inGroup: number[];
   /**
    * The distribution within each leaf. Only computed once its zone has at least as many instances as the leaf has
