@@ -9,7 +9,7 @@ import type { DirectoryImport } from '../volumes/directories.ts';
 import { DiskCopy } from './disk-copy.ts';
 import { rsyncCopier } from './rsync-copier.ts';
 
-/** @param to the empty data directory of a new copy */
+/** @param to an empty directory, or one with an interrupted copy */
 export async function directoryImport(clock: Clock, from: string, to: string): Promise<DirectoryImport> {
   const copy = new DiskCopy(clock, from, to, false);
   const [source, target] = await Promise.all([

@@ -1,24 +1,28 @@
 /** Moves a host's volumes into its pool. The originals stay current until their copies are verified. */
 import { existsSync, readdirSync, statSync } from 'node:fs';
-import { rm } from 'node:fs/promises';
+import { mkdir, rm } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { databaseFiles } from '../../agent/host/database-files.ts';
+import { directoryImport } from '../../agent/host/directory-import.ts';
 import { adoptedMark, labelName, markName } from '../../agent/host/volume-directories.ts';
+import type { DirectoryImport } from '../../agent/volumes/directories.ts';
 import { renameDurably, writeDurably } from '../../base/durable.ts';
+import { systemClock } from '../../base/node/system-clock.ts';
 import { requireStopped, whileStopped } from './downtime.ts';
 import { type PoolHost, run } from './pool-host.ts';
 import { listSources, type Source } from './sources.ts';
-import { beginCopy, type VerifiedCopy } from './verified-copy.ts';
 
 const liveRoundsMax = 3;
 
 /** @param target the staging directory for a new pool, or else the volume directory */
 export async function moveIn(host: PoolHost, target: string): Promise<void> {
   const isNew = target === host.staging;
-  const copies = new Map<string, VerifiedCopy>();
-  const openCopy = async ({ id, path, dockerVolume }: Source): Promise<VerifiedCopy> => {
-    const copy =
-      copies.get(path) ?? (await beginCopy(path, join(target, id, dockerVolume ? 'data' : ''), host.signal));
+  const copies = new Map<string, DirectoryImport>();
+  const openCopy = async ({ id, path, dockerVolume }: Source): Promise<DirectoryImport> => {
+    const to = join(target, id, dockerVolume ? 'data' : '');
+    await mkdir(to, { recursive: true, mode: 0o700 });
+
+    const copy = copies.get(path) ?? (await directoryImport(systemClock, path, to));
     copies.set(path, copy);
     return copy;
   };
@@ -31,7 +35,7 @@ export async function moveIn(host: PoolHost, target: string): Promise<void> {
 
     for (const source of sources) {
       if (!copies.has(source.path)) host.report(`copying ${source.volume}`);
-      await (await openCopy(source)).catchUp().catch((error: unknown) => {
+      await (await openCopy(source)).catchUp(host.signal).catch((error: unknown) => {
         if (existsSync(source.path)) throw error;
       });
     }
@@ -40,7 +44,8 @@ export async function moveIn(host: PoolHost, target: string): Promise<void> {
   await whileStopped(host, async (sources) => {
     if (sources.length > 0) host.report('copying and verifying the last changes');
     if (isNew) await pruneStaging(host, sources);
-    for (const source of sources) await (await openCopy(source)).finish();
+    for (const source of sources) await (await openCopy(source)).finish(host.signal);
+    await run('sync', '--file-system', target);
     await requireStopped(host, sources);
 
     await recordAdopted(host, sources);

@@ -179,9 +179,7 @@ async function growAndAdopt(notes: Notes): Promise<void> {
 async function failToMount(notes: Notes): Promise<void> {
   await must('h1', `mv ${poolFile} ${poolFile}.away`);
   await rig('reboot', 'h1');
-  await poll('the agent reports the missing pool', () =>
-    must(laptop, 'skep status | grep -E "skep-pool|cannot read"'),
-  );
+  await poll('the agent reports the missing pool', () => must(laptop, 'skep status | grep skep-pool'));
   await type(
     notes,
     `skep volume add fresh --host h1; skep run fresh ${testImage} -v fresh:/data -d -- sleep 9999; sleep 15; skep status; true`,

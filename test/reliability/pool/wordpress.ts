@@ -109,7 +109,8 @@ async function measurePauses(
   await sql(notes, 'set global innodb_max_dirty_pages_pct = 0');
 
   await runWhenIdle(notes, `skep volume standby ${volume} --now`);
-  const sync = (await showDatabase()).standby?.pause?.ms ?? Number.NaN;
+  const { standby } = await showDatabase();
+  const sync = (standby ? standby.pause?.ms : undefined) ?? Number.NaN;
 
   // The first backup prints the repository's password.
   await runWhenIdle(notes, `skep volume backup ${volume} ${backupFlags} >/dev/null`);

@@ -11,8 +11,9 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { expect, onTestFinished, test } from 'vitest';
+import { directoryImport } from '../../../src/agent/host/directory-import.ts';
 import { coarseTickMs } from '../../../src/agent/volumes/core/listing.ts';
-import { beginCopy } from '../../../src/daemon/pool/verified-copy.ts';
+import { systemClock } from '../../../src/base/node/system-clock.ts';
 
 function makeDirectories() {
   const top = mkdtempSync(join(tmpdir(), 'skep-pool-'));
@@ -35,10 +36,10 @@ test('repairs an interrupted copy, and includes the last changes', async ({ sign
   write(to, 'a', 'torn');
   write(to, 'deleted', '');
 
-  const copy = await beginCopy(from, to, signal);
-  await copy.catchUp();
+  const copy = await directoryImport(systemClock, from, to);
+  await copy.catchUp(signal);
   write(from, 'b', 'late');
-  await copy.finish();
+  await copy.finish(signal);
 
   expect(readdirSync(to).map((name) => readFileSync(join(to, name), 'utf8'))).toEqual(['good', 'late']);
 });
@@ -49,9 +50,9 @@ test('rejects a copy whose content differs', async ({ signal }) => {
   // A newer file would be copied again in the final pass.
   await sleep(coarseTickMs + 100);
 
-  const copy = await beginCopy(from, to, signal);
-  await copy.catchUp();
+  const copy = await directoryImport(systemClock, from, to);
+  await copy.catchUp(signal);
   write(to, 'a', 'torn');
 
-  await expect(copy.finish()).rejects.toThrow('differs from the original');
+  await expect(copy.finish(signal)).rejects.toThrow('differs from the original');
 });
