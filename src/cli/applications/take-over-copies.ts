@@ -9,15 +9,20 @@ import { allEnded } from '../../base/all-ended.ts';
 import { SkepError } from '../../base/core/errors.ts';
 import { incoming } from '../../base/incoming.ts';
 import type { DataCopy } from '../../compose/take-over/copies.ts';
+import { isWithin } from '../../model/host-mounts.ts';
 import type { Cli } from '../cli.ts';
 import { followJob } from '../volumes/follow-job.ts';
 
-/** Calls `stopWriters` between the live passes and the final one. The host deletes unfinished copies. */
+/**
+ * The host deletes unfinished copies.
+ * @param stopWriters runs after the live passes. Before each stop, it reports the paths that are still mounted, so
+ * that the other copies can finish in the meantime
+ */
 export async function copyData(
   cli: Cli,
   { host, project }: { readonly host: string; readonly project: string },
   copies: readonly DataCopy[],
-  stopWriters: () => Promise<void>,
+  stopWriters: (onProgress: (mounted: readonly string[]) => void) => Promise<void>,
 ): Promise<void> {
   const imports: Awaited<ReturnType<typeof openImport>>[] = [];
   const closeAll = (): void => {
@@ -43,7 +48,10 @@ export async function copyData(
     await Promise.all(imports.map((one) => one.catchUp()));
 
     cli.signal.throwIfAborted();
-    await stopWriters();
+    await stopWriters((mounted) => {
+      for (const one of imports)
+        if (!mounted.some((path) => isWithin(path, one.source))) one.finish().catch(() => undefined);
+    });
     await allEnded(imports.map((one) => one.finish()));
     if (copies.length > 0) cli.note('Copied the final changes, and verified the data');
   } catch (error) {
@@ -55,7 +63,7 @@ export async function copyData(
   }
 }
 
-async function openImport(cli: Cli, query: ImportQuery) {
+async function openImport(cli: Cli, query: ImportQuery & { readonly source: string }) {
   const { client, io } = cli;
   const socket = await client.openImport(query, cli);
   let requests = 0;
@@ -71,24 +79,28 @@ async function openImport(cli: Cli, query: ImportQuery) {
   answer.catch(() => undefined);
   const send = (frame: Uint8Array) => socket.send(frame).catch(() => undefined);
 
+  let finished: Promise<void> | undefined;
+  async function finish(): Promise<void> {
+    await send(packFrame('control', Buffer.from(JSON.stringify({ kind: 'endInput' }))));
+    const { domain, name } = query;
+    const { outcome, text } = await followJob(
+      { ...cli, note: () => undefined },
+      { domain, name },
+      (await answer).jobId,
+    );
+    if (outcome !== 'done')
+      throw new SkepError('Unavailable', `could not populate volume ${domain}/${name}: ${text}`);
+  }
+
   return {
+    source: query.source,
     async catchUp(): Promise<void> {
       requests += 1;
       caughtUp = Promise.withResolvers();
       await send(packFrame('stdin', Buffer.from('pass')));
       await Promise.race([caughtUp.promise, answer]);
     },
-    async finish(): Promise<void> {
-      await send(packFrame('control', Buffer.from(JSON.stringify({ kind: 'endInput' }))));
-      const { domain, name } = query;
-      const { outcome, text } = await followJob(
-        { ...cli, note: () => undefined },
-        { domain, name },
-        (await answer).jobId,
-      );
-      if (outcome !== 'done')
-        throw new SkepError('Unavailable', `could not populate volume ${domain}/${name}: ${text}`);
-    },
+    finish: () => (finished ??= finish()),
     close: () => socket.close(1000, 'the stream has ended'),
   };
 }

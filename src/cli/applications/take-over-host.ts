@@ -17,7 +17,7 @@ import {
 import { listDifferences } from '../../compose/take-over/differences.ts';
 import { findOld, type Old, withJoiners } from '../../compose/take-over/old.ts';
 import { entryOf, inStopOrder, turnOf } from '../../compose/take-over/order.ts';
-import { type TakeOverFacts, titleOf } from '../../compose/take-over/review.ts';
+import { refuseMovedVolumes, type TakeOverFacts, titleOf } from '../../compose/take-over/review.ts';
 import type { ApplicationSpec } from '../../model/application.ts';
 import { serviceNamesOf } from '../../model/application-names.ts';
 import { volumeMounts } from '../../model/volume-use.ts';
@@ -50,8 +50,10 @@ export async function planOnHost(cli: Cli, move: Move, hosted: HostedProject) {
 
   const spec = withImageVolumes(request.spec, found.own, hosted.images);
   refuseMissingFiles(spec, found.own, hosted.sources, host);
+  const copies = findCopies(spec, found.own, host);
   // Without its data the project cannot serve anyway, and one stop is quicker than handing over each service.
-  const stopsFirst = found.own.some((old) => ['first', 'volume'].includes(turnOf(spec, old)));
+  const stopsFirst =
+    copies.length > 0 || found.own.some((old) => ['first', 'volume'].includes(turnOf(spec, old)));
   const own = found.own.map((old) => ({ ...old, stopsFirst, places: [host] }));
 
   const facts = await gatherTakeOverFacts(
@@ -59,7 +61,6 @@ export async function planOnHost(cli: Cli, move: Move, hosted: HostedProject) {
     { ...move, request: { ...request, spec } },
     { ...found, engine, own, others },
   );
-  const copies = findCopies(spec, own, host);
   const waived = [...(request.empty ?? []), ...(request.refill ?? [])];
   const due = dueCopies(
     copies.filter(({ entry }) => !waived.includes(entry)),
@@ -67,6 +68,7 @@ export async function planOnHost(cli: Cli, move: Move, hosted: HostedProject) {
     facts.deployed,
   );
   const scene = { ...facts.scene, hosted: { host, copies, deployed: facts.deployed ?? [] } };
+  refuseMovedVolumes(scene, due);
 
   const hashOf = (base64: string) => hash('sha256', Buffer.from(base64, 'base64'));
   const differences = listDifferences({ project, spec, running: hosted, hashOf }).map((text) => `  ${text}`);
@@ -132,6 +134,12 @@ export class HostMigration {
     );
   }
 
+  /** A second plan would add to the downtime. It can differ only for running services, or in which volumes are mirrored. */
+  get needsSecondPlan(): boolean {
+    const { spec, hosted } = this.#facts;
+    return hosted.deployed.length > 0 || [spec, ...spec.volumes].some(({ failover }) => failover);
+  }
+
   amend(plan: ApplicationPlan): ApplicationPlan {
     return withCopies(plan, this.#due, this.#facts.volumes, this.#facts.hosted.host);
   }
@@ -159,9 +167,12 @@ export class HostMigration {
 
     let hasStopped = false;
     try {
-      await copyData(cli, { host, project: spec.name }, this.#due, () => {
+      await copyData(cli, { host, project: spec.name }, this.#due, (onProgress) => {
         hasStopped = true;
-        return this.stop(own.filter(({ stopsFirst, isUp }) => stopsFirst || !isUp));
+        return this.stop(
+          own.filter(({ stopsFirst, isUp }) => stopsFirst || !isUp),
+          onProgress,
+        );
       });
     } catch (error) {
       if (hasStopped) await this.#undoStop();
@@ -170,8 +181,15 @@ export class HostMigration {
   }
 
   /** Also disables their restart policies, so that Docker does not start a second writer after a reboot. */
-  async stop(olds: readonly Old[]): Promise<void> {
-    for (const group of inStopOrder(this.#move.project, withJoiners(olds, this.#facts.own))) {
+  async stop(olds: readonly Old[], onProgress?: (mounted: readonly string[]) => void): Promise<void> {
+    const groups = inStopOrder(this.#move.project, withJoiners(olds, this.#facts.own));
+    for (const [at, group] of groups.entries()) {
+      const remaining = groups
+        .slice(at)
+        .flat()
+        .flatMap((old) => old.containers);
+      onProgress?.(remaining.flatMap(({ Mounts }) => Mounts ?? []).flatMap(({ Source }) => Source ?? []));
+
       const running = group.filter(({ isUp }) => isUp);
       if (running.length > 0) this.#cli.note(`Stopping the old ${running.map(titleOf).join(', ')}`);
 

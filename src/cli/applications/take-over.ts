@@ -214,7 +214,7 @@ class TakeOver {
         onConfirmed,
         lines,
         applied,
-        isReplanned: true,
+        isReplanned: this.#onHost?.needsSecondPlan ?? true,
       });
     } finally {
       ended.abort();

@@ -78,6 +78,30 @@ export function refuseUnseenData(facts: TakeOverFacts): void {
   }
 }
 
+/** After a hand-back, Skep's outdated volumes may be on another host, where they would keep the services. */
+export function refuseMovedVolumes(
+  { spec, own, volumes, empty, hosted }: TakeOverFacts,
+  due: readonly DataCopy[],
+): void {
+  if (hosted === undefined || hosted.deployed.length > 0) return;
+
+  const adopted = own
+    .flatMap(({ isUp, mounts }) => (isUp ? mounts : []))
+    .map((mount) => entryOf(spec, mount)?.name);
+  const names = [...adopted, ...due.map(({ volume }) => volume)];
+  const moved = volumes
+    .filter(
+      ({ name, home = hosted.host }) => home !== hosted.host && names.includes(name) && !empty.includes(name),
+    )
+    .map(volumeText);
+  if (moved.length === 0) return;
+
+  throw refusal(
+    `the project's data is on ${hosted.host}, but an earlier deployment left ${moved.join(', ')} on another host`,
+    `if you no longer need that earlier data, delete it and try again: skep volume rm ${moved.join(' ')}`,
+  );
+}
+
 /** Throws unless each new service gets the data of the old one. */
 export function refuseTakeOver(facts: TakeOverFacts, plan: ApplicationPlan): void {
   const { own, survey, spec, hosted } = facts;

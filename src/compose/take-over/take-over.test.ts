@@ -9,7 +9,14 @@ import type { Container, SwarmService } from '../import/engine.ts';
 import { runningImages } from './images.ts';
 import { findOld, type Old, restartedSpec, stoppedSpec, withJoiners } from './old.ts';
 import { turnOf, withOrder, withoutPorts } from './order.ts';
-import { refuseTakeOver, refuseUnseenData, type TakeOverFacts, takeOverLines, wayBack } from './review.ts';
+import {
+  refuseMovedVolumes,
+  refuseTakeOver,
+  refuseUnseenData,
+  type TakeOverFacts,
+  takeOverLines,
+  wayBack,
+} from './review.ts';
 
 const file = `
 services:
@@ -165,4 +172,16 @@ test('a migration pins the running image and rejects a file with a different one
   expect(imagesOf([oldService('db', { Image: 'db:latest' })])).toEqual([]);
   expect(() => imagesOf([], [container('db:15')])).toThrow('uses image db:15');
   expect(() => imagesOf([], [container('db'), container('db', 'sha256:2')])).toThrow('different versions');
+});
+
+test('a second migration names the volumes that an earlier one left on another host', () => {
+  const migrating = (home: string) => () => {
+    const volumes = [newVolume({ domain: 'shop', name: 'data', home: home as CellId }, 0, () => 'x')];
+    refuseMovedVolumes(
+      { ...fixtureOf([db]), volumes, hosted: { host: cellId, copies: [], deployed: [] } },
+      [],
+    );
+  };
+  expect(migrating('a')).not.toThrow();
+  expect(migrating('b')).toThrow('left shop/data on another host');
 });

@@ -49,8 +49,10 @@ export async function findAdoptions(
   const { state } = context.replica;
   const adoptables = adoptablesOf(state, target);
   const volumes = adoptables.map(({ pattern }) => pattern);
+  // A migration deploys during its downtime, and its plan has already shown the sizes.
+  const isMeasured = !('basis' in choices && 'preferredHost' in choices);
   const survey =
-    volumes.length === 0 ? undefined : await surveyCells(context, { volumes, isMeasured: true }, signal);
+    volumes.length === 0 ? undefined : await surveyCells(context, { volumes, isMeasured }, signal);
   const adoptions = survey ? adoptables.flatMap((entry) => adoptionsOf(entry, survey, choices)) : [];
 
   // An interrupted command may be rerun, so accept a choice that has already been applied.

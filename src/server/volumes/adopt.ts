@@ -57,7 +57,7 @@ export async function adoptVolumes(
 
       const { standby, backup } = before ?? {};
       const next = { ...recordOf(adoption, domain, set, context.clock.now()), standby, backup };
-      const message = `adopted Docker volume ${foundText(adoption)}`;
+      const message = `adopted Docker volume ${volume.bytes === undefined ? `${volume.name} on ${cellId}` : foundText(adoption)}`;
       const line = putEvent(context, call, { type: 'volume.created', subject, message, cellId });
       return { puts: [put(key, next), line], result: undefined };
     });

@@ -45,10 +45,10 @@ export const fromCompose: Playable = {
   async play(notes) {
     await startUnderCompose(notes);
     const original = await describeOriginal();
+    await install(notes);
+
     const baselines = await restartUnderCompose(notes);
     await moveTags();
-
-    await install(notes);
     await migrate(notes, baselines);
     await backUp(notes);
     const failure = await failOver(notes);
