@@ -112,3 +112,10 @@ test('a service name template in a volume name gives each service its own volume
     ['a', 'b'].map((volume) => ({ volume, each: true })),
   );
 });
+
+test("says that a directory's volume starts empty only if it does not exist yet", () => {
+  const file = 'services: {web: {image: web, volumes: ["./data:/d"]}}';
+  const notes = (volumes: string[]) => translated(file, { earlier: { volumes } }).findings.map(lineOf).join();
+  expect(notes([])).toContain('It starts empty');
+  expect(notes(['data.folder'])).not.toContain('It starts empty');
+});

@@ -147,7 +147,8 @@ export class Volumes {
     const item = this.#job.disk.get(root);
     const digest = item?.kind === 'folder' ? item.digest : undefined;
     const name = directoryName(root, this.#directories, this.#earlier) ?? this.#refuseTwin(root, location);
-    if (!this.#all.has(name))
+    // The note would be wrong for an existing volume, such as one that a migration has populated.
+    if (!this.#all.has(name) && !this.#earlier.volumes.includes(name))
       location.note(
         `${root} ${becomesVolume} ${name}. ${digest === undefined ? 'It starts empty.' : "The directory's contents are copied into the volume once."}`,
       );
