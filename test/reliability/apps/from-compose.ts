@@ -223,7 +223,8 @@ async function failOver(notes: Notes): Promise<number> {
     writeOn(laptop, path, `${blocksOf('yaml', guide)[0]}${readFileSync(fileOn(laptop, path), 'utf8')}`);
     await followSection(notes, 'Add failover', name);
   }
-  await waitUntilProtected();
+  // Copying the uploads and four images can outlast one wait.
+  await waitUntilProtected().catch(waitUntilProtected);
 
   await rig('kill', server, '--drop-writes');
   const failure = powerCutAt(server);
