@@ -46,6 +46,23 @@ function containerOf({ Names, Id, State, Labels, Mounts }: Docker.ContainerInfo)
   };
 }
 
+/** Docker's container list omits the paths of anonymous volumes, so an unmanaged container may need inspecting. */
+async function describeContainer(
+  engine: Engine,
+  info: Docker.ContainerInfo,
+  signal: AbortSignal,
+): Promise<EngineContainer> {
+  const listed = containerOf(info);
+  if (listed.isManaged || [...listed.mounts, ...listed.readOnlyMounts].every(({ source }) => source))
+    return listed;
+
+  const inspected = await engine.call(
+    { what: `inspect container ${listed.name}`, signal },
+    (docker, abortSignal) => docker.getContainer(info.Id).inspect({ abortSignal }).catch(unlessMissing),
+  );
+  return inspected === undefined ? listed : containerOf({ ...info, Mounts: inspected.Mounts });
+}
+
 function containerCalls(
   engine: Engine,
 ): Pick<Foreign, 'containers' | 'allContainers' | 'inspect' | 'inspectImage' | 'setState'> {
@@ -53,7 +70,10 @@ function containerCalls(
     const listed = await engine.call({ what: 'list containers', signal }, (docker, abortSignal) =>
       docker.listContainers({ ...query, abortSignal }),
     );
-    return listed.map(containerOf);
+
+    const containers: EngineContainer[] = [];
+    for (const info of listed) containers.push(await describeContainer(engine, info, signal));
+    return containers;
   };
 
   return {
