@@ -46,7 +46,7 @@ describe('the simulation', () => {
     expect([first.failure, second.digest]).toEqual([undefined, first.digest]);
     const volumes = await simulate({ seed: firstVolumeSeed + 20, minutes: 1 });
     const { stage } = await Shop.open(1, { hasFailover: true });
-    const told = [...first.lines, ...volumes.lines, ...stage.log.lines].join('\n');
+    const told = [...first.lines, ...volumes.lines, ...stage.log.lines].join('\n').replace(/ +/g, ' ');
     expect(leaderLoops.map(({ name }) => name).filter((name) => !told.includes(`.${name} writes`))).toEqual(
       [],
     );
