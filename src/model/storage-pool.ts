@@ -5,7 +5,7 @@ import { z } from 'zod';
 export type PoolRequest = { readonly bytes: number } | { readonly device: string };
 
 /** From the `pool-latency` scenario. */
-export const loopFileCost = 'where each database commit takes about 0.1 ms longer';
+export const loopFileCost = 'where each database commit takes about 0.2 ms longer';
 
 export const poolRecordName = 'pool.json';
 

@@ -115,3 +115,11 @@ test.each<[string, (version: number) => Service[]]>([
 
   expect((await world.ended()).apply.steps.map(({ state }) => state)).toEqual(['failed', 'skipped']);
 });
+
+test('overlaps in the deployment that removes an explicit delay', async () => {
+  const world = await startUpdate((version) =>
+    chain(version).map((one) => (version === 1 ? { ...one, update: { steadyMs: 0, watchMs: 0 } } : one)),
+  );
+  await world.pass(9_000);
+  expect(world.started).toHaveLength(names.length);
+});
