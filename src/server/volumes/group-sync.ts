@@ -55,10 +55,12 @@ export async function syncAsGroup(
     const intervals = joining.length > 0 ? 1 : memberIntervalsMax;
     await syncWithin(job, intervals * groupIntervalMs(volumes), 'raise the data loss limit', sync);
   } catch (error) {
-    // A failed host or Docker says nothing about whether the volumes can sync together, so the group stays intact.
-    const { state } = job.context.replica;
-    if (![volumes[0].home, to].every((host) => host && state.cells.has(host))) throw error;
-    if (isEngineDown(state, volumes[0].home)) throw error;
+    // A host, agent or Docker outage says nothing about whether the volumes can sync together, so the group stays intact.
+    const { replica, dispatcher } = job.context;
+    const { home } = volumes[0];
+    const isUp = (host: CellId | undefined) =>
+      host && replica.state.cells.has(host) && dispatcher.isConnected(host);
+    if (![home, to].every(isUp) || isEngineDown(replica.state, home)) throw error;
 
     const what = `${someOf(volumes.map(volumeText).sort(), 3)} could not sync together`;
     if (joining.length > 0) await separate(job, joining, { what, error, wasMember: false });

@@ -1,6 +1,8 @@
 /** A recovery group gains or loses a volume, with a fault at every step: in the model, and with real servers and agents. */
+
 import { expect, test } from 'vitest';
 import * as exported from '../../../src/api/failover/rules.ts';
+import { defaults } from '../../../src/model/defaults.ts';
 import { standbyHostOf } from '../../../src/model/volume.ts';
 import { volumeIdOf } from '../../../src/model/volume-use.ts';
 import { isLongRun, longTest } from '../../kit/long-run.ts';
@@ -40,6 +42,27 @@ async function expectFailover(shop: Shop): Promise<void> {
   await shop.stage.until(() => [data, side].every((text) => recordOf(shop, text).home !== home), 120_000);
   if (isGroup) expect(recordOf(shop, side).gaps).toEqual(recordOf(shop, data).gaps);
 }
+
+test.each(['home', 'standby'])(
+  'a slow restart of the %s agent neither splits the group nor moves its copies',
+  async (role) => {
+    const shop = await openGroupedShop();
+    const standby = standbyHostOf(recordOf(shop, data));
+    const host = shop.host(role === 'home' ? recordOf(shop, data).home : standby);
+    void host.agent?.cell.stayFor(defaults.upgradePresenceTtlMs);
+    await shop.stage.until(() => recordOf(shop, data).job !== undefined, 120_000);
+
+    host.killAgent();
+    await shop.stage.advance(60_000);
+    expect(recordOf(shop, data).standby).not.toHaveProperty('separation');
+
+    host.startAgent();
+    await shop.stage.advance(60_000);
+    await untilGrouped(shop);
+    expect(standbyHostOf(recordOf(shop, data))).toBe(standby);
+  },
+  timeout,
+);
 
 const faults: Record<string, (shop: Shop) => Promise<void>> = {
   async 'the home is cut off'(shop) {
