@@ -28,6 +28,8 @@ export interface Crash {
   readonly count: number;
   /** Set for a one-shot instance, which the cell does not restart. */
   readonly isLast?: boolean;
+  /** Skep stopped the container itself, so the exit is reported as a stop. */
+  readonly isPlanned?: boolean;
 }
 
 /** The cell's view of one instance. */
@@ -197,6 +199,7 @@ export function dueInstanceReport(
       params: { ...ref, ...(killedAfterMs === undefined ? {} : { killedAfterMs }) },
     };
   }
+  if (seen.crash?.isPlanned && seen.container?.state !== 'running') return { method: 'stopped', params: ref };
   if (seen.crash !== undefined) {
     const { reason, cause: crashCause } = seen.crash;
     return { method: 'crashed', params: { ...ref, reason, crashCause } };

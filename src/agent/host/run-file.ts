@@ -16,6 +16,7 @@ const schema = z.object({
   runs: z.array(runSchema).max(runsMax),
   lastStarts: z.array(lastStartSchema).max(lastStartsMax).default([]),
   hostnames: hostnamesSchema.optional(),
+  plannedStops: z.array(z.string()).optional(),
 });
 
 export function runFile(dataDir: string, log: Log): RunFile {

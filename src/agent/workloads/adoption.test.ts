@@ -1,6 +1,8 @@
 /** Tests that workloads survive agent restarts, engine outages and server outages. */
+
 import { expect, test, vi } from 'vitest';
 import { type CellWorld, cellWorld } from '../../../test/kit/cells/cell-world.ts';
+import { noNotes } from './run-notes.ts';
 
 async function running(world: CellWorld): Promise<void> {
   await world.until(() => [...world.servers.actuals.values()].every(({ state }) => state === 'RUNNING'));
@@ -62,6 +64,26 @@ test('reports a crash for a container that exited while the agent was down', asy
   world.startAgent();
   await world.until(() => world.servers.actual('web').crashCount === 1);
   expect(world.servers.actual('web').crashReason).toBe('Exited with status 9');
+  await world.stopAgent();
+});
+
+test.each([
+  ['a service', {}, 'stopped'],
+  ['a service without a restart policy', { completes: 'may', noRestart: true }, 'stopped'],
+  ['a job', { completes: 'must' }, 'crashed'],
+] as const)('reports the planned stop of %s', async (_kind, settings, report) => {
+  const world = await cellWorld({
+    runFile: { read: () => ({ ...noNotes, plannedStops: ['c1'] }), write: async () => undefined },
+  });
+  world.servers.desire({ guid: 'web', image: 'app', ...settings });
+  world.servers.claim('web');
+  await world.until(() => world.runtime.running().length === 1);
+
+  await world.stopAgent();
+  world.runtime.exit('c1', 1);
+  world.startAgent();
+  await world.until(() => world.servers.count('stopped') + world.servers.count('crashed') > 0);
+  expect(world.servers.count(report)).toBe(1);
   await world.stopAgent();
 });
 

@@ -205,6 +205,12 @@ export class InstanceActions {
       if (earlier === undefined) return this.#crashed(instance, reason, { code: 'vanished' }, sidecar);
       return await this.#ended(instance, earlier.reason, earlier.cause, undefined);
     }
+    // An interrupted job still fails, because it may have done part of its work.
+    if (this.#cell.runs.isPlannedStop(container) && instance.desired?.completes !== 'must') {
+      instance.crash = { reason, at: this.#cell.clock.monotonic(), count: 1, isPlanned: true };
+      return this.#cell.hostPorts.release(instance.key);
+    }
+
     const lines = await readLastLines(this.#cell, container, instance.desired);
     const image = instance.desired && imageToRun(lrpOfPart(instance.desired, sidecar));
     const cause =

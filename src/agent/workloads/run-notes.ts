@@ -23,6 +23,8 @@ export interface Notes {
   readonly lastStarts: readonly LastStart[];
   /** Non-default hostnames of instances whose data is on this host but not in a volume. The newest is last. */
   readonly hostnames?: readonly RecordedHostname[] | undefined;
+  /** The IDs of the containers that `skep host storage` last stopped while the agent was down. */
+  readonly plannedStops?: readonly string[] | undefined;
 }
 
 const localHostnamesMax = 1_000;
@@ -95,6 +97,10 @@ export class RunNotes {
     const last = this.#notes.lastStarts.find(({ guid }) => guid === identity.guid);
     if (imageVolumes.length > 0 && last?.withAnonymousVolume !== identity.definition)
       await this.noteStart(assigned, identity.definition);
+  }
+
+  isPlannedStop({ id, state }: Container): boolean {
+    return state === 'exited' && this.#notes.plannedStops?.includes(id) === true;
   }
 
   hostnameOf({ actual: { guid, index } }: AssignedLrp): string | undefined {

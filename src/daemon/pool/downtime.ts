@@ -1,7 +1,10 @@
 /** Stops the agent and the containers that use volumes, and brings them back. */
+
 import { realpath } from 'node:fs/promises';
+import { runFile } from '../../agent/host/run-file.ts';
 import { SkepError } from '../../base/core/errors.ts';
 import { someOf } from '../../base/core/text.ts';
+import { silentLog } from '../../base/log.ts';
 import { systemClock } from '../../base/node/system-clock.ts';
 import { isWithin } from '../../model/host-mounts.ts';
 import { defaultConfigPath } from '../agent-config-file.ts';
@@ -94,8 +97,7 @@ export async function whileStopped(
     const sources = await listSources(host);
     users = await findUsers(host, sources);
     requireStoppable(users);
-    const ids = new Set(users.flatMap((user) => user.ids));
-    if (ids.size > 0) await run('sh', scriptPath('shutdown.sh'), defaultConfigPath, ...ids);
+    await stopContainers(host, [...new Set(users.flatMap(({ ids }) => ids))]);
 
     await work(sources);
   } finally {
@@ -103,6 +105,15 @@ export async function whileStopped(
     await succeeds(run('systemctl', 'stop', guard));
   }
   await awaitRestart(host, users);
+}
+
+/** Leaves a note for the agent, which would otherwise report the containers as crashed. */
+async function stopContainers({ config }: PoolHost, ids: readonly string[]): Promise<void> {
+  if (ids.length === 0) return;
+  await run('sh', scriptPath('shutdown.sh'), defaultConfigPath, ...ids);
+
+  const notes = runFile(config.dataDir, silentLog);
+  await notes.write({ ...notes.read(), plannedStops: ids });
 }
 
 export async function requireStopped(host: PoolHost, sources: readonly Source[]): Promise<void> {

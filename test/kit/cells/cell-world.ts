@@ -45,6 +45,7 @@ export interface CellWorldOptions {
   readonly router?: Router;
   readonly stepHost?: CellOptions['stepHost'];
   readonly metrics?: CellOptions['metrics'];
+  readonly runFile?: CellOptions['runFile'];
   readonly metricFiles?: CellOptions['metricFiles'];
 }
 
@@ -95,6 +96,7 @@ export async function cellWorld(options: CellWorldOptions = {}): Promise<CellWor
       router: options.router,
       stepHost: options.stepHost,
       ...(options.metrics && { metrics: options.metrics }),
+      runFile: options.runFile,
       metricFiles: options.metricFiles,
       clock,
       rng: seededRng(++runs),
