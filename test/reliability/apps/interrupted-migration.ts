@@ -53,6 +53,9 @@ export const interruptedMigration: Playable = {
     await checkComposeRuns(notes, 'after a kill during the first pass');
     await interrupt(notes, 'INT', 'Stopping');
     await checkComposeRuns(notes, 'after Ctrl-C during the stop');
+    await interrupt(notes, 'KILL', 'Copied the final');
+    await type(notes, 'skep app hand-back app --yes');
+    await checkComposeRuns(notes, 'after a kill during the downtime, and a hand-back');
     await attempt(notes, `cd app && FAIL=1 ${takeOver}`);
     await checkComposeRuns(notes, 'after the new service crashed');
 
