@@ -9,6 +9,12 @@ export const loopFileCost = 'where each database commit takes about 0.2 ms longe
 
 export const poolRecordName = 'pool.json';
 
+/** The pool's files are next to the volume directory, so that one rename moves the originals aside. */
+export function poolPaths(mountPoint: string) {
+  const directory = `${mountPoint}.pool`;
+  return { directory, file: `${directory}/pool.img`, originals: `${directory}/originals` };
+}
+
 export const poolRecordSchema = z.object({
   /** The UUID of the XFS file system. */
   uuid: z.string(),

@@ -209,7 +209,7 @@ class DiskFolders implements VolumeDirectories {
   }
 
   pool(): Promise<PoolStatus | undefined> {
-    return readPoolStatus(this.#options.dataDir);
+    return readPoolStatus(this.#options.dataDir, this.root);
   }
 
   /** Records a pause as an empty file, which needs no data block and so works on a full disk. */

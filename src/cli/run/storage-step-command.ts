@@ -22,6 +22,7 @@ export function storageStepCommand(host: Host): Command {
 async function runStep(cli: Cli, flags: StorageFlags): Promise<undefined> {
   const request = requestOf(flags);
   const host = new PoolHost(loadHostConfig({}, "run 'skep host storage HOST'"), cli.signal, cli.print);
+  await host.inferRecord();
 
   let steps: string[];
   if (request === 'delete-originals') {

@@ -5,7 +5,7 @@ import { dirname } from 'node:path';
 import type { PoolRecord, PoolRequest } from '../../model/storage-pool.ts';
 import { type DeviceFacts, type PoolFacts, refusal } from '../core/pool-plan.ts';
 import { findUsers } from './downtime.ts';
-import { isMountPoint, type PoolHost, run, succeeds } from './pool-host.ts';
+import { findDevice, isMountPoint, type PoolHost, readUuid, run, succeeds } from './pool-host.ts';
 import { listSources } from './sources.ts';
 
 export async function inspectHost(host: PoolHost, request: PoolRequest): Promise<PoolFacts> {
@@ -38,18 +38,13 @@ export async function inspectHost(host: PoolHost, request: PoolRequest): Promise
 }
 
 export async function requireMounted({ root, config }: PoolHost, { uuid }: PoolRecord): Promise<void> {
-  const found = await run('findmnt', '--noheadings', '--first-only', '--output=SOURCE', '--mountpoint', root)
-    .then(readUuid)
-    .catch(() => undefined);
-  if (found !== uuid)
+  const device = await findDevice(root);
+  if (device === undefined || (await readUuid(device)) !== uuid)
     throw refusal(
       `the pool is not mounted at ${root}`,
       `on ${config.name}, find the cause with 'journalctl -u skep-pool', then run: systemctl restart skep`,
     );
 }
-
-export const readUuid = (path: string): Promise<string> =>
-  run('blkid', '--probe', '--match-tag=UUID', '--output=value', path).catch(() => '');
 
 async function requireConvertible(host: PoolHost, record: PoolRecord | undefined): Promise<void> {
   const { root, directory, config } = host;

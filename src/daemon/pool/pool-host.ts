@@ -1,14 +1,17 @@
 /** The paths, record and tools of this host's storage pool. This directory runs as root, outside the agent. */
+
 import { existsSync, readFileSync } from 'node:fs';
 import { join, resolve } from 'node:path';
+import { inferPoolRecord } from '../../agent/host/pool-status.ts';
 import { volumeDirectories } from '../../agent/host/volume-directories.ts';
 import type { VolumeDirectories } from '../../agent/volumes/directories.ts';
+import { remountHint } from '../../api/volumes/storage-pool.ts';
 import { messageOf, SkepError } from '../../base/core/errors.ts';
 import { readJson } from '../../base/core/read-json.ts';
 import { writeDurably } from '../../base/durable.ts';
 import { systemClock } from '../../base/node/system-clock.ts';
 import { outputOfFailure, runShortProgram } from '../../base/short-program.ts';
-import { type PoolRecord, poolRecordName, poolRecordSchema } from '../../model/storage-pool.ts';
+import { type PoolRecord, poolPaths, poolRecordName, poolRecordSchema } from '../../model/storage-pool.ts';
 import type { AgentConfig } from '../core/agent-config.ts';
 import { refusal } from '../core/pool-plan.ts';
 
@@ -20,22 +23,23 @@ export class PoolHost {
   readonly report: (line: string) => void;
   /** The volume directory, where the pool is mounted. */
   readonly root: string;
-  /** Next to the volume directory, so that one rename moves the originals aside. */
   readonly directory: string;
   readonly file: string;
   readonly originals: string;
   /** Where the pool is mounted while it is being filled. */
   readonly staging: string;
   readonly recordPath: string;
+  #inferred: PoolRecord | undefined;
 
   constructor(config: AgentConfig, signal: AbortSignal, report: (line: string) => void) {
     this.config = config;
     this.signal = signal;
     this.report = report;
     this.root = resolve(this.volumes().root);
-    this.directory = `${this.root}.pool`;
-    this.file = join(this.directory, 'pool.img');
-    this.originals = join(this.directory, 'originals');
+    const { directory, file, originals } = poolPaths(this.root);
+    this.directory = directory;
+    this.file = file;
+    this.originals = originals;
     this.staging = join(this.directory, 'staging');
     this.recordPath = join(config.dataDir, poolRecordName);
   }
@@ -44,13 +48,25 @@ export class PoolHost {
     return volumeDirectories({ dataDir: this.config.dataDir, volumeDir, clock: systemClock });
   }
 
+  /** Lets a mounted pool be managed without a readable record. The next change writes a new one. */
+  async inferRecord(): Promise<void> {
+    const [record, device] = await Promise.all([inferPoolRecord(this.root), findDevice(this.root)]);
+    if (record === undefined || device === undefined) return;
+
+    this.#inferred = {
+      ...record,
+      uuid: await readUuid(record.file ?? device),
+      device: record.file ? undefined : device,
+    };
+  }
+
   /** Moving the originals aside activates the pool, even if the host crashed before recording it. */
   readRecord(): PoolRecord | undefined {
-    if (!existsSync(this.recordPath)) return undefined;
+    if (!existsSync(this.recordPath)) return this.#inferred;
 
-    const record = readJson(poolRecordSchema, readFileSync(this.recordPath, 'utf8'));
+    const record = readJson(poolRecordSchema, readFileSync(this.recordPath, 'utf8')) ?? this.#inferred;
     if (record === undefined)
-      throw refusal(`${this.recordPath} is damaged`, 'see docs/reference/storage-pools.md');
+      throw refusal(`${this.recordPath} is damaged, and the pool is not mounted`, remountHint);
     if (record.isActive || !existsSync(this.originals)) return record;
     return { ...record, isActive: true, originals: [this.originals] };
   }
@@ -80,3 +96,11 @@ export const succeeds = (work: Promise<unknown>): Promise<boolean> =>
   );
 
 export const isMountPoint = (path: string): Promise<boolean> => succeeds(run('mountpoint', '-q', path));
+
+export const findDevice = (mountPoint: string): Promise<string | undefined> =>
+  run('findmnt', '--noheadings', '--first-only', '--output=SOURCE', '--mountpoint', mountPoint).catch(
+    () => undefined,
+  );
+
+export const readUuid = (path: string): Promise<string> =>
+  run('blkid', '--probe', '--match-tag=UUID', '--output=value', path).catch(() => '');

@@ -9,9 +9,8 @@ import { writeDurably } from '../../base/durable.ts';
 import type { PoolRequest } from '../../model/storage-pool.ts';
 import type { PoolFacts } from '../core/pool-plan.ts';
 import { scriptPath } from '../script-path.ts';
-import { readUuid } from './inspect.ts';
 import { moveIn, setOriginalsAside } from './move-in.ts';
-import { isMountPoint, type PoolHost, run, succeeds } from './pool-host.ts';
+import { isMountPoint, type PoolHost, readUuid, run, succeeds } from './pool-host.ts';
 
 const unitDirectory = '/etc/systemd/system';
 const unitName = 'skep-pool.service';

@@ -11,7 +11,7 @@ import { type PoolRecord, poolRecordName } from '../../../src/model/storage-pool
 import { shell } from '../../kit/volumes/backup-cell.ts';
 import { smallDisk } from '../../kit/volumes/small-disk.ts';
 
-function hostWithPool(pool: Partial<PoolRecord>) {
+function hostWithPool(pool: Partial<PoolRecord>, text?: string) {
   const dataDir = mkdtempSync(join(tmpdir(), 'skep-pool-'));
   onTestFinished(() => rmSync(dataDir, { recursive: true }));
   const record: PoolRecord = {
@@ -21,7 +21,8 @@ function hostWithPool(pool: Partial<PoolRecord>) {
     originals: [],
     ...pool,
   };
-  writeFileSync(join(dataDir, poolRecordName), JSON.stringify(record));
+  writeFileSync(join(dataDir, poolRecordName), text ?? JSON.stringify(record));
+  mkdirSync(`${record.mountPoint}.pool`);
   mkdirSync(record.mountPoint, { recursive: true });
   return volumeDirectories({ dataDir, volumeDir: record.mountPoint, clock });
 }
@@ -56,4 +57,12 @@ test('creates no volume under an unmounted pool, even the first, but does during
   const names = { id: 'set', volumeId: 'v', domain: 'default', name: 'data', epoch: 1 };
   await expect(hostWithPool({}).begin(names)).rejects.toThrow('the storage pool is not mounted');
   await expect(hostWithPool({ isActive: false }).begin(names)).resolves.toBeUndefined();
+});
+
+test('monitors a pool whose record is damaged', async () => {
+  const disk = smallDisk(320, 'xfs');
+  onTestFinished(() => disk.close());
+
+  expect(await hostWithPool({ mountPoint: disk.path }, '{"uu').pool()).toMatchObject({ state: 'mounted' });
+  expect(await hostWithPool({}, '').pool()).toMatchObject({ state: 'unmounted' });
 });

@@ -168,10 +168,17 @@ async function growAndAdopt(notes: Notes): Promise<void> {
   await type(notes, 'skep host storage h1 --size 3G --yes', 'h1');
   await check(notes, 'the pool grows', 'h1', `df -h --output=size ${root} | grep 3.0G`);
   await checkRefusal(notes, 'h1 --size 2G', 'cannot shrink');
+  await check(notes, 'the host page shows the pool', laptop, 'skep host show h1 | grep "pool.img has"');
 
   await deployCounter(notes, 'late');
   await type(notes, 'skep host storage h1 --size 3G --yes');
   await checkCounter(notes, 'late', 'moving into an existing pool');
+  await check(
+    notes,
+    'the stop is not reported as a crash',
+    laptop,
+    'skep events late_counter >events && ! grep crashed events',
+  );
   await checkAdopted(notes, 'late');
   await check(notes, 'services in the pool keep running', 'h1', `docker exec ${container} true`);
 }
@@ -243,6 +250,7 @@ async function convertMirrorHost(notes: Notes, device: string): Promise<void> {
   await type(notes, `skep host storage h2 --device ${device} --yes && sleep 20`);
   notes.holds('the same mirror resumes in the pool', (await waitForMirror(/h/)) === before);
 
+  await must('h2', 'echo damaged >/var/lib/skep/pool.json');
   await must('h2', `truncate -s 3G /var/lib/docker/spare.img && losetup --set-capacity ${device}`);
   await type(notes, `skep host storage h2 --device ${device} --yes`);
   await check(notes, 'the pool grows with its device', 'h2', `df -h --output=size ${root} | grep 3.0G`);

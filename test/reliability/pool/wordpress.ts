@@ -1,5 +1,7 @@
 /** Takes WordPress with a large, busy database from ext4 into storage pools, and then relies on them. */
+
 import { writeFileSync } from 'node:fs';
+import { standbyHostOf } from '../../../src/model/volume.ts';
 import { waitForProtection } from '../app-failover/cluster.ts';
 import { Application } from '../apps/application.ts';
 import type { Playable } from '../definition.ts';
@@ -54,6 +56,7 @@ export const wordpressInPool: Playable = {
       await type(notes, `skep host storage ${host} --delete-originals --yes`);
     await type(notes, `skep host reboot ${home} --yes`);
     notes.count('failovers during the conversion and reboot', (await showDatabase()).epoch - epoch, 0);
+    notes.holds('the standby copy stays in its pool', standbyHostOf(await showDatabase()) === standby);
 
     const inPool = await measurePauses(notes, blog);
     for (const kind of ['sync', 'backup'] as const)
