@@ -3,7 +3,7 @@ import { readFileSync } from 'node:fs';
 import { testImage } from '../../kit/e2e-cluster.ts';
 import type { Playable } from '../definition.ts';
 import { registry, startRegistry, writeOn } from '../engines/migration.ts';
-import { poll, waitUntilProtected } from '../failover/shop.ts';
+import { listVolumes, poll, waitUntilProtected } from '../failover/shop.ts';
 import { blocksOf } from '../getting-started/page.ts';
 import { imageOf, loadImage, loadTestImage } from '../hosts/images.ts';
 import { laptop, type } from '../hosts/laptop.ts';
@@ -54,7 +54,7 @@ export const fromCompose: Playable = {
     const failure = await failOver(notes);
 
     for (const { name } of applications) await followSection(notes, 'Go back to Compose', name);
-    await checkWrites(notes, 'after the hand-back', [failure]);
+    await checkWrites(notes, 'after the hand-back', failure);
     const returned = await describeOriginal();
     notes.holds(
       'the uploads, images and restart policies are the original ones',
@@ -195,7 +195,7 @@ async function migrate(notes: Notes, baselines: readonly number[]): Promise<void
     await type(notes, `cd ${name} && skep up --plan`);
   }
 
-  await checkWrites(notes, 'after the migration', []);
+  await checkWrites(notes, 'after the migration');
   for (const application of applications) await application.startWriting();
 }
 
@@ -215,8 +215,13 @@ async function backUp(notes: Notes): Promise<void> {
   );
 }
 
-/** Returns the time of the power cut. */
-async function failOver(notes: Notes): Promise<number> {
+interface Failure {
+  readonly at: number;
+  /** The periods whose writes Skep reported as lost. */
+  readonly gaps: readonly { domain: string; from: number; until: number }[];
+}
+
+async function failOver(notes: Notes): Promise<Failure> {
   for (const host of ['h2', 'h3']) await installProxy(notes, host);
   for (const { name } of applications) {
     const path = `root/${name}/compose.yaml`;
@@ -227,27 +232,40 @@ async function failOver(notes: Notes): Promise<number> {
   await waitUntilProtected().catch(waitUntilProtected);
 
   await rig('kill', server, '--drop-writes');
-  const failure = powerCutAt(server);
+  const at = powerCutAt(server);
   for (const application of applications) await application.waitForWrites(Date.now());
 
   await rig('start', server);
   await poll('the server is back', () => must(server, 'skep app hand-back wordpress --plan'));
   const started = await must(server, 'docker ps -qf label=com.docker.compose.oneoff=False');
   notes.holds('the original containers stay stopped after the reboot', started.trim() === '', started);
-  return failure;
+
+  const volumes = await listVolumes(laptop);
+  const gaps = volumes.flatMap(({ domain, gaps = [] }) => gaps.map((gap) => ({ ...gap, domain })));
+  notes.time(
+    'age of the oldest copy at the power cut',
+    at - Math.min(at, ...gaps.map(({ from }) => from)),
+    maxLossMs,
+  );
+  return { at, gaps };
 }
 
 /** Stops the clients. */
-async function checkWrites(notes: Notes, when: string, failures: readonly number[]): Promise<void> {
+async function checkWrites(notes: Notes, when: string, failure?: Failure): Promise<void> {
   for (const application of applications) {
     await application.waitForWrites(Date.now());
     await application.stopWriting();
 
-    const { kept, lost } = await application.check(failures);
+    const { kept, lost } = await application.check(failure ? [failure.at] : []);
+    const gaps = failure?.gaps.filter(({ domain }) => domain === application.name) ?? [];
     const unexplained = lost.filter(
-      ({ confirmedAt }) => !failures.some((at) => at - maxLossMs <= confirmedAt && confirmedAt <= at + 1_000),
+      ({ confirmedAt }) => !gaps.some(({ from, until }) => from <= confirmedAt && confirmedAt <= until),
     );
     notes.say(`${application.name} has ${kept.length} writes ${when}, and lost ${lost.length}`);
-    notes.count(`writes that ${application.name} lost outside a failover ${when}`, unexplained.length, 0);
+    notes.count(
+      `writes that ${application.name} lost outside a reported period ${when}`,
+      unexplained.length,
+      0,
+    );
   }
 }

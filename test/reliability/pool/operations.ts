@@ -15,6 +15,7 @@ import { hosts, makeHosts } from '../upkeep/world.ts';
 
 const root = '/var/lib/skep/volumes';
 const poolFile = `${root}.pool/pool.img`;
+const spareImage = '/var/lib/docker/spare.img';
 const installer = 'sh /opt/skep/current/install.sh';
 const convert = 'skep host storage h1 --size 2G --yes';
 const isOnXfs = `[ "$(stat -fc %T ${root})" = xfs ]`;
@@ -49,16 +50,30 @@ export const poolOperations: Playable = {
     await growAndAdopt(notes);
     await failToMount(notes);
 
-    await must('h2', 'truncate -s 2G /var/lib/docker/spare.img');
-    // An open descriptor keeps the detached device alive until the host stops.
-    const device = (await must('h2', 'losetup --find --show /var/lib/docker/spare.img')).trim();
-    await must('h2', `exec 3<${device}; setsid sleep infinity >/dev/null 2>&1 & losetup --detach ${device}`);
-    await convertMirrorHost(notes, device);
+    await attachSpareDisk();
+    await convertMirrorHost(notes, await findSpareDisk());
+    await type(notes, 'skep host reboot h2 --yes');
+    await check(notes, 'the device is mounted after a reboot', 'h2', isOnXfs);
 
     await checkQuiet(notes, await listRigHosts(poolRig));
-    await uninstall(notes, device);
+    await uninstall(notes, await findSpareDisk());
   },
 };
+
+/** The disk appears late at each boot, under any free name. An open descriptor keeps it until the host stops. */
+async function attachSpareDisk(): Promise<void> {
+  const script = `set -e; sleep 5; device=$(losetup --find --show ${spareImage})
+    exec 3<$device; losetup --detach $device; echo $device >/run/spare-disk; exec sleep infinity`;
+  writeFileSync(fileOn('h2', 'root/spare-disk.sh'), script);
+  writeFileSync(
+    fileOn('h2', 'etc/systemd/system/spare-disk.service'),
+    '[Service]\nExecStart=/bin/sh /root/spare-disk.sh\n[Install]\nWantedBy=multi-user.target\n',
+  );
+  await must('h2', `truncate -s 2G ${spareImage} && systemctl enable --now spare-disk`);
+}
+
+const findSpareDisk = (): Promise<string> =>
+  poll('the spare disk appears', async () => (await must('h2', 'cat /run/spare-disk')).trim());
 
 /** Follows the manual's steps for a lost pool. */
 async function replaceLostPool(notes: Notes): Promise<void> {
@@ -251,7 +266,7 @@ async function convertMirrorHost(notes: Notes, device: string): Promise<void> {
   notes.holds('the same mirror resumes in the pool', (await waitForMirror(/h/)) === before);
 
   await must('h2', 'echo damaged >/var/lib/skep/pool.json');
-  await must('h2', `truncate -s 3G /var/lib/docker/spare.img && losetup --set-capacity ${device}`);
+  await must('h2', `truncate -s 3G ${spareImage} && losetup --set-capacity ${device}`);
   await type(notes, `skep host storage h2 --device ${device} --yes`);
   await check(notes, 'the pool grows with its device', 'h2', `df -h --output=size ${root} | grep 3.0G`);
 }
