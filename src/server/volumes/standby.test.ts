@@ -1,5 +1,6 @@
 import { expect, test } from 'vitest';
-import { buildState } from '../../../test/kit/builders.ts';
+import { lostHosts } from '../../../test/kit/alerts/unhealthy-cluster.ts';
+import { buildState, builtAt } from '../../../test/kit/builders.ts';
 import { buildVolume, volumeCell, volumeTexts } from '../../../test/kit/volumes/volume-play.ts';
 import { wordsOf } from '../../model/capabilities.ts';
 import { standbySchema } from '../../model/volume-standby.ts';
@@ -46,4 +47,16 @@ test('a sync that is dated in the future does not delay the next one', () => {
   );
   const state = buildState({ cells, raw: volumeTexts(volume) });
   expect(standbyKind.due?.(state, volume, now)?.at).toBeLessThanOrEqual(now);
+});
+
+test('suggests a manual takeover only if automatic failover stays blocked', () => {
+  const standby = standbySchema.parse({ everyMs: 60_000, since: 0 });
+  const cell = volumeCell('b', { volumeDisk: { folder: '/v', canSnapshot: false } });
+  const sets = [{ id: 'copy', kind: 'standby', cellId: cell.cellId, epoch: 1, at: builtAt } as const];
+  const failover = { maxLossMs: 300_000, obstacle: { text: 'no heartbeats', hint: 'wait' } };
+  const volume = buildVolume('data', 'a', { standby, sets, failover });
+  const state = buildState({ ...lostHosts(['a'], ['b']), cells: [cell], raw: volumeTexts(volume) });
+
+  expect(standbyKind.note?.(state, volume, builtAt + 2_000)).toBeUndefined();
+  expect(standbyKind.note?.(state, volume, builtAt + 30_000)?.line?.type).toBe('volume.offered');
 });

@@ -36,6 +36,9 @@ import { CellFault, type LatePause, withTransfer } from './transfer.ts';
  */
 export const absenceMs = 120_000;
 
+/** A failing host causes brief failover obstacles, such as missed heartbeats, that need no manual takeover. */
+const obstacleSettleMs = 20_000;
+
 /** The home cell declined to pause the containers. */
 class PauseDeclined extends SkepError {
   readonly expectedMs: number;
@@ -73,7 +76,7 @@ export const standbyKind: JobKind<'copy'> = {
   },
   note: (state, volume, now) =>
     inheritSetting(state, volume, now) ??
-    offerTakeover(state, volume) ??
+    offerTakeover(state, volume, now) ??
     announceOldHome(state, volume) ??
     dropBlockingMember(state, volume, now),
   run: refresh,
@@ -173,12 +176,13 @@ function inheritSetting(state: ClusterState, volume: Volume, now: Millis) {
 }
 
 /** Logs an event that suggests a takeover, once each time the home is lost. */
-function offerTakeover(state: ClusterState, volume: Volume) {
+function offerTakeover(state: ClusterState, volume: Volume, now: Millis) {
   const { standby, home } = volume;
   const copy = standbyCopyOf(volume);
   const isAutomatic = volume.failover !== undefined && volume.failover.obstacle === undefined;
   const lostAt = home && !isAutomatic && lostAtOf(state, home);
   if (!standby || !copy || !lostAt || standby.offeredFor === lostAt || !hasSet(state, copy)) return undefined;
+  if (volume.failover !== undefined && now - lostAt < obstacleSettleMs) return undefined;
 
   const message = `its host ${home} is lost. ${copy.cellId} has a ${copy.damage ? 'damaged ' : ''}standby copy, synced ${atText(copy.at)}. To fail over: skep volume takeover ${volumeText(volume)}`;
   return {
