@@ -5,6 +5,7 @@ import { open, readFile } from 'node:fs/promises';
 import type Docker from 'dockerode';
 import {
   containerStopMs,
+  hasInheritedComposeLabels,
   inspectedContainerSchema,
   inspectedImageSchema,
 } from '../../api/applications/compose-projects.ts';
@@ -21,9 +22,11 @@ import { keeperOf } from './mounts.ts';
 function containerOf({ Names, Id, State, Labels, Mounts }: Docker.ContainerInfo): EngineContainer {
   const isManaged = Object.keys(Labels ?? {}).some((key) => key.startsWith('skep.'));
   const label = (name: string) => Labels?.[`com.docker.compose.${name}`];
-  // An image that Compose has built passes the project's labels on to all of its containers.
   const isService =
-    !isManaged && label('oneoff') !== 'True' && Labels?.['com.docker.swarm.task.id'] === undefined;
+    !isManaged &&
+    !hasInheritedComposeLabels(Labels) &&
+    label('oneoff') !== 'True' &&
+    Labels?.['com.docker.swarm.task.id'] === undefined;
   const mountsWith = (isWritable: boolean) =>
     (Mounts ?? [])
       .filter(({ RW, Type }) => RW === isWritable && (Type === 'bind' || Type === 'volume'))
@@ -39,7 +42,7 @@ function containerOf({ Names, Id, State, Labels, Mounts }: Docker.ContainerInfo)
     isRunning: ['running', 'paused', 'restarting'].includes(State),
     isManaged,
     composeProject: isService ? label('project') : undefined,
-    composeService: label('service'),
+    composeService: isManaged || hasInheritedComposeLabels(Labels) ? undefined : label('service'),
     composeDirectory: label('project.working_dir'),
     mounts: mountsWith(true),
     readOnlyMounts: mountsWith(false),

@@ -99,8 +99,7 @@ export async function composeContainers(
 ): Promise<ComposeContainer[]> {
   const found: ComposeContainer[] = [];
   for (const container of (await foreign?.containers(project, signal)) ?? []) {
-    // An image that Compose has built passes the project's labels on to Skep's containers.
-    if (container.isManaged || container.composeService === undefined) continue;
+    if (container.composeService === undefined) continue;
     const mounts = container.mounts.filter(({ volume }) => volume === undefined || isAnonymousVolume(volume));
     const empty = await Promise.all(mounts.map(({ source }) => isKnownEmpty(hostPaths, source)));
     const used = mounts.filter((_mount, at) => !empty[at]);

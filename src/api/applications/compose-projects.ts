@@ -113,3 +113,9 @@ export const containerStopMs = 900_000;
 export const caughtUpText = (requests: number): string => `finished pass ${requests}`;
 
 export const isAnonymousVolume = (name: string): boolean => /^[a-f0-9]{64}$/.test(name);
+
+/** An image that Compose has built passes its project's labels on to every container, including those of `docker run`. */
+export const hasInheritedComposeLabels = (
+  labels: Readonly<Record<string, string | undefined>> | null | undefined,
+): boolean =>
+  labels?.['com.docker.compose.version'] !== undefined && labels['com.docker.compose.oneoff'] === undefined;

@@ -1,5 +1,7 @@
 /** The parts of Docker's API types that Skep reads. Durations are in nanoseconds. */
 
+import { hasInheritedComposeLabels } from '../../api/applications/compose-projects.ts';
+
 export type Labels = Readonly<Record<string, string>>;
 /** The engine may return more fields. Those that Skep does not import are reported. */
 type Open<T> = Readonly<Partial<T>>;
@@ -248,12 +250,15 @@ export const applicationOf = (name: string): string =>
 /** A service that belongs to no stack becomes its own application. */
 export const stackOf = ({ Name, Labels }: ServiceSpec): string => Labels?.[stackLabel] ?? Name;
 
+const composeLabelsOf = ({ Config: { Labels } }: Container) =>
+  hasInheritedComposeLabels(Labels) ? undefined : Labels;
+
 /** A container outside any project is its own application. */
 export const projectOf = (container: Container): string =>
-  container.Config.Labels?.[projectLabel] ?? nameOf(container);
+  composeLabelsOf(container)?.[projectLabel] ?? nameOf(container);
 
 export const serviceOf = (container: Container): string =>
-  container.Config.Labels?.[serviceLabel] ?? nameOf(container);
+  composeLabelsOf(container)?.[serviceLabel] ?? nameOf(container);
 
 /** False for containers created by Swarm, Skep or `docker compose run`. */
 export const isPlainContainer = (labels: Labels | null | undefined): boolean =>

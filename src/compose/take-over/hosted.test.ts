@@ -29,6 +29,15 @@ const volume = (Name: string, Destination: string) => ({
   Name,
 });
 
+test("ignores a container that has only inherited the project's labels from its image", () => {
+  const inherited = { 'com.docker.compose.version': '2.40.3' };
+  const { own } = load('web: {image: web}', [
+    oldContainer('web', { Config: { Labels: { ...inherited, 'com.docker.compose.oneoff': 'False' } } }),
+    oldContainer('web', { Name: '/debug', Config: { Labels: inherited } }),
+  ]);
+  expect(own).toMatchObject([{ names: ['shop-web-1'] }]);
+});
+
 describe('copies', () => {
   test('copies a directory once with its subdirectories, and leaves named volumes to adoption', () => {
     const { spec, own } = load(
