@@ -79,7 +79,9 @@ export async function bringUp(cli: Cli, project: Loaded, flags: UpFlags): Promis
         warnings: [],
         missing: [],
       }
-    : await buildImages(cli, selected, flags, project.builds);
+    : await buildImages(cli, selected, flags, project.builds).catch(async (error: unknown) => {
+        throw flags.takeOver ? error : await withMigrationHint(cli, uploads.spec.name, error);
+      });
   const empty = flags.empty?.map((name) => volumeNamed(name, reading, spec));
   const noDeps = (only !== undefined && flags.deps === false) || undefined;
   const request = { spec, only, noDeps, keep, pull: flags.pull, refill, adopt, empty, ...waiverOf(flags) };
@@ -155,8 +157,9 @@ async function deploy(cli: Cli, deployment: Move): Promise<number> {
       cli.warn('Warning: depends_on.restart is ignored until the server is upgraded');
       return await send(withoutDependencyRestarts(request.spec));
     }
-    if (!isFromOlderServer(error))
-      throw flags.takeOver ? error : await withMigrationHint(cli, request.spec.name, error);
+    const isConflict = error instanceof SkepError && error.code === 'ResourceExists';
+    if (isConflict && !flags.takeOver) throw await withMigrationHint(cli, request.spec.name, error);
+    if (!isFromOlderServer(error)) throw error;
     cli.warn(`Warning: ${heldBackText('the server')}`);
     return await send(withoutDockerDefaults(request.spec));
   }

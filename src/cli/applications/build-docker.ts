@@ -69,6 +69,8 @@ export function failedBuild(what: string, code: number | null, hint?: string): S
 async function hintFor(cli: Cli, said: string, release: number, platform = "the hosts' platform") {
   if (/Dockerfile: no such file|Cannot locate specified Dockerfile/.test(said))
     return 'add a Dockerfile, or set x-skep.build.command to use another builder such as pack';
+  if (/connect to the Docker (daemon|API)/i.test(said))
+    return 'start Docker on this machine, or build on a host by setting DOCKER_HOST=ssh://root@HOST';
   if (/exec format error/.test(said))
     return `this machine cannot run binaries for ${platform}: run 'apt-get install qemu-user-static', or build on that platform`;
   if (!/requires BuildKit|buildx component is missing|unknown flag/.test(said)) return undefined;

@@ -89,14 +89,17 @@ async function isCopied(
   return local === mounted;
 }
 
-/** A port conflict with the application's own Compose project calls for a migration. */
+/** Suggests a migration if Docker Compose is running the application. */
 export async function withMigrationHint(cli: Cli, project: string, error: unknown): Promise<unknown> {
-  if (!(error instanceof SkepError) || error.code !== 'ResourceExists') return error;
+  if (!(error instanceof SkepError)) return error;
   const found = await findProject(cli, project).catch(() => undefined);
   const host = found?.containers.find(({ isRunning }) => isRunning)?.host;
   if (host === undefined) return error;
 
   const migrate = `Docker Compose is running ${project} on ${host}. To migrate it with its data, run 'skep up --take-over'`;
-  const hint = error.hint === undefined ? migrate : `${migrate}. Otherwise, ${error.hint}`;
+  const hint =
+    error.hint === undefined || error.hint.includes('--take-over')
+      ? migrate
+      : `${migrate}. Otherwise, ${error.hint}`;
   return new SkepError(error.code, error.message, { field: error.field, hint });
 }

@@ -4,7 +4,7 @@ import { hash } from 'node:crypto';
 import { messageOf, SkepError } from '../../base/core/errors.ts';
 import { pullHint, type RunningImage, runningImages, withPins } from '../../compose/take-over/images.ts';
 import type { Old } from '../../compose/take-over/old.ts';
-import { repositoryOf, splitImage } from '../../model/image-name.ts';
+import { isBuiltName, repositoryOf, splitImage } from '../../model/image-name.ts';
 import type { Cli } from '../cli.ts';
 import { sendImage } from './build.ts';
 import type { Move } from './take-over-facts.ts';
@@ -19,25 +19,39 @@ export async function keepRunningImages(cli: Cli, move: Move, olds: readonly Old
   const pins = new Map<string, string>();
   for (const one of images) {
     if (one.isInRegistry) pins.set(one.service, one.id);
-    else if (flags.plan !== true) pins.set(one.service, await upload(cli, move, one));
+    else if (flags.plan !== true)
+      pins.set(one.service, await upload(cli, move, one, uploadName(one, images, move.hosted !== undefined)));
   }
 
   const kept = images.map(({ service, id }) => `${service} (${id.slice(7, 19)})`).join(', ');
   const line = `The migration keeps the current images of ${kept}. To update them afterwards: skep up --pull`;
   return {
     ...move,
-    request: { ...request, ...withPins(request.spec, pins) },
+    request: {
+      ...request,
+      ...withPins(request.spec, pins),
+      ...(move.hosted && flags.plan && { pendingImages: images.map(({ image }) => image) }),
+    },
     hooks: { ...hooks, lines: [line, ...(hooks.lines ?? [])] },
   };
 }
 
-/** Uses a generated tag, because an image pushed under its own tag would hide later versions in the registry. */
+/**
+ * A migration through the agent builds nothing, so a built image takes the name of the current sources, and is rebuilt
+ * only when they change. Other images get a generated tag, because their own would hide later versions in the registry.
+ */
+function uploadName({ image, id }: RunningImage, all: readonly RunningImage[], isHosted: boolean): string {
+  const isAmbiguous = all.some((other) => other.image === image && other.id !== id);
+  if (isHosted && isBuiltName(image) && !isAmbiguous) return image;
+  return `${splitImage(image).name}:built-${hash('sha256', id).slice(0, 16)}`;
+}
+
 async function upload(
   cli: Cli,
   { hosted, request }: Move,
   { service, image, id }: RunningImage,
+  name: string,
 ): Promise<string> {
-  const name = `${splitImage(image).name}:built-${hash('sha256', id).slice(0, 16)}`;
   const lookUp = () => cli.client.call('getPushedImage', { query: { image: name } }, cli);
   const send = async (): Promise<unknown> => {
     if (hosted === undefined) return await sendImage(cli, id, name);
@@ -51,7 +65,8 @@ async function upload(
   };
 
   try {
-    if ((await lookUp()).isOnCells !== true) await send();
+    // Only a generated tag identifies the image's content.
+    if (name === image || (await lookUp()).isOnCells !== true) await send();
     const pushed = await lookUp();
     if (pushed.id !== undefined) return pushed.id;
     throw new Error('the cluster has no record of the upload');

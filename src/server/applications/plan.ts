@@ -35,7 +35,6 @@ import { judge } from './verdict/verdict.ts';
 
 /** Describes the changes that a restore makes before the deployment. */
 interface Restore {
-  readonly pendingImages: readonly string[];
   readonly replacesData: boolean;
 }
 
@@ -51,7 +50,7 @@ export async function planAnswer(
     restore ? new Map<string, never>() : planDatabases(context, call, prepared),
     restore ? [] : bindWarnings(context, call, prepared),
     play(context, prepared, call),
-    Promise.all(services.map((service) => outlookOf(context, service, call, restore))),
+    Promise.all(services.map((service) => outlookOf(context, service, call, { ...prepared, ...restore }))),
   ]);
   const databases = plannedMirrors(planned);
   const { volumes, warnings: ofPauses } = withPauses(prepared, databases);
@@ -115,7 +114,7 @@ async function outlookOf(
   context: ApiContext,
   { action, before, next, update }: ServiceChange,
   { signal }: Call,
-  restore: Restore | undefined,
+  { pendingImages, replacesData }: Pick<Prepared, 'pendingImages'> & Partial<Restore>,
 ): Promise<(ImageOutlook & Pick<ServicePlan, 'snapshots' | 'snapshotsEarly'>) | undefined> {
   if (next === undefined || (action !== 'create' && update === undefined)) return undefined;
   const { warnings, deletes } = await imageOutlook(
@@ -124,7 +123,7 @@ async function outlookOf(
     next,
     next,
     signal,
-    restore?.pendingImages,
+    pendingImages,
   );
   if (before === undefined) return { warnings, deletes: [] };
   const { warnings: ofData, ...snapshots } = snapshotOutlook(context.replica.state, before, next);
@@ -133,7 +132,7 @@ async function outlookOf(
     warnings: [
       ...warnings,
       // A restored volume keeps its previous data as an old copy, so it needs no snapshot.
-      ...(restore?.replacesData ? [] : ofData),
+      ...(replacesData ? [] : ofData),
       ...awayEdgeWarnings(context.replica.state, before.guid),
       ...endedJobWarnings(context.replica.state, before.guid),
     ],

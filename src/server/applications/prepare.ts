@@ -72,6 +72,7 @@ export interface Prepared {
   readonly differences: Difference[];
   readonly warnings: readonly string[];
   readonly preferredHost?: PlanRequest['preferredHost'];
+  readonly pendingImages?: PlanRequest['pendingImages'];
   readonly hasChanges: boolean;
   /** A fingerprint of the plan's inputs, to detect changes between planning and deploying. */
   readonly basis: string;
@@ -127,7 +128,19 @@ export async function prepare(
   ];
 
   const basis = `${resolved.basis}-${plannedBasis(services, adoptions, schedules, switches)}`;
-  return { ...changes, application, current, kept, volumes, switches, warnings, hasChanges, basis };
+  const { pendingImages } = request;
+  return {
+    ...changes,
+    pendingImages,
+    application,
+    current,
+    kept,
+    volumes,
+    switches,
+    warnings,
+    hasChanges,
+    basis,
+  };
 }
 
 async function computeChanges(

@@ -28,8 +28,6 @@ import { withWholeSidecars } from './sidecars.ts';
 export type PlanRequest = HandlerInput<'planApplication'>['body'] & {
   /** Set by a restore: the images and the completed one-shot services in the backup. */
   readonly restored?: Pick<Revision, 'digests'> & Pick<Apply, 'completed'>;
-  /** The images that a restore loads before it deploys. Its plan does not report them as missing. */
-  readonly pendingImages?: readonly string[];
   /** Skips the port checks on this host, where the containers that are being migrated still hold the ports. */
   readonly releasesPortsOn?: CellId;
 };

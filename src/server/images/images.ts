@@ -159,7 +159,7 @@ export async function cellsWithout(
 /**
  * Predicts an update's effect on images and data.
  * @param after the new definition, with its digest
- * @param pendingImages images that a restore loads first, so they do not count as missing
+ * @param pendingImages images that a restore or migration loads first, so they do not count as missing
  */
 export async function imageOutlook(
   context: ApiContext,
@@ -177,9 +177,18 @@ export async function imageOutlook(
     const cells = isFree ? askable(context, state) : [];
     const held = await images.held(cells, named.image, signal);
     const silent = cells.filter((cellId) => !held.has(cellId));
-    const said = pendingImages.includes(imageToRun(named)) ? undefined : images.lastAnswer(named.image);
+    const isPending = pendingImages.includes(imageToRun(named));
+    const said = isPending ? undefined : images.lastAnswer(named.image);
     const isAbout = said === undefined || !('digest' in said) || said.digest === named.imageDigest;
-    return { guid: before.guid, after: named, held, silent, found: isAbout ? said : undefined, platforms };
+    return {
+      guid: before.guid,
+      after: named,
+      held,
+      silent,
+      isPending,
+      found: isAbout ? said : undefined,
+      platforms,
+    };
   };
   const [lost, main, sidecars, running] = await Promise.all([
     lostImageWarnings(

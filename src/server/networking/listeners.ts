@@ -89,7 +89,9 @@ function takenError(taken: readonly Listener[], refusal: typeof notPublished): S
 function notPublished(port: number, who: string): SkepError {
   return new SkepError('ResourceExists', `cannot publish port ${port}: already in use by ${who}`, {
     field: 'service.publish',
-    hint: 'stop that process, or publish a different port',
+    hint: who.includes('docker-proxy')
+      ? 'stop the container that publishes it, or publish a different port. To migrate its Compose project: skep up --take-over -p PROJECT'
+      : 'stop that process, or publish a different port',
   });
 }
 

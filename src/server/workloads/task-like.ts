@@ -128,7 +128,7 @@ function sharedVolumeNotes({ applications }: ClusterState, lrp: DesiredLrp, task
     .map(({ path }) => path);
   if (paths.length === 0) return [];
   return [
-    `unlike in Compose, the task shares the anonymous volume at ${paths.join(', ')} with ${lrp.guid}. To give the task its own volume, add --build`,
+    `unlike in Compose, the task shares the anonymous volume at ${paths.join(', ')} with ${lrp.guid}. A task from 'skep task run --build' gets its own volume`,
   ];
 }
 

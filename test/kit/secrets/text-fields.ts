@@ -90,7 +90,7 @@ export const shownFields = words({
   application: `spec.services.name spec.services.dependsOn.service spec.services.dialled.by
     spec.services.schedules.cron spec.services.schedules.timeZone
     spec.services.schedules.user spec.services.schedules.sidecar spec.externalNetworks basis message only keep
-    digests.*`,
+    digests.* pendingImages`,
   volume: 'driver.name adopt hostPath fill.folder fill.digest',
   setSchedule: 'cron timeZone job.user job.sidecar',
   surveyEngines: 'volumes',

@@ -48,6 +48,14 @@ export const interruptedMigration: Playable = {
       }))
         writeOn(host, `root/app/${name}`, text);
     await type(notes, 'cd app && docker compose --progress quiet up -d', 'h1');
+    // This container inherits the project's labels from the image.
+    await must('h1', 'docker create app-writer');
+    const { output: plan } = await attempt(notes, 'cd app && skep up --take-over --plan');
+    notes.holds(
+      'the plan does not ask for a build',
+      plan.includes('keeps the current') && !plan.includes('Warning'),
+      plan,
+    );
 
     await interrupt(notes, 'KILL', 'Copying');
     await checkComposeRuns(notes, 'after a kill during the first pass');
@@ -60,7 +68,8 @@ export const interruptedMigration: Playable = {
     await checkComposeRuns(notes, 'after the new service crashed');
 
     for (const stage of ['Stopping', 'Copied the final', 'starting']) await interrupt(notes, 'KILL', stage);
-    await type(notes, `cd app && ${takeOver} && skep app hand-back app --yes`);
+    // The laptop has no Docker, so the second deployment must keep the migrated image.
+    await type(notes, `cd app && ${takeOver} && skep up --yes && skep app hand-back app --yes`);
     await checkComposeRuns(notes, 'after three kills, a resumed migration and a hand-back');
 
     await must('h1', 'docker stop app-writer-1');

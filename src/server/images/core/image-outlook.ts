@@ -45,6 +45,8 @@ export interface ImageOutlook {
 }
 
 export interface OutlookFacts {
+  /** The image will be loaded before the deployment. */
+  readonly isPending?: boolean;
   readonly guid: string;
   /** The image to deploy. */
   readonly after: Named;
@@ -100,7 +102,9 @@ function differing({ after, held }: OutlookFacts): string | undefined {
   return `hosts have different images named ${after.image}: ${named.join(' | ')}`;
 }
 
-function nowhere({ after, held, silent, found }: OutlookFacts): string | undefined {
+function nowhere({ after, held, silent, found, isPending }: OutlookFacts): string | undefined {
+  if (isPending) return undefined;
+
   const isSomewhere = [...held.values()].some((image) => image !== undefined);
   if (!isSomewhere && isBuiltName(after.image))
     return silent.length > 0

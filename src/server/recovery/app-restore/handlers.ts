@@ -190,7 +190,7 @@ const planAppRestore: Handler<'planAppRestore'> = async (context, input, call) =
 
   const { projected, prepared, stops } = await planInPlace(context, call, found);
   plan.warnings.push(...inPlaceWarnings(context.replica.state, found, prepared, stops));
-  const restore = { pendingImages: images.flatMap(({ names }) => names), replacesData: items.length > 0 };
+  const restore = { replacesData: items.length > 0 };
   return { ...plan, deployment: await planAnswer(projected, prepared, call, restore) };
 };
 
