@@ -15,7 +15,7 @@ import { tcpProblem } from '../../base/node/tcp-probe.ts';
 import { certificateFacts } from '../../base/node/x509-facts.ts';
 import { askCellDoctors } from '../../client/cell-doctors.ts';
 import { type Client, createClient } from '../../client/client.ts';
-import { loadStartedConfig } from '../../daemon/agent-config-file.ts';
+import { defaultConfigPath, loadStartedConfig } from '../../daemon/agent-config-file.ts';
 import { cellOnlyField } from '../../daemon/cell-notice.ts';
 import type { AgentConfig } from '../../daemon/core/agent-config.ts';
 import { contextChecks } from '../../daemon/core/doctor-certificate.ts';
@@ -81,7 +81,9 @@ export async function examine(given: Cli, configPath: string | undefined): Promi
   }
   const isTold =
     config !== undefined && ['server', 'cell'].some((kind) => answered.has(`${kind} ${config.name}`));
-  if (!isTold) groups.unshift(await hostGroup({ cli, config, problem, failure, isCellOnly }));
+  const isRemoteClient = status !== undefined && configPath === undefined && isClientOnly(cli, config);
+  if (!isTold && !isRemoteClient)
+    groups.unshift(await hostGroup({ cli, config, problem, failure, isCellOnly }));
   if (status !== undefined) {
     const checks = [...clusterChecks(factsOf(status, cells, offsets)), ...(await alertChecks(cli))];
     groups.push({ name: 'cluster', checks });
@@ -94,6 +96,10 @@ export async function examine(given: Cli, configPath: string | undefined): Promi
   if (own.length > 0) groups.push({ name: 'your context', checks: own });
   return { at: cli.io.clock.now(), groups, status, cells, config };
 }
+
+/** A laptop that manages a cluster through a context needs neither an engine nor a data directory. */
+const isClientOnly = ({ context, io }: Cli, config: AgentConfig | undefined): boolean =>
+  context !== undefined && !io.exists(defaultConfigPath) && !io.exists(config?.socket ?? defaultSocket);
 
 async function portChecks({ client, signal }: Cli): Promise<readonly Check[]> {
   try {
