@@ -212,16 +212,19 @@ class DiskFolders implements VolumeDirectories {
     return readPoolStatus(this.#options.dataDir, this.root);
   }
 
-  /** Records a pause as an empty file, which needs no data block and so works on a full disk. */
+  /** Records a pause as an empty file. A full ext4 disk still takes one, but a full XFS pool needs the fallback. */
   notePause(containerId: string, isPaused: boolean): Promise<void> {
-    const path = join(this.root, `${pausePrefix}${containerId}`);
-    return onDisk('record the pause state', () =>
-      isPaused ? fs.writeFile(path, '') : fs.rm(path, { force: true }),
-    );
+    const name = `${pausePrefix}${containerId}`;
+    const [path, fallback] = [join(this.root, name), join(this.#options.dataDir, name)];
+    return onDisk('record the pause state', async () => {
+      if (isPaused) await fs.writeFile(path, '').catch(() => fs.writeFile(fallback, ''));
+      else await Promise.all([path, fallback].map((one) => fs.rm(one, { force: true })));
+    });
   }
 
   async notedPauses(): Promise<string[]> {
-    const notes = (await this.#names()).filter((name) => name.startsWith(pausePrefix));
+    const names = new Set([...(await this.#names()), ...(await this.#names(this.#options.dataDir))]);
+    const notes = [...names].filter((name) => name.startsWith(pausePrefix));
     return notes.map((name) => name.slice(pausePrefix.length));
   }
 
@@ -249,8 +252,8 @@ class DiskFolders implements VolumeDirectories {
     throw new SkepError('InvalidRequest', `${JSON.stringify(id)} is not a valid volume copy ID`);
   }
 
-  async #names(): Promise<string[]> {
-    return (await onDisk('list the volumes', () => orMissing(fs.readdir(this.root)))) ?? [];
+  async #names(directory = this.root): Promise<string[]> {
+    return (await onDisk('list the volumes', () => orMissing(fs.readdir(directory)))) ?? [];
   }
 
   async #label(id: string): Promise<SetLabel | undefined> {

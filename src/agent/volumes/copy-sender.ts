@@ -27,6 +27,9 @@ export interface Copying extends Pick<CellContext, 'volumes' | 'clock' | 'rng'> 
   readonly signal: AbortSignal;
 }
 
+/** Even clones need some space. With less, the changes are sent during the pause. */
+const cloneSpaceMin = 16 * 2 ** 20;
+
 type Moment = Pick<CopyMessageOf<'sent'>, 'at' | 'pausedMs' | 'isUnchanged'>;
 
 export function sendVolumes(copying: Copying, ask: SendAsk): Promise<void> {
@@ -70,7 +73,8 @@ class Sender {
       offered.push({ data: volume.data, path, listed: await copier.list(path, { isLive: true }, signal) });
     }
     const canSnapshot = await Promise.all(offered.map(({ data }) => volumes.canSnapshot(data)));
-    this.#byClones = this.#ask.maySnapshot && canSnapshot.every(Boolean);
+    const { freeBytes } = await volumes.folders.disk();
+    this.#byClones = this.#ask.maySnapshot && freeBytes >= cloneSpaceMin && canSnapshot.every(Boolean);
 
     await wire.send({
       kind: 'offer',

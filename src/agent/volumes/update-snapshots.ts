@@ -42,7 +42,7 @@ interface Waiting {
 export const snapshotFailure = (record: AssignedVolume, cause: unknown): SkepError =>
   new SkepError(
     'InvalidStateTransition',
-    `the snapshot of volume ${volumeText(record)} failed, so the update did not modify its data: ${messageOf(cause)}. To skip the snapshot, add --no-snapshot to 'skep update' or 'skep up'. Without a snapshot, you cannot roll back the data`,
+    `the snapshot of volume ${volumeText(record)} failed, so the update did not modify its data: ${messageOf(cause)}${cause instanceof SkepError && cause.hint ? `; ${cause.hint}` : ''}. To skip the snapshot, add --no-snapshot to 'skep update' or 'skep up'. Without a snapshot, you cannot roll back the data`,
   );
 
 export class UpdateSnapshots {

@@ -10,7 +10,7 @@ const costs: readonly (readonly [command: string, cost: string, flag?: string])[
   ['backup now', 'may pause containers that use volumes'],
   ['cert rotate-ca', 'all hosts and users need new certificates'],
   ['host reboot', 'the host is offline while it reboots'],
-  ['host storage', 'reserves disk space; creating a pool briefly stops services with volumes'],
+  ['host storage', 'reserves disk space; briefly stops services whose volumes are not in the pool yet'],
   ['host undrain', 'the host accepts workloads again'],
   ['restart', replacesInstances],
   ['resume', 'replaces the remaining instances'],

@@ -99,7 +99,7 @@ function homeProblems(state: ClusterState, volume: Volume, now: Millis): VolumeP
   }
   if (!isFull(disk)) return [];
 
-  const text = `the disk on its host ${home} is full: ${formatMb(disk?.freeMb ?? 0)} free`;
+  const text = `the ${disk?.pool?.state === 'mounted' ? 'storage pool' : 'disk'} on its host ${home} is full: ${formatMb(disk?.freeMb ?? 0)} free`;
   return [
     {
       severity: 'error',

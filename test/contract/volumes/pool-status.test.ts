@@ -51,6 +51,11 @@ test('reports a sparse loop file and a full pool, which refuses copies', async (
   disk.fill();
   expect(await doctor()).toContain('Skep is refusing new snapshots');
   await expect(requireFreeSpace(folders, 0)).rejects.toThrow('the storage pool has only');
+
+  await folders.notePause('c1', true);
+  expect(await folders.notedPauses()).toEqual(['c1']);
+  await folders.notePause('c1', false);
+  expect(await folders.notedPauses()).toEqual([]);
 });
 
 test('creates no volume under an unmounted pool, even the first, but does during a conversion', async () => {
