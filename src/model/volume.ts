@@ -94,6 +94,9 @@ export type DataSet = Readonly<z.infer<typeof dataSetSchema>>;
 export const wasActive = ({ kind, retainedFor }: DataSet): boolean =>
   kind === 'aside' && retainedFor === undefined;
 
+/** Replaces `adopted.set` once that copy has moved from the Docker volume into a storage pool. */
+export const movedToPool = 'pool';
+
 export const volumeSchema = z.object({
   v: z.literal(1),
   /** The application that it belongs to. */

@@ -1,4 +1,5 @@
 /** Finds what uses each file system. Scans run on request, one at a time, with a timeout and at low priority. */
+import { existsSync } from 'node:fs';
 import { readFile, realpath, statfs } from 'node:fs/promises';
 import { join } from 'node:path';
 import type { FileSystemUsage, HostDisks } from '../../api/cells/host-inspection.ts';
@@ -7,6 +8,7 @@ import type { Clock } from '../../base/clock.ts';
 import { withDeadline } from '../../base/clock.ts';
 import { messageOf, SkepError } from '../../base/core/errors.ts';
 import { ProgramError, runShortProgram } from '../../base/short-program.ts';
+import { poolPaths } from '../../model/storage-pool.ts';
 import { volumeText } from '../../model/volume-use.ts';
 import type { MountPoint, ScanRecord } from '../core/disk-scan.ts';
 import {
@@ -156,6 +158,7 @@ export class DiskScanner {
     const { dataDir, volumes, engine } = this.#options;
     const [engineRoot] = this.#enginePaths ?? [];
     const containers = await engine.containers().catch(() => []);
+    const pool = poolPaths(volumes.root);
     const directories = [
       { kind: 'logs', name: 'stored container logs', path: join(dataDir, 'logs') },
       { kind: 'logs', name: '/var/log', path: '/var/log' },
@@ -170,6 +173,10 @@ export class DiskScanner {
         copy: set.id,
         path: volumes.pathOf(set.id),
       })),
+      ...[
+        { kind: 'other', name: 'the storage pool', path: pool.file },
+        { kind: 'other', name: 'volumes from before the pool', path: pool.originals },
+      ].filter(({ path }) => existsSync(path)),
     ];
 
     for (const directory of directories) directory.path = await resolvePath(directory.path);

@@ -206,6 +206,7 @@ export class VolumeKeeper {
     for (const label of labels) {
       const record = records.get(label.volumeId);
       if (record !== undefined) this.#stampIfOutdated(label, record);
+      if (record?.adoptedSet === label.id && label.docker === undefined) this.#reportPooled(label.id, record);
       this.#undoUnfinishedFill(label);
       if (record !== undefined && label.isComplete) this.#measureIfDue(label.id, record, now);
       if (isAbandoned(label, assigned)) this.#removeIfLongAbandoned(label, abandonedBefore, now);
@@ -222,6 +223,18 @@ export class VolumeKeeper {
     const onDisk = new Set(labels.map(({ id }) => id));
     for (const id of this.#measured.keys()) if (!onDisk.has(id)) this.#measured.delete(id);
     for (const id of this.#bytes.keys()) if (!this.#measured.has(id)) this.#bytes.delete(id);
+  }
+
+  /** Until the servers know, they would claim that removing the volume leaves its data in Docker. */
+  #reportPooled(id: string, { domain, name, volumeId }: AssignedVolume): void {
+    const { links, signal } = this.#cell;
+    this.#chores.push(`pooled ${id}`, async () => {
+      await links.request(
+        'reportVolumes',
+        { sizes: [], deleted: [], pooled: { domain, name, volumeId, id } },
+        { signal },
+      );
+    });
   }
 
   #stampIfOutdated(label: SetLabel, record: AssignedVolume): void {

@@ -42,6 +42,8 @@ const toldVolumeSchema = z.object({
   ),
   /** Sets of this cell that later copies will overwrite. */
   spares: z.array(drawnIdSchema),
+  /** The copy that is recorded as being a Docker volume. */
+  adoptedSet: drawnIdSchema.optional(),
   hasJob: z.boolean(),
   /** Present if failover is enabled. `pairId` is set only for the two hosts of the pair. */
   failover: z.object({ pairId: z.string().optional(), allowsMirror: z.boolean().optional() }).optional(),
@@ -138,6 +140,8 @@ export const volumeRequests = {
       deleted: z.array(drawnIdSchema).max(volumeReportMax),
       /** The storage pool is about to fill, so the server should discard this host's oldest snapshot. */
       needsSpace: z.boolean().optional(),
+      /** An adopted copy whose data has moved into the storage pool. */
+      pooled: z.object({ ...names, id: drawnIdSchema }).optional(),
       /** The result of checking a copy. `epoch` is that of the volume when the check began. */
       checked: copyCheckSchema.extend({ ...names, epoch: z.number(), id: drawnIdSchema }).optional(),
     }),

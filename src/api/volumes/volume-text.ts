@@ -5,7 +5,7 @@ import { formatBytes } from '../../base/core/text.ts';
 import { spanOf } from '../../base/core/words.ts';
 import type { Millis } from '../../model/ids.ts';
 import { withSidecarName } from '../../model/sidecar-use.ts';
-import { type DataSet, type Volume, wasActive } from '../../model/volume.ts';
+import { type DataSet, movedToPool, type Volume, wasActive } from '../../model/volume.ts';
 import { volumeText } from '../../model/volume-use.ts';
 import { backupCell, backupLine } from './backup-text.ts';
 import { copyAge, copyAtLength, jobAtLength, jobText } from './volume-copy-text.ts';
@@ -114,7 +114,7 @@ export function removalLines(volume: VolumeView, isLost: boolean, now: Millis): 
   const sentences = [
     `This removes volume ${text}${home === undefined || adopted?.set === volume.data ? '' : ` and deletes ${data} on ${home}`}${isAway ? ' if that host reconnects' : ''}.`,
     adopted &&
-      `Docker volume ${adopted.name} on ${adopted.cellId} is not deleted, and 'skep up' would reuse it. To delete it, log in to that host and run: docker volume rm ${adopted.name}`,
+      `Docker volume ${adopted.name} on ${adopted.cellId} is not deleted, ${adopted.set === movedToPool ? 'but it no longer holds the data, which moved into the storage pool' : "and 'skep up' would reuse it"}. To delete it, log in to that host and run: docker volume rm ${adopted.name}`,
     driver && "Files in the volume driver's storage are not deleted.",
     copy && `This also deletes the copy on ${copy.cellId}, last synced ${spanOf(now - copy.at)} ago.`,
     copy && isLost && `To fail over to that copy instead: skep volume takeover ${text}`,

@@ -89,6 +89,21 @@ async function applyAndSettle(cli: Cli, host: Reached, request: StorageRequest):
   await untilNothingLeft(cli, wait, async () => {
     const { lacks, unready } = await health();
     const stopped = unready.filter(({ guid }) => !before.unready.some((other) => other.guid === guid));
-    return [...lacks.filter((one) => !before.lacks.includes(one)), ...stopped.map(({ reason }) => reason)];
+    const left = [
+      ...lacks.filter((one) => !before.lacks.includes(one)),
+      ...stopped.map(({ reason }) => reason),
+    ];
+    return left.length > 0 || (await isReported(cli, host, request))
+      ? left
+      : ['the host has not reported its pool yet'];
   });
+}
+
+/** The agent notices a larger pool only at its next check, and until then the status would show the old size. */
+async function isReported(cli: Cli, { name }: Reached, request: StorageRequest): Promise<boolean> {
+  if (request === 'delete-originals') return true;
+
+  const { presence } = await cli.client.call('getCell', { params: { id: name as CellId } }, cli);
+  const { state, file } = presence.volumeDisk?.pool ?? {};
+  return state === 'mounted' && ('device' in request || file?.sizeMb === request.bytes / 2 ** 20);
 }

@@ -4,6 +4,7 @@ import { mirrorText } from '../../api/mirror/text.ts';
 import { protectionText } from '../../api/volumes/volume-copy-text.ts';
 import type { VolumeView } from '../../api/volumes/volume-routes.ts';
 import { setName, setText, volumeFacts } from '../../api/volumes/volume-text.ts';
+import { movedToPool } from '../../model/volume.ts';
 import { volumeText } from '../../model/volume-use.ts';
 import { type Cli, isData, printData, printListing, runCli } from '../cli.ts';
 import { Command, Option } from '../command.ts';
@@ -119,6 +120,10 @@ function volumeLines(volume: VolumeView, now: number, paint: Paint): string[] {
   ];
 }
 
-const adoptedText = ({ adopted, data }: VolumeView): string | undefined =>
-  adopted &&
-  `Docker volume ${adopted.name} on ${adopted.cellId}${adopted.set === data ? '' : ', which is now out of date'}`;
+function adoptedText({ adopted, data }: VolumeView): string | undefined {
+  if (adopted === undefined) return undefined;
+
+  const source = `Docker volume ${adopted.name} on ${adopted.cellId}`;
+  if (adopted.set === movedToPool) return `${source}, which no longer holds the data`;
+  return adopted.set === data ? source : `${source}, which is now out of date`;
+}

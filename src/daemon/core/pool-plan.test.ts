@@ -26,6 +26,7 @@ const host: PoolFacts = {
   device: blank,
   hasXfsTools: true,
   volumes: [],
+  dockerVolumes: [],
   volumeBytes: 0,
   users: [],
 };

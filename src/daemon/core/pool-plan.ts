@@ -37,6 +37,8 @@ export interface PoolFacts {
   /** The volumes that are not in the pool yet, and their size with all copies. */
   readonly volumes: readonly string[];
   readonly volumeBytes: number;
+  /** The adopted Docker volumes among them. */
+  readonly dockerVolumes: readonly string[];
   readonly users: readonly VolumeUser[];
 }
 
@@ -45,7 +47,7 @@ export const refusal = (message: string, hint: string): SkepError =>
 
 /** Returns the steps to show to the user. Throws if the request is unsafe. */
 export function planPool(facts: PoolFacts, request: PoolRequest): string[] {
-  const { record, volumes, volumeBytes, users } = facts;
+  const { record, volumes, volumeBytes, dockerVolumes, users } = facts;
   const storage = 'device' in request ? planDevice(facts, request.device) : planFile(facts, request.bytes);
 
   const bytes = 'device' in request ? (facts.device?.bytes ?? 0) : request.bytes;
@@ -66,6 +68,8 @@ export function planPool(facts: PoolFacts, request: PoolRequest): string[] {
     services.length > 0 && `stop ${someOf(services, 10)} while the last changes are copied and verified`,
     mirrors.length > 0 && `restart the mirror of ${someOf(mirrors, 10)}, which briefly delays commits`,
     (volumes.length > 0 || !record?.isActive) && 'restart the agent',
+    dockerVolumes.length > 0 &&
+      `take ${someOf(dockerVolumes, 10)} out of Docker, so that 'skep volume rm' deletes the data and other containers cannot mount it`,
     volumes.length > 0 && 'keep the original data until you delete it',
   ];
   return steps.filter((step) => step !== false);

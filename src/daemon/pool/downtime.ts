@@ -97,6 +97,8 @@ export async function whileStopped(
     const sources = await listSources(host);
     users = await findUsers(host, sources);
     requireStoppable(users);
+    const names = [...new Set(users.map(({ name }) => name))];
+    if (names.length > 0) host.report(`stopping ${someOf(names, 10)}`);
     await stopContainers(host, [...new Set(users.flatMap(({ ids }) => ids))]);
 
     await work(sources);

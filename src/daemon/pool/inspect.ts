@@ -33,6 +33,7 @@ export async function inspectHost(host: PoolHost, request: PoolRequest): Promise
     hasXfsTools: await succeeds(run('mkfs.xfs', '-V')),
     volumes: [...new Set(sources.map(({ volume }) => volume))].sort(),
     volumeBytes,
+    dockerVolumes: sources.flatMap(({ dockerVolume }) => dockerVolume ?? []),
     users: await findUsers(host, sources),
   };
 }

@@ -9,7 +9,7 @@ import { SkepError } from '../../base/core/errors.ts';
 import { defaults } from '../../model/defaults.ts';
 import type { DesiredLrp } from '../../model/desired-lrp.ts';
 import type { CellId } from '../../model/ids.ts';
-import type { DataSet, Volume } from '../../model/volume.ts';
+import { type DataSet, movedToPool, type Volume } from '../../model/volume.ts';
 import { isPoolBelow } from '../../model/volume-disk.ts';
 import {
   isSameVolume,
@@ -261,7 +261,7 @@ export async function recordHostname(
 /** Stores the sizes that a cell has measured, and removes the deletion requests that it has processed. */
 export async function reportVolumes(
   context: CellContext,
-  { sizes, deleted, checked, needsSpace }: CellRequestParams<'reportVolumes'>,
+  { sizes, deleted, checked, pooled, needsSpace }: CellRequestParams<'reportVolumes'>,
 ): Promise<Record<string, never>> {
   const { cellId, commits } = context;
   for (const { id, bytes, ...names } of sizes) {
@@ -274,6 +274,17 @@ export async function reportVolumes(
     await settleVolume(context, checked, true, (volume) => {
       const isCurrent = volume?.id === checked.volumeId && volume.epoch === checked.epoch;
       return { next: isCurrent ? withCheck(volume, { id: checked.id, cellId }, checked) : volume };
+    });
+
+  if (pooled !== undefined)
+    await settleVolume(context, pooled, true, (volume) => {
+      const isReported = volume?.adopted?.set === pooled.id && volume.adopted.cellId === cellId;
+      return {
+        next:
+          isReported && volume.adopted
+            ? { ...volume, adopted: { ...volume.adopted, set: movedToPool } }
+            : volume,
+      };
     });
 
   if (deleted.length > 0)

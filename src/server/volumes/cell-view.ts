@@ -64,6 +64,7 @@ function toldOf(volume: Volume, cellId: CellId): AssignedVolume {
       ...here(unfinishedCopies(volume)).map(({ id }) => id),
       ...here(mirror?.followers ?? []).flatMap(({ seed }) => seed ?? []),
     ],
+    ...(volume.adopted && { adoptedSet: volume.adopted.set }),
     hasJob: volume.job !== undefined,
     ...(failover && {
       failover: {

@@ -48,6 +48,7 @@ export const poolOperations: Playable = {
     await deployCounter(notes, 'early');
     await interruptConversion(notes);
     await growAndAdopt(notes);
+    await syncFromFullPool(notes);
     await failToMount(notes);
 
     await attachSpareDisk();
@@ -175,7 +176,28 @@ async function checkAdopted(notes: Notes, name: string): Promise<void> {
     `grep original /var/lib/docker/volumes/${name}_adopted/skep-original-*/file &&
     ! docker run --rm -v ${name}_adopted:/data ${testImage} true`,
   );
+  await check(
+    notes,
+    'the Docker volume is shown as outdated',
+    laptop,
+    `skep volume show ${name}/adopted | grep 'no longer holds'`,
+  );
   await type(notes, `skep up -f ${name}.yaml --yes`);
+}
+
+async function syncFromFullPool(notes: Notes): Promise<void> {
+  await type(
+    notes,
+    `skep volume add busy --host h1 && skep run busy ${testImage} -v busy:/data --stop-grace 0s -- sh -c 'while sleep 0.2; do touch /data; done'`,
+  );
+  await must(
+    'h1',
+    `cd ${root}; fallocate -l $(($(df --output=avail . | tail -n 1) - 4096))K filler; cat /dev/zero >>filler; true`,
+  );
+  await check(notes, 'a full pool still syncs', laptop, 'skep volume standby busy --host h2 --now --yes');
+
+  await must('h1', `rm ${root}/filler`);
+  await type(notes, 'skep rm busy --yes && skep volume rm busy --yes');
 }
 
 async function growAndAdopt(notes: Notes): Promise<void> {
@@ -183,7 +205,18 @@ async function growAndAdopt(notes: Notes): Promise<void> {
   await type(notes, 'skep host storage h1 --size 3G --yes', 'h1');
   await check(notes, 'the pool grows', 'h1', `df -h --output=size ${root} | grep 3.0G`);
   await checkRefusal(notes, 'h1 --size 2G', 'cannot shrink');
-  await check(notes, 'the host page shows the pool', laptop, 'skep host show h1 | grep "pool.img has"');
+  await check(
+    notes,
+    'the host page shows the pool',
+    laptop,
+    'skep host show h1 | grep "pool.img has .* of 2.9G"',
+  );
+  await check(
+    notes,
+    'the doctor shows the pool, and skips the laptop',
+    laptop,
+    'skep doctor >report; grep volumes.pool report && ! grep "^this host" report',
+  );
 
   await deployCounter(notes, 'late');
   await type(notes, 'skep host storage h1 --size 3G --yes');
