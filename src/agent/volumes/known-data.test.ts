@@ -4,6 +4,8 @@ import { expect, test } from 'vitest';
 import { cell, other } from '../../../test/kit/cells/cell-requests.ts';
 import { buildVolume, volumeCell } from '../../../test/kit/volumes/volume-play.ts';
 import { dataVolume, volumeWorld } from '../../../test/kit/volumes/volume-world.ts';
+import type { VolumeView } from '../../api/volumes/volume-routes.ts';
+import { removalLines } from '../../api/volumes/volume-text.ts';
 import { foundSets } from '../../server/mounts/found.ts';
 import { presenceKey, volumeKey } from '../../store/core/keys.ts';
 import type { CellContext } from '../cell-context.ts';
@@ -31,6 +33,24 @@ test.each(['another cell', 'the home'])(
     expect(foundSets(world.server.replica.state).map(({ id }) => id)).toEqual(['old']);
   },
 );
+
+test('removing an adopted volume warns of deletion once its data has moved into a pool', async () => {
+  const world = await volumeWorld();
+  const warning = () => removalLines(world.volume() as VolumeView, false, 0).join(' ');
+  await world.folders.adopt(
+    { ...dataVolume, id: 's1', volumeId: 'v1', epoch: 1 },
+    { name: 'old', path: '/old' },
+  );
+  await world.putVolume({ adopted: { name: 'old', cellId: cell, set: 's1' } });
+  await world.clock.advance(60_000);
+  expect(warning()).not.toContain('and deletes');
+
+  world.folders.sets.delete('s1');
+  await world.onDisk('s1', 1, 'v1');
+  await world.restartAgent();
+  await world.until(() => warning().includes('and deletes'));
+  expect(warning()).toContain('no longer holds the data');
+});
 
 test('reports all copies on a host that has many', async () => {
   const world = await volumeWorld();
