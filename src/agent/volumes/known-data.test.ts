@@ -36,7 +36,8 @@ test.each(['another cell', 'the home'])(
 
 test('removing an adopted volume warns of deletion once its data has moved into a pool', async () => {
   const world = await volumeWorld();
-  const warning = () => removalLines(world.volume() as VolumeView, false, 0).join(' ');
+  const warning = (isHandedBack = false) =>
+    removalLines({ ...world.volume(), isHandedBack } as VolumeView, false, 0).join(' ');
   await world.folders.adopt(
     { ...dataVolume, id: 's1', volumeId: 'v1', epoch: 1 },
     { name: 'old', path: '/old' },
@@ -50,6 +51,7 @@ test('removing an adopted volume warns of deletion once its data has moved into 
   await world.restartAgent();
   await world.until(() => warning().includes('and deletes'));
   expect(warning()).toContain('no longer holds the data');
+  expect(warning(true)).not.toContain('docker volume rm');
 });
 
 test('reports all copies on a host that has many', async () => {

@@ -88,7 +88,8 @@ function estimate({ limitMs, bytes, canSnapshot, pause, expectedMs }: PauseFacts
       text: `The host supports snapshots, so how long containers are paused depends on the number of files rather than their size. The pause limit is ${limitText(limitMs)}.`,
     };
 
-  const unless = canSnapshot === undefined ? ', unless the host uses XFS or btrfs' : '';
+  const unless =
+    canSnapshot === undefined && (readMs ?? Infinity) >= 1_000 ? ', unless the host uses XFS or btrfs' : '';
   if (bytes === undefined || readMs === undefined) {
     const fitting = formatBytes((limitMs / 1_000) * pauseBytesPerSecond);
     return {

@@ -113,8 +113,7 @@ export function removalLines(volume: VolumeView, isLost: boolean, now: Millis): 
   const { adopted } = volume;
   const sentences = [
     `This removes volume ${text}${home === undefined || adopted?.set === volume.data ? '' : ` and deletes ${data} on ${home}`}${isAway ? ' if that host reconnects' : ''}.`,
-    adopted &&
-      `Docker volume ${adopted.name} on ${adopted.cellId} is not deleted, ${adopted.set === movedToPool ? 'but it no longer holds the data, which moved into the storage pool' : "and 'skep up' would reuse it"}. To delete it, log in to that host and run: docker volume rm ${adopted.name}`,
+    dockerVolumeText(volume),
     driver && "Files in the volume driver's storage are not deleted.",
     copy && `This also deletes the copy on ${copy.cellId}, last synced ${spanOf(now - copy.at)} ago.`,
     copy && isLost && `To fail over to that copy instead: skep volume takeover ${text}`,
@@ -129,4 +128,17 @@ export function removalLines(volume: VolumeView, isLost: boolean, now: Millis): 
       `${users.map(({ guid }) => guid).join(', ')} will then start with an EMPTY volume.`,
   ];
   return sentences.filter((sentence) => typeof sentence === 'string');
+}
+
+function dockerVolumeText({ adopted, isHandedBack }: VolumeView): string | undefined {
+  if (adopted === undefined) return undefined;
+
+  const kept = `Docker volume ${adopted.name} on ${adopted.cellId} is not deleted`;
+  if (isHandedBack) return `${kept}, because it was handed back to Docker Compose.`;
+
+  const content =
+    adopted.set === movedToPool
+      ? 'but it no longer holds the data, which moved into the storage pool'
+      : "and 'skep up' would reuse it";
+  return `${kept}, ${content}. To delete it, log in to that host and run: docker volume rm ${adopted.name}`;
 }

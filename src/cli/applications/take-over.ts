@@ -9,6 +9,7 @@ import { messageOf, SkepError } from '../../base/core/errors.ts';
 import { hasRunSince, type Old } from '../../compose/take-over/old.ts';
 import {
   inOneStep,
+  memberFor,
   returnsEarly,
   serviceFor,
   type Turn,
@@ -66,7 +67,12 @@ export async function takeOver(cli: Cli, asked: Move): Promise<number> {
   const pending = scene.own.filter(({ isUp, containers }) =>
     scene.hosted ? !hasWorked && containers.some((one) => hasRunSince(one, succeededAt)) : isUp || !hasWorked,
   );
-  const pinned = await keepRunningImages(cli, move, pending);
+  // A hand-back does not rerun jobs, but their images must still match those of the other services.
+  const jobs =
+    scene.hosted && pending.length > 0
+      ? scene.own.filter((old) => memberFor(scene.spec, old)?.completes === 'must')
+      : [];
+  const pinned = await keepRunningImages(cli, move, [...new Set([...pending, ...jobs])]);
   const run = new TakeOver(cli, pinned, { ...scene, spec: pinned.request.spec }, olds);
   const mayGoBack = (!hasWorked || scene.own.some(({ isUp }) => isUp)) && outgrown(scene).length === 0;
   let code: number;

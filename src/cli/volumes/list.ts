@@ -120,10 +120,11 @@ function volumeLines(volume: VolumeView, now: number, paint: Paint): string[] {
   ];
 }
 
-function adoptedText({ adopted, data }: VolumeView): string | undefined {
+function adoptedText({ adopted, data, isHandedBack }: VolumeView): string | undefined {
   if (adopted === undefined) return undefined;
 
   const source = `Docker volume ${adopted.name} on ${adopted.cellId}`;
+  if (isHandedBack) return `${source}, which was handed back to Docker Compose`;
   if (adopted.set === movedToPool) return `${source}, which no longer holds the data`;
   return adopted.set === data ? source : `${source}, which is now out of date`;
 }

@@ -2,6 +2,7 @@
 
 import type { VolumeView } from '../../api/volumes/volume-routes.ts';
 import { instanceName, type Millis } from '../../model/ids.ts';
+import { isHandedBack } from '../../model/migration.ts';
 import type { Volume } from '../../model/volume.ts';
 import { volumeText } from '../../model/volume-use.ts';
 import { failoverTarget } from '../../store/core/failover.ts';
@@ -24,6 +25,9 @@ export function volumeView(state: ClusterState, volume: Volume, now: Millis): Vo
   );
   const former = (volume.mirror ?? volume.fallback)?.retired;
   const retired = former && { ...former, database: undefined };
+  const migration = state.migrations.get(volume.domain)?.value;
+  const isInDocker = volume.adopted?.set === volume.data;
+  const isOutsidePool = isInDocker && disk?.pool?.state === 'mounted';
 
   return {
     ...volume,
@@ -34,8 +38,9 @@ export function volumeView(state: ClusterState, volume: Volume, now: Millis): Vo
     sets: volume.sets.map(({ fingerprint: _hidden, ...set }) => set),
     text: volumeText(volume),
     ...homeState(state, volume),
-    ...(disk && volume.adopted?.set !== volume.data && { folder: `${disk.folder}/${volume.data}/data` }),
-    ...(disk?.freeMb !== undefined && { freeBytes: disk.freeMb * 2 ** 20 }),
+    ...(disk && !isInDocker && { folder: `${disk.folder}/${volume.data}/data` }),
+    ...(migration && isHandedBack(migration) && { isHandedBack: true }),
+    ...(disk?.freeMb !== undefined && !isOutsidePool && { freeBytes: disk.freeMb * 2 ** 20 }),
     users: usersOf(state, volume),
     failsOverTo: failoverTarget(state, volume),
     mountedBy: [...new Set(mounters)],

@@ -118,6 +118,7 @@ test('an interrupted hand-back resumes, and returns everything written under Ske
   expect([await states(), await cluster.containers()]).toEqual(['true always\ntrue always', []]);
   expect(await sh(`cat ${app}/data.before-hand-back-*/rows`)).toBe('before');
 
+  expect(await skep(`volume show ${name}/db`)).toContain('was handed back');
   await skep(`volume rm ${name}/db ${name}/files ${name}/data.folder --yes`);
   const rows = 'before\nskep\nafter';
   expect(
