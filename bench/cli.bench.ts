@@ -21,6 +21,8 @@ export async function measure(options: BenchOptions): Promise<Measured> {
   const commands = {
     skep: await startSkep(),
     docker: 'docker ps --last 10',
+    // The floor for any client in Node.js.
+    node: `${programOnHosts()[0]} -e "http.get({ socketPath: '/run/skep/skep.sock' }, (reply) => reply.resume())"`,
     ...(nomadProgram && { nomad: await startNomad() }),
   };
   const contenders = Object.entries(commands).map(([name, command]) => ({
