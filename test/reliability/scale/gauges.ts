@@ -6,9 +6,9 @@ import { clientNetwork, fileOn, must } from '../hosts/rig.ts';
 import { storeOptions } from '../hosts/store-watch.ts';
 import type { Sample } from './growth.ts';
 
-/** To find a leak, send SIGPWR twice, some rounds apart, and compare the heap snapshots in /run/skep. */
+/** To find a leak, send SIGPWR twice, some rounds apart, and compare the heap snapshots in /var/lib/skep. */
 export const probeOptions =
-  '--expose-gc --require=/opt/probe.cjs --heapsnapshot-signal=SIGPWR --diagnostic-dir=/run/skep';
+  '--expose-gc --require=/opt/probe.cjs --heapsnapshot-signal=SIGPWR --diagnostic-dir=/var/lib/skep';
 
 /** Each script prints lines of "VALUE NAME". */
 const processGauges = (name: string, pid: string): string => `pid=${pid}; heap=/run/skep/heap-$pid
@@ -27,7 +27,7 @@ const hostGauges = `${processGauges('agent', '$(systemctl show -P MainPID skep)'
   echo $(docker volume ls -q | wc -l) Docker volumes
   echo $(docker images -aq | wc -l) images
   for path in /var/lib/skep/*/ /var/lib/docker/containers/ /run/skep/ /tmp/ /var/tmp/; do
-    echo $(du -sk --exclude='*.heapsnapshot' $path 2>/dev/null) KiB
+    echo $(du -sk $path 2>/dev/null) KiB
     echo $(find $path 2>/dev/null | wc -l) $path files
   done`;
 

@@ -58,7 +58,7 @@ const agentPids = async (): Promise<string> =>
   (await Promise.all(hosts.map((host) => must(host, 'systemctl show -P MainPID skep')))).join();
 
 export async function runSoak(notes: Notes): Promise<void> {
-  const command = `mkdir -p /run/skep; echo $$ >/run/ui.pid; LANG=C.UTF-8 TERM=xterm-256color NODE_OPTIONS='${probeOptions}' exec skep`;
+  const command = `mkdir -p /run/skep /var/lib/skep; echo $$ >/run/ui.pid; LANG=C.UTF-8 TERM=xterm-256color NODE_OPTIONS='${probeOptions}' exec skep`;
   const soak: Soak = {
     shop: new MirroredShop(usualRig, hostCluster({ rig: usualRig, hosts, servers: 3, program: ['skep'] })),
     ui: openTerminal(['bash', rigScript, 'exec', laptop, 'sh', '-c', command], {
