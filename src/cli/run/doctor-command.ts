@@ -22,6 +22,8 @@ and versions. Hosts also test each other's cluster and route ports. Each problem
 a suggested command. Nothing is modified, apart from a few KiB written temporarily to the
 data directory to measure disk speed.
 
+A machine that only manages a remote cluster is skipped, unless the cluster is unreachable.
+
 The exit status is 1 if a check fails, and 0 if there are only warnings.
 
 --bundle creates a support archive with the findings, status, settings, events, metrics and

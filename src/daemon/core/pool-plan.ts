@@ -69,7 +69,7 @@ export function planPool(facts: PoolFacts, request: PoolRequest): string[] {
     mirrors.length > 0 && `restart the mirror of ${someOf(mirrors, 10)}, which briefly delays commits`,
     (volumes.length > 0 || !record?.isActive) && 'restart the agent',
     dockerVolumes.length > 0 &&
-      `take ${someOf(dockerVolumes, 10)} out of Docker, so that 'skep volume rm' deletes the data and other containers cannot mount it`,
+      `move ${someOf(dockerVolumes, 10)} out of Docker's storage. After that, only Skep can mount the data, and 'skep volume rm' deletes it`,
     volumes.length > 0 && 'keep the original data until you delete it',
   ];
   return steps.filter((step) => step !== false);

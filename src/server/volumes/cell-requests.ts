@@ -278,13 +278,8 @@ export async function reportVolumes(
 
   if (pooled !== undefined)
     await settleVolume(context, pooled, true, (volume) => {
-      const isReported = volume?.adopted?.set === pooled.id && volume.adopted.cellId === cellId;
-      return {
-        next:
-          isReported && volume.adopted
-            ? { ...volume, adopted: { ...volume.adopted, set: movedToPool } }
-            : volume,
-      };
+      if (volume?.adopted?.set !== pooled.id || volume.adopted.cellId !== cellId) return { next: volume };
+      return { next: { ...volume, adopted: { ...volume.adopted, set: movedToPool } } };
     });
 
   if (deleted.length > 0)
