@@ -188,9 +188,14 @@ export class Transfer {
    */
   async last(pauseLimitMs?: number): Promise<Arrival | LatePause> {
     const { to } = this.#route;
+    const { clock } = this.#job.context;
+    const orderedAt = clock.now();
     this.#text = 'copying the final changes';
     const sent = await this.#order({ kind: 'last', pauseLimitMs }, ['sent', 'late']);
     if (sent.kind === 'late') return { lateMs: sent.pausedMs, expectedMs: sent.expectedMs };
+
+    // If the home's clock is wrong, the copy is only known to include the writes from before the request.
+    const at = orderedAt <= sent.at && sent.at <= clock.now() ? sent.at : orderedAt;
 
     const proofs = sent.sets.flatMap(({ proof }) => proof ?? []);
     await this.#toReceiver({
@@ -201,7 +206,6 @@ export class Transfer {
     });
     const received = await this.#received;
 
-    const at = Math.min(sent.at, this.#job.context.clock.now());
     return {
       pausedMs: Math.round(sent.pausedMs),
       isUnchanged: sent.isUnchanged === true,

@@ -1,5 +1,6 @@
 /** An application stays within its loss limit when the hosts' clocks disagree or jump. */
 import { describe, expect, test } from 'vitest';
+import { standbyCopyOf } from '../../../src/api/volumes/standby.ts';
 import { standbyHostOf } from '../../../src/model/volume.ts';
 import { data, filesOf, openGroupedShop, recordOf } from './grouped-shop.ts';
 import type { Shop } from './shop.ts';
@@ -21,6 +22,14 @@ async function writeFor(shop: Shop, ms: number): Promise<void> {
 }
 
 async function expectFailover(shop: Shop, during?: () => Promise<void>): Promise<void> {
+  // Leave some writes unsynced, so that the checker has a loss to compare with the reported period.
+  const { id } = standbyCopyOf(recordOf(shop, data)) ?? expect.unreachable();
+  for (let seconds = 0; standbyCopyOf(recordOf(shop, data))?.id === id; seconds++) {
+    expect(seconds * 1_000).toBeLessThan(maxLossMs);
+    await writeFor(shop, 1_000);
+  }
+  await writeFor(shop, 8_000);
+
   const { home, failover } = recordOf(shop, data);
   expect(failover).toMatchObject({ isReady: true });
 
@@ -32,6 +41,7 @@ async function expectFailover(shop: Shop, during?: () => Promise<void>): Promise
     180_000,
   );
   expect(Number(filesOf(shop).get('last'))).toBeGreaterThan(cutAt - maxLossMs);
+  expect(Number(filesOf(shop).get('last'))).toBeLessThan(cutAt - 4_000);
 }
 
 describe.each([
@@ -57,6 +67,16 @@ describe.each([
 
     expect(shop.instance('db')).toMatchObject({ instanceGuid });
     await expectFailover(shop);
+  });
+
+  test('on the home does not change the date of the standby copy', async () => {
+    const shop = await openGroupedShop();
+    shop.host(recordOf(shop, data).home).clockSkewMs = clockSkewMs;
+    await writeFor(shop, maxLossMs);
+
+    const { at, id, cellId } = standbyCopyOf(recordOf(shop, data)) ?? expect.unreachable();
+    const lastWriteAt = Number(shop.host(cellId).disk?.folders.sets.get(id)?.files.get('last'));
+    expect(Math.abs(at - lastWriteAt)).toBeLessThanOrEqual(1_000);
   });
 
   test('on a leader that is elected during the outage does not stop the failover', async () => {

@@ -148,8 +148,10 @@ export class WriteChecker {
 
   #isReportedLost(row: string): boolean {
     const periods = this.#oldCopies().flatMap(({ lostWrites }) => lostWrites ?? []);
-    return periods.some(
-      ({ from, until }) => from <= timeOf(row) && timeOf(row) <= Math.min(until, from + maxLossMs),
+    // Periods are reported by a server's clock.
+    const times = this.#cluster.servers.map(({ clockSkewMs }) => timeOf(row) + clockSkewMs);
+    return periods.some(({ from, until }) =>
+      times.some((time) => from <= time && time <= Math.min(until, from + maxLossMs)),
     );
   }
 
