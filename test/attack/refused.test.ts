@@ -2,6 +2,7 @@
  * Attacks on a real server over TLS. Each must be rejected with a reason and logged, without affecting a legitimate
  * client that stays connected. Authorization tests are in src/server/http/attacks.test.ts.
  */
+import { once } from 'node:events';
 import { connect } from 'node:net';
 import { gzipSync } from 'node:zlib';
 import { afterAll, beforeAll, beforeEach, expect, test } from 'vitest';
@@ -226,6 +227,21 @@ test('rejects plain HTTP on the API port', async () => {
   expect(answer).toMatch(/^HTTP\/1.1 400[^]*InvalidRequest[^]*this port requires TLS 1\.3/);
   expectTold('InvalidRequest', /requires TLS/);
   await expectUndisturbed();
+});
+
+test('logs an invalid TLS handshake, but not a client that disconnects during one', async () => {
+  const [host = '', port] = server.listening.address.split(':');
+  const recordHeader = [0x16, 3, 1, 0, 4];
+
+  await once(connect(Number(port), host).resume().end(Buffer.from(recordHeader)), 'close');
+  await expectUndisturbed();
+  expect(told).toEqual([]);
+
+  const invalid = connect(Number(port), host).resume();
+  invalid.write(Buffer.from([...recordHeader, 99, 0, 0, 0]));
+  await once(invalid, 'close');
+  await expectUndisturbed();
+  expectTold('Unauthenticated', /handshake failed/);
 });
 
 const linkPath = `${cellLinkPath}?cell=c-1&protocol=${cellProtocolVersion}`;

@@ -159,8 +159,11 @@ function badHttp({ code, message }: NodeJS.ErrnoException): SkepError {
 
 /** Refuses clients that do not speak TLS, and logs failed handshakes. */
 export function refuseBadTls(server: TlsServer, refusals: RefusalLog): void {
-  server.on('tlsClientError', (error, socket) => {
-    note(refusals, 'Unauthenticated', socket.remoteAddress, `the TLS handshake failed: ${error.message}`);
+  server.on('tlsClientError', ({ code, message }: NodeJS.ErrnoException, socket) => {
+    // A client that disconnects, such as an agent that timed out, was not refused.
+    const from = socket.remoteAddress ?? 'an unknown address';
+    if (code !== 'ECONNRESET')
+      note(refusals, 'Unauthenticated', from, `the TLS handshake failed: ${message}`);
     socket.destroy();
   });
   sortByFirstByte(server, {
