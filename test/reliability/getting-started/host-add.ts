@@ -65,8 +65,9 @@ async function addOverBadLine(notes: Notes): Promise<void> {
     fileOn(laptop, 'root/.ssh/config'),
     'Host far\nHostName h4\nUser ann\nProxyJump root@host-b\n',
   );
+  // On Debian 13, each connection runs as sshd-session.
   const cut = (when: string): Promise<string> =>
-    eventually(when, () => rig.must('h4', `${when} && kill $(pgrep -u ann -x sshd)`));
+    eventually(when, () => rig.must('h4', `${when} && kill $(pgrep -u ann -x 'sshd(-session)?')`));
   await rig.run(['rate', 'h2', '40mbit']);
   // The first run is interrupted with Ctrl-C while install.sh is running.
   const first = type(notes, 'echo $$ >/run/add.pid; exec skep host add far --yes', 130);
