@@ -1,5 +1,6 @@
 /** Scenario 163: follows docs/guides/high-availability.md with the npm package, on three bare hosts. */
 import { readFileSync, writeFileSync } from 'node:fs';
+import { waitForProtection } from '../app-failover/cluster.ts';
 import type { Playable } from '../definition.ts';
 import { blocksOf } from '../getting-started/page.ts';
 import { installPackage } from '../getting-started/rows.ts';
@@ -12,7 +13,7 @@ import { poll, waitUntilProtected } from './shop.ts';
 
 const guide = readFileSync(new URL('../../../docs/guides/high-availability.md', import.meta.url), 'utf8');
 
-/** The guide also mentions shop/uploads and blog/db, without showing their files. */
+/** The guide also mentions shop/uploads and a PostgreSQL mirror, without showing their files. */
 const files = {
   'compose.yaml': blocksOf('yaml', guide)[0] ?? '',
   'compose.override.yaml': `services:
@@ -24,6 +25,7 @@ const files = {
     x-skep: {routes: [shop.example.com]}
 volumes: {uploads: {}}`,
   'blog.yaml': `name: blog
+x-skep: {failover: lossless}
 services:
   db:
     image: postgres:17
@@ -50,8 +52,9 @@ export const highAvailabilityGuide: Playable = {
 
 function commandsIn(heading: string): string[] {
   const section = guide.split(/^## /m).find((text) => text.startsWith(heading));
-  if (section === undefined) throw new Error(`the guide has no section "${heading}"`);
-  return blocksOf('sh', section).flatMap((block) => block.trim().split('\n'));
+  const blocks = blocksOf('sh', section ?? '');
+  if (blocks.length === 0) throw new Error(`the guide has no commands under "${heading}"`);
+  return blocks.flatMap((block) => block.trim().split('\n'));
 }
 
 async function followSection(notes: Notes, heading: string): Promise<void> {
@@ -73,10 +76,8 @@ async function deploy(notes: Notes): Promise<void> {
   for (const volume of ['shop/data', 'shop/uploads', 'blog/db'])
     await type(notes, `skep volume add ${volume} --host h1`);
   await type(notes, `skep up --yes && skep up --yes -f blog.yaml && skep address add ${publicAddress}`);
-  await followSection(notes, 'Enable failover');
-  await followSection(notes, 'PostgreSQL');
 
-  await waitUntilProtected();
+  await waitForProtection();
   await followSection(notes, 'Check that failover is ready');
 }
 
@@ -84,6 +85,8 @@ async function failOver(notes: Notes): Promise<void> {
   const [mariadb, psql] = ['skep exec shop_db -- mariadb -Ne', 'skep exec blog_db -- psql -U postgres -Atc'];
   await type(notes, `${mariadb} 'CREATE DATABASE shop; CREATE TABLE shop.orders AS SELECT 163 AS id'`);
   await type(notes, 'skep volume standby shop/data --now && skep volume standby shop/uploads --now');
+  // The volumes sync once more to rejoin their recovery group. That sync must not include the upload.
+  await waitForProtection();
   await type(notes, `${psql} 'CREATE TABLE posts AS SELECT 163 AS id'`);
   await type(
     notes,
@@ -100,7 +103,8 @@ async function failOver(notes: Notes): Promise<void> {
   await rig('start', 'h1');
   await poll('the old copy is listed', () => must(laptop, 'skep volume files shop/uploads@1'));
   await followSection(notes, 'After a failover');
-  notes.holds('the lost upload is recovered', (await type(notes, 'cat invoice.pdf')).trim() === 'paid');
+  const upload = await type(notes, 'cat recovered/2026/invoice.pdf');
+  notes.holds('the lost upload is recovered', upload.trim() === 'paid');
 }
 
 async function liftFence(notes: Notes): Promise<void> {
