@@ -112,6 +112,8 @@ async function timeLimits(notes: Notes): Promise<void> {
       output.includes('reached its time limit') && !/psql|gzip|next/.test(left),
       left,
     );
+    // A failed job is reported until its next successful run.
+    await type(notes, `skep schedule rm ${name} --yes`, host);
   }
   const log = await must(host, `docker logs ${id} 2>&1`);
   notes.holds('PostgreSQL has seen no crash', !/terminating any other|recovery/.test(log), log);
