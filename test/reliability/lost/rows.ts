@@ -263,4 +263,7 @@ async function letOldHostReturn(notes: Notes): Promise<void> {
   const answer = await must('h1', `/opt/skep/current/node -e '${script}'`);
   notes.holds('the new cluster refuses the old host', answer.includes('restored on other hosts'), answer);
   await type(notes, 'skep backup now');
+
+  // The old cluster would keep reporting that it has lost its backup target.
+  await rig('kill', 'h1');
 }

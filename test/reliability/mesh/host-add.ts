@@ -111,4 +111,7 @@ async function revokeOneOfTwo(notes: Notes): Promise<void> {
   notes.holds('one of two servers must leave before it is revoked', said.includes('skep server rm h3'));
   await onLast('server remove h3');
   await onLast('cert revoke h3');
+
+  // The cluster reports a revoked host as down, which the quiet check accepts only if it is off.
+  await rig.run(['kill', 'h3']);
 }

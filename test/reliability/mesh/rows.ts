@@ -249,4 +249,7 @@ async function revoked(notes: Notes): Promise<void> {
   await rig.run(['reboot', cell, '--hard']);
   await new Promise((resolve) => setTimeout(resolve, 20_000));
   notes.count('reached after its reboot', await answering(), 0);
+
+  // The cluster reports a revoked host as down, which the quiet check accepts only if it is off.
+  await rig.run(['kill', cell]);
 }
