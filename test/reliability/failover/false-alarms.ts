@@ -128,4 +128,7 @@ export async function loseBothPeers(notes: Notes): Promise<void> {
     (await waitForWrite('sqlite', fencedAt)) > liftedAt,
   );
   await waitForWrite('sqlite', Date.now() + 30_000);
+
+  for (const other of othersThan(home)) await rig('start', other);
+  await waitUntilProtected();
 }
