@@ -20,6 +20,10 @@ const briefly = '--timeout 8s';
 export const preparation = `printf hunter2hunter2 | skep secret set key; printf conf | skep file set conf
 skep run peer ${image} --expose 80 ${on('h1')} -- sh -c 'echo peer >/tmp/index.html; exec httpd -f -p 80 -h /tmp'`;
 
+/** Removes the workloads that can never start, which the status would keep reporting. */
+export const cleanup = `for task in both waits limits volumes owners; do skep task cancel $task --yes; done
+skep rm in lrp --yes`;
+
 const readsSecrets = 'stat -c %u:%g:%a /run/secrets/key; wc -c </run/secrets/key; cat /run/files/conf';
 
 function common(name: string, flags: string): Probe[] {

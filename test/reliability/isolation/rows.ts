@@ -12,7 +12,7 @@ import { Notes } from '../notes.ts';
 import { checkQuiet } from '../quiet/check.ts';
 import { listRigHosts } from '../quiet/hosts.ts';
 import { hostScript, prepareHosts } from './hosts.ts';
-import { type Probe, preparation, probeLists } from './probes.ts';
+import { cleanup, type Probe, preparation, probeLists } from './probes.ts';
 
 export const isolationRow: Playable = {
   id: 93,
@@ -52,6 +52,7 @@ async function playIsolation(notes: Notes): Promise<void> {
     await prepareHosts(rig, [join(folder, 'node'), join(folder, 'dist/skep.mjs')]);
     await rig.must('h1', preparation);
     await Promise.all(probeLists.map((probes) => probe(rig, notes, probes)));
+    await rig.must('h1', cleanup);
     await checkQuiet(notes, await listRigHosts(rig));
   } finally {
     await rig.attempt(['down']);
