@@ -13,6 +13,8 @@ import type { Playable } from '../definition.ts';
 import { nextVersion, releaseFile } from '../hosts/releases.ts';
 import { bareRig as rig, rigName } from '../hosts/rig.ts';
 import { Notes } from '../notes.ts';
+import { checkQuiet } from '../quiet/check.ts';
+import { listRigHosts, vmHost } from '../quiet/hosts.ts';
 import { must, outputOf, put, until, vm } from './host.ts';
 
 export const meshVmRow: Playable = {
@@ -34,6 +36,7 @@ async function playMeshOnVm(notes: Notes): Promise<void> {
     const page = await join(notes);
     await upgrade(notes);
     await cutPower(notes, page);
+    await checkQuiet(notes, [...(await listRigHosts(rig)), vmHost]);
     await uninstall(notes);
   } catch (error) {
     const log = 'journalctl -u skep -u skep-mesh -u skep-wireguard -n 30 -o cat';
