@@ -153,8 +153,13 @@ export class Row extends Notes {
   }
 
   /** Tells the checker that the host may be lost, until the returned function is called. */
-  lose(host: string, isOff = false): () => void {
-    const loss: { -readonly [K in keyof Loss]: Loss[K] } = { host, isOff, from: Date.now(), to: undefined };
+  lose(host: string, times?: Pick<Loss, 'from' | 'offAt'>): () => void {
+    const loss: { -readonly [K in keyof Loss]: Loss[K] } = {
+      host,
+      from: Date.now(),
+      to: undefined,
+      ...times,
+    };
     this.losses.push(loss);
     return () => {
       loss.to = Date.now();
@@ -163,8 +168,9 @@ export class Row extends Notes {
 
   /** Cuts the power. The returned function boots the host and its agent again. */
   async cutPower(host: string): Promise<() => Promise<void>> {
-    const back = this.lose(host, true);
+    const from = Date.now();
     await rig('kill', host);
+    const back = this.lose(host, { from, offAt: Date.now() });
     return async () => {
       await rig('start', host);
       back();

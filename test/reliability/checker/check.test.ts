@@ -118,7 +118,7 @@ describe('containers', () => {
     host: 'h1',
     from: 10_000,
     to: 30_000,
-    isOff: false,
+
     ...change,
   });
 
@@ -164,9 +164,14 @@ describe('containers', () => {
       event(17_000, 'start', 'b', 'h2'),
       event(90_000, 'start', 'c', 'h3'),
     ];
-    const second = loss({ host: 'h2', from: 80_000, to: undefined, isOff: true });
-    expect(found({ events, losses: [loss({ isOff: true }), second] })).toEqual([]);
-    expect(found({ events, losses: [loss({ isOff: false }), second] })).toHaveLength(1);
+    const second = loss({ host: 'h2', from: 80_000, to: undefined, offAt: 80_000 });
+    expect(found({ events, losses: [loss({ offAt: 10_000 }), second] })).toEqual([]);
+    expect(found({ events, losses: [loss({}), second] })).toHaveLength(1);
+  });
+  test('a power cut also stops a container that started while it was in progress', () => {
+    const events = [event(10_200, 'start', 'a'), event(90_000, 'start', 'b')];
+    expect(found({ events, losses: [loss({ offAt: 10_500 })] })).toEqual([]);
+    expect(found({ events, losses: [loss({ offAt: 10_100 })] })).toHaveLength(1);
   });
   test('detects a task that ran twice, from engine events or its own reports', () => {
     const start: EngineEvent = { ...event(1, 'start', 'a'), kind: 'task', guid: 'once' };

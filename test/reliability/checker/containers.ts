@@ -71,7 +71,7 @@ function judgeOf(
 
 const wentOff = (losses: readonly Loss[], container: EngineEvent, at: number): boolean =>
   losses.some(
-    ({ host, isOff, from }) => isOff && host === container.host && container.at <= from && from <= at,
+    ({ host, from, offAt = -Infinity }) => host === container.host && container.at <= offAt && from <= at,
   );
 
 const wasKilled = (kills: readonly Kill[], event: EngineEvent): boolean =>

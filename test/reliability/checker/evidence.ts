@@ -49,8 +49,8 @@ export interface Loss {
   readonly host: string;
   readonly from: number;
   readonly to: number | undefined;
-  /** The power was cut, so the containers stopped without any engine event. */
-  readonly isOff: boolean;
+  /** When a power cut was complete. All earlier containers had stopped by then, without any engine event. */
+  readonly offAt?: number;
 }
 
 /** A container that was killed on purpose. */
