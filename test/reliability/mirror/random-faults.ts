@@ -34,6 +34,8 @@ const outsideRow: Playable = {
   outcome: 'Whatever counts as protected survives a power cut with every row, and protection returns',
   packages: ['postgresql-client'],
   headline: /^rows missing/,
+  // Skep keeps a directory that root has changed until the operator deletes it.
+  expectedNoise: /volume\.unknown: .* a former mirror whose directory was changed outside Skep/,
   async play(notes, seed) {
     const shop = await deployShop();
     const cuts = await playEvents(notes, shop, shuffledEvents(seededRng(seed)));
