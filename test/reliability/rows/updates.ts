@@ -108,12 +108,28 @@ const makeForeign = `d=$(mktemp -d) && printf '\\177ELF\\002\\001\\001\\000\\000
 
 const script = (text: string): UpdatedFields => ({ action: { kind: 'run', args: ['sh', '-c', text] } });
 
-const bad: readonly { readonly name: string; readonly change: UpdatedFields; readonly says: RegExp }[] = [
+interface BadUpdate {
+  readonly name: string;
+  readonly change: UpdatedFields;
+  readonly says: RegExp;
+  /** How many instances must stay ready throughout. Defaults to all of them. */
+  readonly readyMin?: number;
+}
+
+const bad: readonly BadUpdate[] = [
   { name: 'crashes at once', change: script('exit 3'), says: /crashed: exited with status 3/i },
   {
     name: 'crashes after 20 s',
     change: script('httpd -p 80 -h /www; sleep 20; exit 4'),
     says: /crashed: exited with status 4/i,
+    // These crashes overlap whenever Docker is slower during the rollback than it was during the update.
+    readyMin: count / 2,
+  },
+  {
+    name: 'one instance crashes after 20 s',
+    change: script('httpd -p 80 -h /www; [ $INSTANCE_INDEX = 0 ] || sleep 1000; sleep 20; exit 5'),
+    says: /crashed: exited with status 5/i,
+    readyMin: count - 1,
   },
   { name: 'is never healthy', change: script('sleep 1000'), says: /crashed: .*healthy|not ready within/ },
   {
@@ -138,7 +154,8 @@ export const badUpdates: RowDefinition = {
   async play(row) {
     for (const host of hosts) await must(host, makeForeign);
     const service = await serve(row, 'web');
-    for (const { name, change, says } of bad) {
+    for (const { name, change, says, readyMin = count } of bad) {
+      service.load.least = count;
       await update(row, service, { change });
       const problem = await settled(row, service, 240_000);
       row.holds(`${name}: the reason is clear`, says.test(problem ?? ''), problem ?? 'no reason');
@@ -148,13 +165,13 @@ export const badUpdates: RowDefinition = {
       const running = await row.instances(service.guid);
       const isBack = desired.generation === 1 && running.every(({ definition = 1 }) => definition === 1);
       row.holds(`${name}: the old definition runs everywhere`, isBack);
+      row.count(`${name}: fewest ready instances`, service.load.least, readyMin, true);
     }
     await service.load.stop();
-    const { asked, failed, least } = service.load;
+    const { asked, failed } = service.load;
     // A new instance that crashes after becoming ready fails its own requests. Old instances must not fail any.
     const others = failed.filter((text) => text.includes('of definition 1 '));
     row.say(`${asked} requests; ${others.slice(0, 5).join('; ')}`);
     row.count('failed requests to the old definition', others.length, 0);
-    row.count('instances that were ready at any time', least, count - 1, true);
   },
 };
