@@ -46,6 +46,8 @@ export const highAvailabilityGuide: Playable = {
   async play(notes) {
     await deploy(notes);
     await failOver(notes);
+    await waitForProtection();
+    await followSection(notes, 'Move before maintenance');
     await liftFence(notes);
   },
 };
