@@ -1,4 +1,5 @@
 /** `worker.ts SEED ROW…` runs scenarios inside their testbed, and prints each result as a JSON line on stdout. */
+import { existsSync, writeFileSync } from 'node:fs';
 import { messageOf } from '../../../src/base/core/errors.ts';
 import { usualRig } from '../hosts/rig.ts';
 import { rows } from '../list.ts';
@@ -9,6 +10,11 @@ import { selectRows } from './plan.ts';
 import type { Played } from './result.ts';
 
 const [seed, ...names] = process.argv.slice(2);
+
+// The hosts get the CPU share of up to 20 processes. Match it, or the clients that measure them starve and time out.
+// Unlike a nice value, this setting is not inherited by the hosts.
+const sessionPriority = '/proc/self/autogroup';
+if (existsSync(sessionPriority)) writeFileSync(sessionPriority, '-13');
 
 for (const row of selectRows(rows, names)) {
   process.stderr.write(`\nrow ${row.id} ${row.name}, at ${new Date().toISOString()}: ${row.fault}\n`);
