@@ -49,7 +49,8 @@ function fileRepository(restic: Restic, options: ResticOptions): FileRepository 
       ),
     async otherKeys() {
       const keys = keysSchema.parse(JSON.parse(await restic.list(['key', 'list', '--no-lock'])));
-      return keys.flatMap(({ id, current }) => (current ? [] : id));
+      // Servers compare these IDs. Debian 12's restic lists eight characters, and Debian 13's the full ID.
+      return keys.flatMap(({ id, current }) => (current ? [] : id.slice(0, 8)));
     },
     removeKey: (id) => restic.run(['key', 'remove', id]),
   };

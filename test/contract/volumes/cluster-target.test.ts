@@ -47,7 +47,11 @@ test('on S3, a second password opens the same files and gives the same seed, unt
   await as('drawn', async (store) => {
     const id = await store.write({ a: Buffer.from('one'), b: Buffer.from('two') }, ['x']);
     expect([await readText(store, id, 'b'), await store.seed()]).toEqual(['two', seed]);
-    for (const key of await store.otherKeys()) await store.removeKey(key);
+
+    // Every version of restic must report a key in the same form.
+    const keys = await store.otherKeys();
+    expect(keys).toEqual([expect.stringMatching(/^[0-9a-f]{8}$/)]);
+    for (const key of keys) await store.removeKey(key);
   });
   await expect(as('café au lait', (store) => store.snapshots())).rejects.toMatchObject({
     code: 'ResourceExists',
