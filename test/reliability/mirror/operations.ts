@@ -19,6 +19,8 @@ export const mirrorOperations: Playable = {
   outcome:
     'Enabling the mirror restarts the database once. It is protected after each step, and no confirmed row is lost',
   packages: ['postgresql-client'],
+  // The scenario disables failover with a command, while the Compose file still asks for it.
+  expectedNoise: /app\.unprotected: .* shop\/data has a standby copy, but no automatic failover/,
   async play(notes) {
     await makeHosts(hosts.length);
     await Promise.all(hosts.map((host) => enableFirewall(host, 'ufw')));
