@@ -13,6 +13,8 @@ import { fileOn, usualRig } from '../hosts/rig.ts';
 import type { Notes } from '../notes.ts';
 
 const faultsPerBatch = 50;
+/** Skep keeps a directory that root has changed until the operator deletes it. */
+const expectedNoise = /volume\.unknown: .* a former mirror whose directory was changed outside Skep/;
 
 const batches: Playable[] = [1, 2, 3, 4, 5, 6].map((batch) => ({
   id: 180 + batch,
@@ -21,6 +23,7 @@ const batches: Playable[] = [1, 2, 3, 4, 5, 6].map((batch) => ({
   outcome: 'No confirmed or read row is missing, the mirror recovers, and `pg_amcheck` passes',
   packages: ['postgresql-client'],
   headline: /^rows missing/,
+  expectedNoise,
   async play(notes, seed) {
     await injectFaults(notes, await deployShop(), seededRng(100 * seed + batch));
   },
@@ -34,8 +37,7 @@ const outsideRow: Playable = {
   outcome: 'Whatever counts as protected survives a power cut with every row, and protection returns',
   packages: ['postgresql-client'],
   headline: /^rows missing/,
-  // Skep keeps a directory that root has changed until the operator deletes it.
-  expectedNoise: /volume\.unknown: .* a former mirror whose directory was changed outside Skep/,
+  expectedNoise,
   async play(notes, seed) {
     const shop = await deployShop();
     const cuts = await playEvents(notes, shop, shuffledEvents(seededRng(seed)));
