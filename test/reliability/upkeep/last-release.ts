@@ -10,8 +10,10 @@ import { checkout } from '../../kit/install/install.ts';
 import type { Playable } from '../definition.ts';
 import { laptop, type, useCheckout } from '../hosts/laptop.ts';
 import { version } from '../hosts/releases.ts';
-import { fileOn, must } from '../hosts/rig.ts';
+import { fileOn, must, usualRig } from '../hosts/rig.ts';
 import type { Notes } from '../notes.ts';
+import { checkQuiet } from '../quiet/check.ts';
+import { listRigHosts } from '../quiet/hosts.ts';
 import { checkShop, containers, hosts, installShop, makeHosts, sql, underLoad } from './world.ts';
 
 /** The release before the version in package.json. Change both together. */
@@ -25,6 +27,8 @@ export const upgradeFromRelease: Playable = {
   outcome: 'No container restarts, and each release can update an application stored by the other',
   headline: /requests, failed/,
   packages: ['git'],
+  // The scenario ends on 0.4.0, which keeps restarting nft on Debian 13. This checkout is checked before the rollback.
+  expectedNoise: /logs network\.watch_ended: .*"program":"nft"|started \S*nft .*monitor/,
   async play(notes) {
     await makeHosts(hosts.length);
     await useRelease();
@@ -36,6 +40,8 @@ export const upgradeFromRelease: Playable = {
       await changeRelease(notes, 'skep upgrade --yes', version);
       await update(notes, version);
       await sql('CREATE TABLE later AS SELECT 112 AS id');
+      await checkQuiet(notes, await listRigHosts(usualRig));
+
       await changeRelease(notes, 'skep upgrade --rollback --yes', released);
       await useCheckout(releasedCheckout);
       await update(notes, released);
