@@ -109,6 +109,7 @@ async function injectFaults(notes: Notes, shop: MirroredShop, rng: Rng): Promise
       `${missing} of ${confirmed} rows missing, epoch ${(await shop.volume()).epoch}, ${left} faults left`,
     );
     if (missing > 0) throw new Error(`${missing} rows are missing after: ${names.join(', ')}`);
+    await printRebuilds(notes, shop, since);
     await shop.removeOldCopies();
   }
 
@@ -123,4 +124,10 @@ async function injectFaults(notes: Notes, shop: MirroredShop, rng: Rng): Promise
   );
   notes.holds('the faults caused a failover', promotions > 0);
   await shop.checkIntegrity();
+}
+
+/** These events explain any former mirror that the final check finds. */
+async function printRebuilds(notes: Notes, shop: MirroredShop, since: number): Promise<void> {
+  const { stdout } = await shop.cluster.skep(['events', '--since', new Date(since).toISOString()]);
+  for (const line of stdout.split('\n')) if (line.includes('will be rebuilt')) notes.say(line);
 }

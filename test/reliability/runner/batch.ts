@@ -93,7 +93,7 @@ async function saveLogs({ name }: ListedRow): Promise<void> {
   if (running.length === 0) return;
   const directory = mkdtempSync(`/var/tmp/skep-row-${name}-`);
   for (const host of running) {
-    const logs = `tail -n 20000 /var/log/dockerd.log /var/log/containerd.log /var/log/skep/*.log
+    const logs = `tail -n 20000 /var/log/dockerd.log /var/log/containerd.log /var/log/skep/*.log /var/log/agent*.log
       journalctl -n 20000 -o short-precise -u 'skep*' -u docker -u containerd`;
     writeFileSync(join(directory, `${host}.log`), (await shell(host, logs, 30_000)).stdout);
   }
