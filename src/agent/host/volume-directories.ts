@@ -175,6 +175,9 @@ class DiskFolders implements VolumeDirectories {
     if (docker !== undefined) await fs.rm(adoptedMark(docker.path, id), { force: true });
     await rm(folder);
     this.#adoptedPaths.delete(id);
+
+    // Otherwise, a power cut could bring back a copy that the servers have already forgotten.
+    await onDisk(`delete volume copy ${id}`, () => orMissing(syncDirectory(this.root)));
   }
 
   async scan(id: string, { isLive, signal }: Parameters<VolumeDirectories['scan']>[1]): Promise<Listing> {

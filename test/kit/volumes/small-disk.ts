@@ -28,6 +28,8 @@ export interface SmallDisk {
   thaw(): void;
   /** Throws if a file on the disk is open for writing. */
   remount(how: 'ro' | 'rw'): void;
+  /** Discards every change that has not reached the disk, and mounts it again. */
+  cutPower(): Promise<void>;
   /** Unmounts once the disk is no longer busy. A killed process takes a moment to release it. */
   close(): Promise<void>;
 }
@@ -51,6 +53,7 @@ export function smallDisk(megabytes: number, type: 'ext4' | 'xfs' = 'ext4'): Sma
     if (isFrozen) run('fsfreeze', '-u', path);
     isFrozen = false;
   };
+  const unmount = () => eventually('the disk is free', async () => run('umount', path));
   return {
     path,
     fill(path) {
@@ -64,9 +67,19 @@ export function smallDisk(megabytes: number, type: 'ext4' | 'xfs' = 'ext4'): Sma
     },
     thaw,
     remount: (how) => run('mount', '-o', `remount,${how}`, path),
+    async cutPower() {
+      // ext4 implements the same ioctl.
+      run('xfs_io', '-x', '-c', 'shutdown', path);
+      await unmount();
+
+      // Another test's mount namespace may still hold the dead file system, so mount a copy.
+      run('cp', image, `${image}.copy`);
+      run('mv', `${image}.copy`, image);
+      run('mount', '-o', type === 'xfs' ? 'loop,nouuid' : 'loop', image, path);
+    },
     async close() {
       thaw();
-      await eventually('the disk is free', async () => run('umount', path));
+      await unmount();
       rmSync(folder, { recursive: true });
     },
   };
