@@ -1,15 +1,15 @@
 /** Scenarios 171 and 172: the first sections of the recovery guide, and the database guide. */
 
-import { execFileSync } from 'node:child_process';
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { testImage } from '../../kit/e2e-cluster.ts';
 import { checkout } from '../../kit/install/install.ts';
 import type { Playable } from '../definition.ts';
 import { addHosts, attempt, laptop, type, useCheckout } from '../hosts/laptop.ts';
-import { addressOf, fileOn, must } from '../hosts/rig.ts';
+import { addressOf, must } from '../hosts/rig.ts';
 import type { Notes } from '../notes.ts';
 import { enableFirewall } from '../rented/hosts.ts';
+import { useRelease } from '../upkeep/last-release.ts';
 import { makeHosts } from '../upkeep/world.ts';
 import { backUpOverSftp, commandsOf } from './rows.ts';
 import { giveNames } from './shop.ts';
@@ -50,12 +50,7 @@ export const smallRestoresFromRelease: Playable = {
   packages: ['git'],
   async play(notes) {
     await makeHosts(2);
-    execFileSync('git', ['-C', checkout, 'archive', '-o', fileOn(laptop, 'root/released.tar'), '03816a2f']);
-    await must(
-      laptop,
-      `mkdir released && tar -xf released.tar -C released && ln -s ${checkout}/node_modules released/`,
-    );
-    await useCheckout('/root/released');
+    await useRelease('03816a2f');
     await install(notes);
     await backUpOverSftp(notes, nas);
 
