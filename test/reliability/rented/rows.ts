@@ -29,6 +29,8 @@ export const closedPortsRow: Playable = {
   outcome:
     "The plan and doctor identify the port and hosts. Skep updates its ufw and firewalld rules and preserves the user's",
   packages: ['pebble'],
+  // The scenario ends by uninstalling h2, and the check does not know its private address.
+  expectedNoise: /logs link\.down: .*"server":"192\.168\.12\.2:7400"/,
   play: playClosedPorts,
 };
 
