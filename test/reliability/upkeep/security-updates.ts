@@ -1,12 +1,13 @@
 /** Scenario 114: etcd and package updates on a mixed Debian 12 and 13 cluster, new server addresses, and the way back to etcd 3.4. */
+import { existsSync } from 'node:fs';
 import type { Servers } from '../../../src/api/auth/server-shapes.ts';
 import type { Status } from '../../../src/api/status/status-shapes.ts';
 import type { Examination } from '../../../src/cli/run/examine.ts';
 import { minorOf } from '../../../src/model/etcd-version.ts';
-import { eventually } from '../../kit/wait.ts';
+import { eventually, within } from '../../kit/wait.ts';
 import type { Playable } from '../definition.ts';
 import { addHosts, attempt, laptop, type } from '../hosts/laptop.ts';
-import { addressOf, mixedRig, must, rig, shell } from '../hosts/rig.ts';
+import { addressOf, fileOn, mixedRig, must, rig, shell } from '../hosts/rig.ts';
 import type { Notes } from '../notes.ts';
 import { checkShop, containers, hosts, installShop, json, makeHosts, sql, underLoad } from './world.ts';
 
@@ -107,9 +108,11 @@ async function checkRefusals(notes: Notes): Promise<void> {
 async function upgradeEtcd(notes: Notes): Promise<void> {
   // Kill the command while the first server is switching to the new etcd.
   const interrupted = attempt(notes, `echo $$ >upgrade.pid; exec ${upgrade}`);
-  const first = await eventually('a server starts to upgrade', () =>
-    Promise.any(hosts.map((host) => must(host, `test -e ${data}/etcd-program/etcd-3.4`).then(() => host))),
-  );
+  const first = await within(900_000, 'a server starts to upgrade', () => {
+    const host = hosts.find((one) => existsSync(fileOn(one, `${data}/etcd-program/etcd-3.4`)));
+    if (host === undefined) throw new Error('none has set its etcd 3.4 aside');
+    return host;
+  });
   await must(laptop, 'kill -KILL $(cat upgrade.pid)');
   await interrupted;
   await waitUntilHealthy();
