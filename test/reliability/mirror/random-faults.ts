@@ -85,10 +85,12 @@ async function playEvents(
 ): Promise<number> {
   let cuts = 0;
   for (const event of events) {
+    const since = Date.now();
     notes.say(event.name);
     const wasCut = await playOutsideEvent(shop, new MirrorFaults(shop), event);
     notes.say(wasCut ? 'protected, and survived a power cut' : 'reported as unprotected, then recovered');
     cuts += Number(wasCut);
+    await printRebuilds(notes, shop, since);
     await shop.removeOldCopies();
   }
   return cuts;
