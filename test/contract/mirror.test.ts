@@ -3,6 +3,8 @@
  * images to test instead of Debian's version, separated by commas.
  */
 import { beforeAll, describe, expect, onTestFinished, test } from 'vitest';
+import { followerPrefix } from '../../src/agent/mirror/postgres/core/command.ts';
+import { observationQuery } from '../../src/agent/mirror/postgres/core/queries.ts';
 import { mayRejoin } from '../../src/api/mirror/rules.ts';
 import { run } from '../kit/e2e-cluster.ts';
 import { buildPostgresImage, postgresImage } from '../kit/mirror/database.ts';
@@ -74,7 +76,30 @@ const unsupported = [
   ],
 ] as const;
 
+/** A WAL switch is over in milliseconds, so a temporary view stands in for the positions that a follower reports. */
+async function observeLag(pair: RealPair, received: string, replayed: string): Promise<number | undefined> {
+  const view = `create temp view pg_stat_replication as select
+    '${followerPrefix}f' as application_name, -1 as client_port, 'streaming' as state, 'sync' as sync_state,
+    now() as backend_start, ${received} as flush_lsn, ${replayed} as replay_lsn;`;
+
+  const seen = observationQuery.schema.parse(JSON.parse(await pair.sql(`${view} ${observationQuery.sql}`)));
+  return seen.streams[0]?.lagBytes;
+}
+
 describe.for(images)('%s', (image) => {
+  test('reports a follower as ahead only if it has WAL that the primary lacks', { timeout }, async () => {
+    const pair = await startPair(image);
+    await pair.sql('select pg_switch_wal()');
+    await pair.sql('checkpoint');
+    const flushed = Number(await pair.sql("select pg_current_wal_flush_lsn() - '0/0'"));
+    const segmentEnd = (Math.floor(flushed / 2 ** 24) + 1) * 2 ** 24;
+    const lsn = (position: number): string => `'0/${position.toString(16)}'::pg_lsn`;
+
+    expect(await observeLag(pair, lsn(flushed), lsn(segmentEnd))).toBeGreaterThanOrEqual(0);
+    expect(await observeLag(pair, lsn(segmentEnd), lsn(segmentEnd))).toBeLessThan(0);
+    expect(await observeLag(pair, lsn(flushed), lsn(segmentEnd - 8))).toBeLessThan(0);
+  });
+
   test('can be inspected and switched over, and leaves no Skep files in either copy', {
     timeout,
   }, async () => {

@@ -27,6 +27,13 @@ const fallible = <T>({ sql, schema }: SqlQuery<T>): SqlQuery<T | { failure: stri
 /** A setting from any other source applies only to some sessions, and hides the server's value from them. */
 const serverSources = "('default', 'environment variable', 'configuration file', 'command line')";
 
+/**
+ * Replaying a WAL switch moves a follower to the end of the segment, possibly before the primary has flushed the padding.
+ * That follower is not ahead of the primary, so count only what it has received.
+ */
+const followerPosition = `case (pg_walfile_name_offset(replay_lsn)).file_offset
+  when 0 then least(replay_lsn, flush_lsn) else replay_lsn end`;
+
 /** `pg_stat_file` fails for a role that is not a superuser, which would otherwise see no followers. */
 export const observationQuery = query(
   `select pg_postmaster_start_time()::text as "startedAt", pg_stat_file('.', true),
@@ -59,7 +66,7 @@ export const observationQuery = query(
         'id', substr(application_name, ${followerPrefix.length + 1}), 'isStreaming', state = 'streaming',
         'isSynchronous', sync_state = 'sync', 'replayed', replay_lsn - '0/0',
         'unflushedBytes', pg_current_wal_flush_lsn() - coalesce(flush_lsn, replay_lsn),
-        'lagBytes', pg_current_wal_flush_lsn() - replay_lsn,
+        'lagBytes', pg_current_wal_flush_lsn() - ${followerPosition},
         'file', pg_walfile_name(replay_lsn), 'offset', (pg_walfile_name_offset(replay_lsn)).file_offset)
       from pg_stat_replication
       where starts_with(application_name, '${followerPrefix}') and client_port = -1 and replay_lsn is not null
