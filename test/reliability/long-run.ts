@@ -1,8 +1,10 @@
 /** Scenario 80: the test files that have more cases or seeds in a long run (test/kit/long-run.ts). */
 
-import { spawnSync } from 'node:child_process';
+import { spawn } from 'node:child_process';
+import { once } from 'node:events';
 import { globSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { createInterface } from 'node:readline';
 import { fileURLToPath } from 'node:url';
 import type { Playable } from './definition.ts';
 import type { Notes } from './notes.ts';
@@ -19,21 +21,25 @@ export const longRunRow: Playable = {
 const project = fileURLToPath(new URL('../..', import.meta.url));
 const deadlineMs = 150 * 60_000;
 
-function playLongRun(notes: Notes): void {
+async function playLongRun(notes: Notes): Promise<void> {
   const files = globSync('{src,test}/**/*.test.ts', { cwd: project }).filter((file) =>
     /\/(long-run|fixed-seeds)\.ts'/.test(readFileSync(join(project, file), 'utf8')),
   );
-  const { status, stdout } = spawnSync('sh', ['scripts/test.sh', ...files], {
+
+  const child = spawn('sh', ['scripts/test.sh', ...files], {
     cwd: project,
     // The script manages its own temporary directory. Nesting it in ours could make socket paths too long.
     env: { ...process.env, SKEP_LONG_RUN: '1', TMPDIR: undefined },
-    stdio: ['ignore', 'pipe', 2],
-    encoding: 'utf8',
-    maxBuffer: 2 ** 28,
+    stdio: ['ignore', 'pipe', 'inherit'],
     timeout: deadlineMs,
   });
-  process.stderr.write(stdout);
-  const value = stdout.trim().split('\n').at(-1) ?? '';
-  const isMet = status === 0 && value.endsWith(' 0 failed');
-  notes.holds(`the tests of ${files.length} files pass, and none is skipped`, isMet, value);
+  let lastLine = '';
+  createInterface(child.stdout).on('line', (line) => {
+    lastLine = line;
+    process.stderr.write(`${line}\n`);
+  });
+  const [status] = (await once(child, 'close')) as [number | null];
+
+  const isMet = status === 0 && lastLine.endsWith(' 0 failed');
+  notes.holds(`the tests of ${files.length} files pass, and none is skipped`, isMet, lastLine);
 }
