@@ -158,7 +158,9 @@ step_agent() {
 
 # Agents before 0.5.0 did not record their cluster. This runs only once, so that an operator can delete the record.
 record_older_membership() {
-  if [ -e "$MEMBERSHIP" ] || was_made record cluster-id || ! grep -qs '^0\.[1-4]\.' "$STATE/started"; then return 0; fi
+  if [ -e "$MEMBERSHIP" ] || was_made record cluster-id; then return 0; fi
+  # Resuming an interrupted upgrade has already set the old agent's version aside.
+  if ! grep -qs '^0\.[1-4]\.' "$STATE/started" "$STATE/started.skep-before"; then return 0; fi
   cluster_id >"$WORK/cluster-id"
   write_file "$WORK/cluster-id" "$MEMBERSHIP" 644
   made record cluster-id

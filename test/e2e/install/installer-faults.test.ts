@@ -103,6 +103,12 @@ function tree(): string[] {
     .sort();
 }
 
+/** An upgrade from before 0.5.0 records the host's cluster once, and keeps that record even if it fails. */
+const withoutMembership = (paths: readonly string[]): string[] =>
+  paths
+    .filter((path) => !path.startsWith('var/lib/skep-install/cluster-id'))
+    .map((path) => path.replace('record\tcluster-id\n', ''));
+
 /**
  * Returns the kill points, as 1-based indexes into the previous run's operations.
  * @param share the steps this test covers, unless SKEP_FAULTS=all
@@ -242,7 +248,7 @@ describe.skipIf(because(noRoot))('install.sh killed with kill -9', { timeout: de
       expect(code, said).toBe(9);
       expect(inUse(), `killed at ${at}\n${said}`).toEqual(isUp ? after : before);
       if (isUp) await installed(files.old);
-      else expect(tree(), `killed at ${at}\n${said}`).toEqual(whole);
+      else expect(withoutMembership(tree()), `killed at ${at}\n${said}`).toEqual(withoutMembership(whole));
     }
   });
 });
