@@ -45,6 +45,7 @@ class Play {
   now = 1e12;
   tokens = 10;
   readonly got: Record<string, string[]> = {};
+  lastId = '';
   readonly #rng = seededRng(1);
   readonly #channels: AlertChannel[];
 
@@ -77,6 +78,7 @@ class Play {
       if (next === undefined) continue;
       const { state, severity, title } = next.message;
       this.got[one.id]?.push(`${state === 'firing' ? severity : state} ${title}`);
+      this.lastId = next.message.id;
       this.state = withDelivery(this.state, one.id, next.ids);
     }
   }
@@ -270,4 +272,21 @@ test('many warnings with one code do not crowd out a warning with another', () =
   const play = new Play().for(30, ...callbacks).for(60, ...callbacks, web);
   expect(play.got['all']?.at(-1)).toBe('warning web');
   expect(play.state.alerts).toHaveLength(firingMax + 1);
+});
+
+test('gives summaries the same ID only if they cover the same alerts', () => {
+  const summaryId = (missing: string): string => {
+    const play = new Play();
+    const incidents = ['a', 'b', 'c', 'd'].map((name) => incident(name));
+    play.tokens = 0;
+    play.for(30, ...incidents);
+
+    play.tokens = 1;
+    play.for(5, ...incidents.filter(({ key }) => key !== missing));
+    expect(play.got['all']).toEqual(['error 3 problems']);
+    return play.lastId;
+  };
+
+  expect(summaryId('c')).toBe(summaryId('c'));
+  expect(summaryId('c')).not.toBe(summaryId('d'));
 });

@@ -1,5 +1,6 @@
 /** Chooses a channel's next message, and records deliveries. */
 import type { AlertMessage } from '../../../api/alerts/alert-message.ts';
+import { shareOf } from '../../../base/core/share.ts';
 import { type Alert, type AlertChannel, type AlertState, alertFactsSchema } from '../../../model/alert.ts';
 import type { Millis } from '../../../model/ids.ts';
 import { factsOf, type Situation } from './decide.ts';
@@ -72,10 +73,14 @@ const rankOf = ({ message: { state, severity } }: Outgoing): number =>
 
 function summary(first: Outgoing, all: readonly Outgoing[], origin: Origin): Outgoing {
   const messages = all.map(({ message }) => message);
+  const ids = all.flatMap((one) => one.ids);
   const { id, state } = first.message;
+
+  // Receivers drop a repeated ID, so a retry that covers other alerts needs a new one.
+  const hash = (shareOf(ids.toSorted().join()) * 2 ** 32).toString(16);
   const message: AlertMessage = {
     ...headOf(origin),
-    id: `${id}-and-${all.length - 1}`,
+    id: `${id}-and-${all.length - 1}-${hash}`,
     state,
     code: 'alert.many',
     severity: messages.some(({ severity }) => severity === 'error') ? 'error' : 'warning',
@@ -86,7 +91,7 @@ function summary(first: Outgoing, all: readonly Outgoing[], origin: Origin): Out
     affected: messages.slice(0, listedMax).map(({ title }) => title),
     ...(all.length > listedMax && { more: all.length - listedMax }),
   };
-  return { message, ids: all.flatMap(({ ids }) => ids) };
+  return { message, ids };
 }
 
 export interface Allowance {
