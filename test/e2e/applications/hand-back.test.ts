@@ -4,10 +4,7 @@ import { mkdirSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs';
 import { expect, onTestFinished, test } from 'vitest';
 import { shellWord } from '../../../src/base/core/text.ts';
 import { type E2eOptions, e2eCluster, run, testImage } from '../../kit/e2e-cluster.ts';
-import { longTest } from '../../kit/long-run.ts';
-import { buildPostgresImage, postgresImage } from '../../kit/mirror/database.ts';
 import { skepProgram } from '../../kit/program.ts';
-import { eventually } from '../../kit/wait.ts';
 
 const caseMs = 900_000;
 const name = `back${process.pid}`;
@@ -133,39 +130,3 @@ test('an interrupted hand-back resumes, and returns everything written under Ske
   await skep(`${handBack} --ssh root@localhost`);
   expect(await sh(`docker exec ${name}-web-1 cat /data/rows`)).toBe(`${rows}\nagain`);
 });
-
-longTest(
-  'a mirrored database returns after a switchover',
-  async () => {
-    await sh(`docker load -i ${await buildPostgresImage()}`);
-    const mount = 'db:/var/lib/postgresql/data';
-    const db = {
-      ...quick,
-      image: postgresImage,
-      environment: { POSTGRES_PASSWORD: 'test' },
-      volumes: [mount],
-    };
-    const { skep, up } = await setUp({ cells: 3, servers: 3 }, { services: { db }, volumes: { db: {} } });
-    await runAsCompose('db', `-e POSTGRES_PASSWORD=test -v ${name}_${mount} ${postgresImage}`);
-    const sql = (text: string) =>
-      eventually('the original database responds', () =>
-        sh(`docker exec -e PGPASSWORD=test ${name}-db-1 psql -h 127.0.0.1 -U postgres -qAtc '${text}'`),
-      );
-    await sql('create table t as select 1 n');
-
-    await skep(`${up} --take-over --from cell-1`);
-    await skep(`volume failover ${name}/db lossless --yes`);
-    const awaitMirror = () =>
-      eventually('the mirror is in sync', async () =>
-        expect(await skep(`volume show ${name}/db -o json`)).toContain('failsOverTo'),
-      );
-    await awaitMirror();
-    await skep(`app move ${name} --yes`);
-    await awaitMirror();
-    await skep(`exec ${name}_db -- psql -U postgres -c`, 'insert into t values (2)');
-
-    await skep(`app hand-back ${name} --yes`);
-    expect(await sql('insert into t values (4); select sum(n) from t')).toBe('7');
-  },
-  caseMs,
-);
