@@ -4,7 +4,7 @@ import { standbyCopyOf } from '../../../src/api/volumes/standby.ts';
 import type { DataSet, Volume } from '../../../src/model/volume.ts';
 import { volumeIdOf } from '../../../src/model/volume-use.ts';
 import type { FakeSet } from '../../kit/volumes/fake-volume-directories.ts';
-import { untilGrouped } from './grouped-shop.ts';
+import { data, side, untilGrouped } from './grouped-shop.ts';
 import { Shop } from './shop.ts';
 
 /** The longest time that the manual allows between a change and its detection. */
@@ -30,6 +30,9 @@ export async function copyScene(seed = 1) {
   // Syncs must be rare, or they would replace a damaged copy before any check could find it.
   shop.file.failover = { maxLossMs: 1_800_000 };
   await shop.up();
+  // Some seeds have disks so slow that the recovery group would split at the default pause limit.
+  for (const name of [data, side])
+    await shop.ask('setStandby', { params: volumeIdOf(name), body: { pauseLimitMs: 15_000 } });
   await stage.advance(20_000);
   await shop.untilProtected(text);
   onDisk(volume().data).files.set('a', 'first').set('b', 'second');
