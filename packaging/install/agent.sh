@@ -159,7 +159,7 @@ step_agent() {
 # Agents before 0.5.0 did not record their cluster. This runs only once, so that an operator can delete the record.
 record_older_membership() {
   if [ -e "$MEMBERSHIP" ] || was_made record cluster-id; then return 0; fi
-  # Resuming an interrupted upgrade has already set the old agent's version aside.
+  # When an interrupted upgrade resumes, the old agent's version is in started.skep-before.
   if ! grep -qs '^0\.[1-4]\.' "$STATE/started" "$STATE/started.skep-before"; then return 0; fi
   cluster_id >"$WORK/cluster-id"
   write_file "$WORK/cluster-id" "$MEMBERSHIP" 644

@@ -80,7 +80,7 @@ function summary(first: Outgoing, all: readonly Outgoing[], origin: Origin): Out
   const hash = (shareOf(ids.toSorted().join()) * 2 ** 32).toString(16);
   const message: AlertMessage = {
     ...headOf(origin),
-    id: `${id}-and-${all.length - 1}-${hash}`,
+    id: `${id}-and-${hash}`,
     state,
     code: 'alert.many',
     severity: messages.some(({ severity }) => severity === 'error') ? 'error' : 'warning',
