@@ -49,7 +49,11 @@ async function measureSize(hosts: VolumeHosts): Promise<Record<'ours' | 'find' |
   const updateAway = await update(hosts);
   let standbyPause = 0;
   const firstCopy = await secondsOf(async () => (standbyPause = await hosts.refresh(ext4Host)));
-  const onXfs = { standby_pause_s: standbyPause, backup_pause_s: await backUp(hosts, xfsHost) };
+  const onXfs = {
+    standby_pause_s: standbyPause,
+    later_standby_pause_s: await timeLaterSyncs(hosts, ext4Host),
+    backup_pause_s: await backUp(hosts, xfsHost),
+  };
   const moveAway = await move(hosts);
   const ext4Find = await find(hosts, ext4Host);
   const onExt4 = {
@@ -64,6 +68,13 @@ async function measureSize(hosts: VolumeHosts): Promise<Record<'ours' | 'find' |
     ...prefixed('ext4', { ...onExt4, peak_mb: await hosts.peakMb(ext4Host) }),
   };
   return { ours, find: { xfs_s: xfsFind, ext4_s: ext4Find }, rsync };
+}
+
+/** The median pause of three syncs after the initial copy. */
+async function timeLaterSyncs({ refresh }: VolumeHosts, standbyHost: string): Promise<number> {
+  const pauses: number[] = [];
+  while (pauses.length < 3) pauses.push(await refresh(standbyHost));
+  return median(pauses);
 }
 
 /** Times a `find` that prints nothing. Takes the median of five runs, so the inodes are cached. */
