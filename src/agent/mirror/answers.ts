@@ -7,6 +7,7 @@ import type {
   PrimaryStatus,
   WalPosition,
 } from '../../api/mirror/protocol.ts';
+import { noNetworkingText } from '../../api/mirror/text.ts';
 import type { AssignedVolume } from '../../api/volumes/volume-protocol.ts';
 import { SkepError } from '../../base/core/errors.ts';
 import { clipped } from '../../base/core/text.ts';
@@ -23,7 +24,7 @@ const textMax = 500;
 export function mirrorAnswers(mirrors: CellMirrors | undefined): (ask: MirrorAsk) => Promise<unknown> {
   if (mirrors === undefined)
     return async ({ action }) => {
-      if (action === 'primary') return { state: 'absent' };
+      if (action === 'primary') return { state: 'absent', reason: noNetworkingText };
       throw new SkepError(
         'InvalidConfig',
         'mirrors require service networking, which is disabled on this host',

@@ -48,7 +48,7 @@ const sentence = z.string().max(1_024);
 export const primaryStatusSchema = z.object({
   /** `absent`: the volume holds no PostgreSQL database. `unprepared`: it must restart with Skep's settings. */
   state: z.enum(['absent', 'stopped', 'unresponsive', 'unsupported', 'unprepared', 'running']),
-  /** Why the server is unresponsive or unsupported, or what blocks replication. */
+  /** Why the server is unresponsive or unsupported, what blocks replication, or why the host did not look for one. */
   reason: sentence.optional(),
   database: mirroredDatabaseSchema.optional(),
   certificate: mirrorCertificateSchema.optional(),

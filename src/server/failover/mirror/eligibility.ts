@@ -2,7 +2,7 @@
 
 import { allowsFallback } from '../../../api/mirror/fallback.ts';
 import type { PrimaryStatus } from '../../../api/mirror/protocol.ts';
-import { fallbackText } from '../../../api/mirror/text.ts';
+import { fallbackText, noNetworkingText } from '../../../api/mirror/text.ts';
 import { SkepError } from '../../../base/core/errors.ts';
 import { slugOf } from '../../../model/application-names.ts';
 import { capabilities } from '../../../model/capabilities.ts';
@@ -38,8 +38,9 @@ export type DatabaseUser = Workload & Pick<DesiredLrpSpec, 'instances' | 'placem
 export const copiesHint = (volume: VolumeId): string =>
   `fix the cause, or use periodic copies instead: set "failover: {maxLoss: 15m, mirror: false}" in x-skep, or run 'skep volume failover ${volumeText(volume)} 15m --no-mirror'`;
 
-export const noDatabaseText =
-  'it does not contain a PostgreSQL database, which "failover: lossless" requires';
+const noDatabaseText = 'it does not contain a PostgreSQL database, which "failover: lossless" requires';
+
+export const whyAbsent = ({ reason }: PrimaryStatus): string => reason ?? noDatabaseText;
 
 export const mirrorCostText =
   'PostgreSQL gets a synchronous mirror on another host, so a failover loses no confirmed commit. Each commit waits for one more network round trip and disk flush. The database may restart once.';
@@ -152,7 +153,7 @@ export async function planDatabase(
   const status = (volume && (await inspectDatabase(context, volume, signal))) ?? guess;
   if (status.state === 'absent' && !isLossless(setting)) return undefined;
 
-  const reason = status.state === 'absent' ? noDatabaseText : whyDisqualified(id, users, status);
+  const reason = status.state === 'absent' ? whyAbsent(status) : whyDisqualified(id, users, status);
   const lasting = reason ?? (isQualified(status) ? undefined : volume?.fallback?.reason);
   if (lasting !== undefined && canFallBack(context.replica.state, setting))
     return { kind: 'copies', reason: lasting };
@@ -164,11 +165,16 @@ export async function planDatabase(
 
 export const mirrorRefusal = (id: VolumeId, reason: string): SkepError =>
   new SkepError('InvalidRequest', `volume ${volumeText(id)} cannot be mirrored: ${reason}`, {
-    hint:
-      reason === noDatabaseText
-        ? 'if PostgreSQL is starting for the first time, try again once it is ready. For other data, use a loss limit such as 15m'
-        : copiesHint(id),
+    hint: refusalHint(id, reason),
   });
+
+function refusalHint(id: VolumeId, reason: string): string {
+  if (reason === noDatabaseText)
+    return 'if PostgreSQL is starting for the first time, try again once it is ready. For other data, use a loss limit such as 15m';
+  if (reason === noNetworkingText)
+    return 'failover from a standby copy requires it too. To check the host, log in to it and run: skep doctor';
+  return copiesHint(id);
+}
 
 /** Asks the volume's host about its database. Undefined if the volume has no reachable data. */
 export async function inspectDatabase(

@@ -1,6 +1,8 @@
 import { describe, expect, test } from 'vitest';
 import { databaseSpec, MirrorWorld, sampleDatabase } from '../../../../test/kit/mirror/mirror-world.ts';
 import { drivePage } from '../../../../test/kit/tui/page-driver.ts';
+import { mirrorAnswers } from '../../../agent/mirror/answers.ts';
+import { primaryStatusSchema } from '../../../api/mirror/protocol.ts';
 import { failoverReserve } from '../../../scheduler/core/volumes/failover-reserve.ts';
 import { volumeKey } from '../../../store/core/keys.ts';
 import { restoredValue } from '../../../store/core/restored-orders.ts';
@@ -49,6 +51,19 @@ describe('the plan', () => {
     expect((await world.app.plan(databaseSpec('{maxLoss: 15m, mirror: false}', parts))).hasChanges).toBe(
       true,
     );
+  });
+
+  test('on a host without service networking, only lossless is rejected, and for that reason', async () => {
+    const world = await MirrorWorld.begin();
+    world.primary = primaryStatusSchema.parse(
+      await mirrorAnswers(undefined)({ action: 'primary', volumeId: 'v' }),
+    );
+
+    await expect(world.app.plan(databaseSpec('lossless'))).rejects.toMatchObject({
+      message: expect.stringContaining('service networking'),
+      hint: expect.stringContaining('skep doctor'),
+    });
+    expect((await world.app.plan(databaseSpec('15m'))).hasChanges).toBe(true);
   });
 
   test.for([

@@ -20,8 +20,8 @@ import {
   canFallBack,
   copiesHint,
   databaseService,
-  noDatabaseText,
   notMirroredIn,
+  whyAbsent,
   whyDisqualified,
 } from './eligibility.ts';
 
@@ -41,7 +41,7 @@ export function whyUnsupported(
   volume: Volume,
   primary: PrimaryStatus,
 ): string | undefined {
-  if (primary.state === 'absent') return noDatabaseText;
+  if (primary.state === 'absent') return whyAbsent(primary);
 
   return unfenceableOn(state, volume)[0] ?? whyDisqualified(volume, lrpsMounting(state, [volume]), primary);
 }
