@@ -93,9 +93,9 @@ async function saveLogs({ name }: ListedRow): Promise<void> {
   if (running.length === 0) return;
   const directory = mkdtempSync(`/var/tmp/skep-row-${name}-`);
   for (const host of running) {
-    const logs = `tail -n 20000 /var/log/dockerd.log /var/log/containerd.log /var/log/skep/*.log /var/log/agent*.log
+    const logs = `tail -n 20000 /var/log/dockerd.log /var/log/containerd.log /var/log/skep/*.log /var/log/agent*.log /var/lib/skep/etcd/etcd.log
       journalctl -n 20000 -o short-precise -u 'skep*' -u docker -u containerd`;
     writeFileSync(join(directory, `${host}.log`), (await shell(host, logs, 30_000)).stdout);
   }
-  process.stderr.write(`The logs of the agents and of Docker are in ${directory}\n`);
+  process.stderr.write(`The logs of the agents, etcd and Docker are in ${directory}\n`);
 }
