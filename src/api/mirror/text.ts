@@ -4,7 +4,8 @@ import type { Volume } from '../../model/volume.ts';
 import { pairedFollower } from '../../model/volume-mirror.ts';
 import { volumeText } from '../../model/volume-use.ts';
 
-export const noNetworkingText = "mirrors require service networking, which is disabled on the volume's host";
+export const noNetworkingText =
+  "mirrors require service networking, which is unavailable on the volume's host";
 
 /** Such as `mirror on b, lag <1 MiB`. Empty if the volume has no mirror. */
 export function mirrorSummary({ mirror }: Pick<Volume, 'mirror'>): string {

@@ -172,7 +172,7 @@ function refusalHint(id: VolumeId, reason: string): string {
   if (reason === noDatabaseText)
     return 'if PostgreSQL is starting for the first time, try again once it is ready. For other data, use a loss limit such as 15m';
   if (reason === noNetworkingText)
-    return 'failover from a standby copy requires it too. To check the host, log in to it and run: skep doctor';
+    return 'all failover requires service networking. To check the host, log in to it and run: skep doctor';
   return copiesHint(id);
 }
 
