@@ -252,13 +252,18 @@ export const upgraded: RowDefinition = {
     const from = Date.now();
     const back = hosts.map((host) => row.lose(host));
     const kept = await running(row, steady);
+
+    // Unpacking a release and starting an agent take longer on a slow machine.
+    const { slowdown } = row.lab;
+    const limitMs = Math.round(90 + 60 * slowdown) * 1_000;
     for (const [what, flag, wanted] of [
       ['upgraded', '', nextVersion],
       ['taken back', ' --rollback', version],
     ] as const) {
       const begun = Date.now();
       await type(row, `skep upgrade ${file}${flag} --yes`);
-      row.time(`five hosts ${what}, one by one`, Date.now() - begun, 240_000);
+      const check = `five hosts ${what}, one by one, with a slowdown of ${slowdown.toFixed(1)}`;
+      row.time(check, Date.now() - begun, limitMs);
       await row.lab.cluster.whole();
       const found = await Promise.all(hosts.map((host) => must(host, 'skep --version')));
       row.count(`hosts without ${wanted}`, found.filter((one) => one.trim() !== wanted).length, 0);
