@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { findNoise, quietMs, type Snapshot } from './judge.ts';
+import { elapsedMs, findNoise, quietMs, type Snapshot } from './judge.ts';
 
 const at = 1_000_000;
 const agent = { ageMs: at, command: '/opt/skep/current/node /opt/skep/current/skep.mjs agent --config a' };
@@ -55,4 +55,10 @@ test.each<Partial<Snapshot>>([
     ]),
   ).toEqual([]);
   expect(findNoise([{ ...h1, ...change }, h2])).toHaveLength(1);
+});
+
+test('elapsed time follows the clocks of the hosts that are running', () => {
+  const off = { ...h2, at: Number.NaN };
+  expect(elapsedMs([h1, off], [{ ...h1, at: at + 20_000 }, off])).toBe(20_000);
+  expect(elapsedMs([off], [off])).toBe(0);
 });

@@ -40,6 +40,10 @@ const warningLevel = 40;
 export const runsAgent = ({ processes }: Snapshot): boolean =>
   processes.some(({ command }) => agentCommand.test(command));
 
+/** The time between two snapshots of the same hosts, by their own clocks. A VM's clock runs slower than real time. */
+export const elapsedMs = (before: readonly Snapshot[], after: readonly Snapshot[]): number =>
+  Math.max(0, ...after.map(({ at }, index) => at - (before[index]?.at ?? at)).filter(Number.isFinite));
+
 /** Returns everything that a quiet cluster would not do. Reports about a host without a running agent have a cause. */
 export function findNoise(hosts: readonly Snapshot[]): string[] {
   const stopped = new Set(hosts.flatMap((host) => (runsAgent(host) ? [] : [host.name, host.address])));
