@@ -19,8 +19,11 @@ export async function makeHosts(): Promise<void> {
   await rig.run(['up', String(hosts.length)]);
   // By default all hosts share the CPU weight of one process, so a busy machine would starve them.
   await rig.run(['weigh', String(hosts.length * 4)]);
+  // Build the images on h1, because this machine may not be running Docker.
+  const env = { ...process.env, DOCKER_HOST: `unix://${rig.rootOf('h1')}/run/docker.sock` };
   for (const name of ['postgres', 'nginx']) {
-    const file = execFileSync('sh', [join(checkout, 'scripts/debian-image.sh'), name], { encoding: 'utf8' });
+    const script = join(checkout, 'scripts/debian-image.sh');
+    const file = execFileSync('sh', [script, name], { encoding: 'utf8', env });
     await rig.run(['load', file.trim()], 600_000);
   }
   await rig.must('h1', `docker swarm init --advertise-addr ${rig.addressOf('h1')}`);
