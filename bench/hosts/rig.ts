@@ -5,6 +5,7 @@
 import { spawn } from 'node:child_process';
 import { dirname } from 'node:path';
 import { fileURLToPath } from 'node:url';
+import { run } from '../../test/kit/e2e-cluster.ts';
 import { type Rig, rigOf, whyNoHosts } from '../../test/kit/rig.ts';
 import { type Bundle, buildBundle } from '../bundle.ts';
 import type { BenchOptions, Measured } from '../report.ts';
@@ -14,6 +15,13 @@ const upDeadlineMs = 180_000;
 const downDeadlineMs = 120_000;
 /** Holds the bundle's path. Set only in the measuring process. */
 const programVariable = 'SKEP_BENCH_PROGRAM';
+/** The packages that install.sh adds for networking, by program. Without them, Skep does less work than on a real host. */
+const networkPackages = {
+  nft: 'nftables',
+  dnsmasq: 'dnsmasq-base',
+  conntrack: 'conntrack',
+  haproxy: 'haproxy',
+};
 
 /** The rig of this run, which `measureOnHosts` names in the environment. */
 export const rigHere = (): Rig => rigOf({ name: process.env['RIG'] ?? '' });
@@ -52,6 +60,10 @@ export async function measureOnHosts(
 ): Promise<Measured> {
   const reason = await whyNoHosts();
   if (reason !== undefined) throw new Error(`${name} needs several hosts on this machine: ${reason}`);
+  const missing = await missingPackages();
+  if (missing.length > 0)
+    throw new Error(`${name} needs service networking. To install it: apt-get install ${missing.join(' ')}`);
+
   const interrupt = interruption();
   const bundle = built ?? (await buildBundle());
   const program = bundle.program[1] ?? '';
@@ -71,6 +83,18 @@ export async function measureOnHosts(
     interrupt.release();
     await rig(['leftovers']);
   }
+}
+
+/** Rig hosts run this machine's programs. */
+async function missingPackages(): Promise<string[]> {
+  const missing: string[] = [];
+  for (const [program, name] of Object.entries(networkPackages)) {
+    const { code } = await run('sh', ['-c', `PATH=$PATH:/usr/sbin:/sbin command -v ${program}`], {
+      deadlineMs: 10_000,
+    });
+    if (code !== 0) missing.push(name);
+  }
+  return missing;
 }
 
 /** Runs the benchmark in the client's network, and parses the report from its last line. */
