@@ -6,7 +6,6 @@
  * a service without a network, and therefore without name resolution.
  */
 import { setTimeout as sleep } from 'node:timers/promises';
-import { testImage } from '../test/kit/e2e-cluster.ts';
 import { foundCluster } from '../test/kit/host-cluster.ts';
 import { eventually } from '../test/kit/wait.ts';
 import {
@@ -21,7 +20,7 @@ import {
 import { whenWhole } from './hosts/contender.ts';
 import { nomadOnHosts, nomadProgram, runJob } from './hosts/nomad.ts';
 import { isOnHosts, measureOnHosts, programOnHosts, rigHere, rootOf } from './hosts/rig.ts';
-import { swarmOnHosts } from './hosts/swarm.ts';
+import { swarmOnHosts, testImageId } from './hosts/swarm.ts';
 import { watchCpu } from './hosts/usage.ts';
 import { type BenchOptions, type Measured, median } from './report.ts';
 
@@ -133,11 +132,12 @@ async function swarmHere(): Promise<[Contender, Contender]> {
   // An overlay network would cost Swarm more, and needs IP_VS.
   const bridge = `${name}-swarm`;
   await engine('POST', '/networks/create', { Name: bridge, Driver: 'bridge', Scope: 'swarm' });
+  const image = await testImageId(host);
   const serviceOn = (who: string, Networks: readonly object[]): Contender => {
     const spec = {
       Name: name,
       TaskTemplate: {
-        ContainerSpec: { Image: testImage, Args: ['sleep', '100000'], StopGracePeriod: 0 },
+        ContainerSpec: { Image: image, Args: ['sleep', '100000'], StopGracePeriod: 0 },
         Resources: { Limits: { MemoryBytes: 16 * 2 ** 20, Pids: 1024 } },
         Networks,
       },

@@ -41,6 +41,15 @@ const filtered = (path: string, filters: unknown): string =>
   `${path}?filters=${encodeURIComponent(JSON.stringify(filters))}`;
 const nodes = async (at: string): Promise<SwarmNode[]> => (await ask(at, 'GET', '/nodes')) as SwarmNode[];
 
+/**
+ * Given a tag, Swarm asks the registry before it starts each task. The rig has no registry, so that lookup can add a
+ * 10 s DNS timeout to Swarm's result. Given an ID, Swarm uses the local image.
+ */
+export async function testImageId(host: string): Promise<string> {
+  const { Id } = (await ask(host, 'GET', `/images/${testImage}/json`)) as { readonly Id: string };
+  return Id;
+}
+
 /** Creates the Swarm without waiting. Use `checkWhole` to test for readiness. */
 export async function swarmOnHosts(hosts: readonly string[]): Promise<Updater> {
   const servers = hosts.slice(0, 3);
@@ -80,7 +89,7 @@ const services: Omit<Updater, 'name' | 'servers' | 'stopProcesses' | 'startProce
       Name: service,
       TaskTemplate: {
         ContainerSpec: {
-          Image: testImage,
+          Image: await testImageId(at),
           Args: ['httpd', '-f', '-p', '80', '-h', '/www'],
           StopGracePeriod: 0,
         },
