@@ -24,6 +24,12 @@ apt_try() {
   sync -f /etc /var/lib/dpkg
 }
 
+# apt_download NAME: saves one package in $WORK/NAME, without its dependencies.
+apt_download() (
+  mkdir -p "$WORK/$1" && cd "$WORK/$1" || exit 1
+  apt_get download "$1" || { apt_get update && apt_get download "$1"; }
+)
+
 apt_failed() {
   fail "apt-get could not install $*" \
     "check that 'apt-get install $*' works here (network, /etc/apt/sources.list), then run this again" "$WORK/apt.log"

@@ -153,6 +153,8 @@ install_npm() {
     fail 'npm is required to download Node.js, but is not installed' 'install npm, or use a checkout where npm ci has already been run'
   fi
   printf '(fetching npm, this takes a minute or two) '
+  # If the archive is unreachable, apt retries each dependency in turn, which can take hours. Try one package first.
+  apt_download npm || apt_failed npm
   [ -s /etc/ssl/certs/ca-certificates.crt ] || apt_install package ca-certificates
   apt_install build-package npm
 }

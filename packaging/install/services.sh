@@ -78,11 +78,9 @@ action_packages() {
   fi
 }
 
-unpack_busybox() (
-  mkdir -p "$WORK/busybox" && cd "$WORK/busybox" || exit 1
-  apt_get download busybox-static || { apt_get update && apt_get download busybox-static; } || exit 1
-  quietly dpkg-deb -x ./busybox-static_*.deb .
-)
+unpack_busybox() {
+  apt_download busybox-static && quietly dpkg-deb -x "$WORK"/busybox-static/busybox-static_*.deb "$WORK/busybox"
+}
 
 remove_busybox() {
   if was_made file "$STATIC_BUSYBOX" && change "remove $STATIC_BUSYBOX"; then

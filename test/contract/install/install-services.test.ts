@@ -170,9 +170,9 @@ describe('installing BusyBox for steps', () => {
     expect(run('static_busybox() { :; }; action_packages', settings)).toEqual(expected);
   });
 
-  const dynamic = `static_busybox() { false; }; apt_get() { [ -z "\${OFFLINE:-}" ]; }; made() { :; }
+  const dynamic = `static_busybox() { false; }; apt_download() { [ -z "\${OFFLINE:-}" ]; }; made() { :; }
     was_made() { :; }; forget() { :; }; mkdir -p "$WORK/tools" "$ROOT/usr/local/bin"; PATH=$WORK/tools:$PATH
-    echo 'mkdir bin; echo static >bin/busybox' >"$WORK/tools/dpkg-deb"; chmod +x "$WORK/tools/dpkg-deb"`;
+    echo 'mkdir -p $3/bin; echo static >$3/bin/busybox' >"$WORK/tools/dpkg-deb"; chmod +x "$WORK/tools/dpkg-deb"`;
 
   it("adds a static busybox beside Debian's own and removes it on uninstall", () => {
     const path = join(folder, 'usr/local/bin/busybox.static');
