@@ -31,7 +31,7 @@ export function target(
       : 'its container does not exist';
     throw new SkepError(previous ? 'ResourceNotFound' : 'NotRunning', what, {
       hint: previous
-        ? 'hosts keep only the last crashed container of each instance, and may remove it when the disk is full'
+        ? 'it may have crashed on another host, or been removed to free disk space. To search the stored logs of all hosts, use --history instead'
         : 'see "skep why"',
     });
   }

@@ -112,11 +112,13 @@ async function tellEnd(
     apply.kind === 'down' ? `could not take down ${name}` : `revision ${revision} of ${name} failed`;
   cli.warn(`skep: ${what}: ${failed.name}: ${failed.text}`);
   const guid = failed.kind === 'service' ? services.find((one) => one.name === failed.name)?.guid : undefined;
-  if (guid !== undefined)
-    cli.warn(
-      `  hint: run 'skep why ${guid}' and 'skep logs ${guid}${failed.action === 'update' ? ' --previous' : ''}'`,
-    );
   const lrp = guid && (await ifAny(cli.client.call('getLrp', { params: { guid } }, { signal: cli.signal })));
+  if (guid !== undefined) {
+    // The failed version may have run on other hosts than the instances that remain.
+    const version = failed.action === 'update' && lrp?.rollout?.problem ? lrp.rollout.to : undefined;
+    const flag = version === undefined ? '' : ` --definition ${version}`;
+    cli.warn(`  hint: run 'skep why ${guid}' and 'skep logs ${guid}${flag}'`);
+  }
   if (lrp?.rollout?.data !== undefined) cli.warn(`Warning: ${lrp.rollout.data}`);
   const isMixed = apply.steps.some(({ state, action }) => state === 'done' && action !== 'keep');
   if (apply.kind !== 'down' && isMixed && history.some(({ outcome }) => outcome === 'done'))
