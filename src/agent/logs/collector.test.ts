@@ -210,7 +210,7 @@ describe('secrets', () => {
     world.secrets = undefined;
     const [stays, goes] = [world.run('a'), world.run('b')];
     for (const one of [stays, goes]) one.write(['hunter2\n']);
-    const reason = expect.stringContaining('no server answers') as string;
+    const reason = expect.stringContaining('no server answers (run docker logs)') as string;
     expect(await world.observe()).toMatchObject([
       { key: 'a', reason },
       { key: 'b', reason },

@@ -1,7 +1,7 @@
 /** Copies the log of one container from the engine into its archive. */
 import { access, constants } from 'node:fs/promises';
 import type { Clock } from '../../base/clock.ts';
-import { messageOf } from '../../base/core/errors.ts';
+import { errorBodyOf, messageOf } from '../../base/core/errors.ts';
 import type { Log } from '../../base/log.ts';
 import type { Container } from '../core/container.ts';
 import type { Hide } from '../core/hide-secrets.ts';
@@ -192,8 +192,12 @@ export class Collector {
 
   #failed(gap: GapReason, error: unknown): void {
     const isOfDisk = error === this.archive.failure;
-    const what = isOfDisk ? 'the host cannot write to its disk' : 'the host cannot read the log right now';
-    this.obstacle = { gap: isOfDisk ? 'disk' : gap, reason: `${what}: ${messageOf(error)}` };
+    const what = isOfDisk ? 'the host cannot write to its disk' : 'the host cannot read the log';
+    const { message, hint } = errorBodyOf(error);
+    this.obstacle = {
+      gap: isOfDisk ? 'disk' : gap,
+      reason: `${what}: ${message}${hint ? ` (${hint})` : ''}`,
+    };
   }
 
   /** Locates the log and selects a reader. Returns false if there is nothing to read. */

@@ -19,6 +19,7 @@ import { CellLogs } from '../../../src/agent/logs/cell-logs.ts';
 import { type LogEntry, parseEntries } from '../../../src/agent/logs/core/log-entry.ts';
 import { readBlocks } from '../../../src/agent/logs/log-files.ts';
 import type { Container, ContainerIdentity, LogLine, Runtime } from '../../../src/agent/runtime.ts';
+import { SkepError } from '../../../src/base/core/errors.ts';
 import { recordingLog } from '../recording-log.ts';
 import { virtualClock } from '../virtual-clock.ts';
 
@@ -215,7 +216,7 @@ export class LogWorld {
         storedLogHider: () =>
           this.secrets
             ? Promise.resolve(hiderOf(this.secrets))
-            : Promise.reject(new Error('no server answers')),
+            : Promise.reject(new SkepError('Unavailable', 'no server answers', { hint: 'run docker logs' })),
       },
       clock: {
         now: this.now,
