@@ -28,7 +28,7 @@ function standingNotes(state: ClusterState, lrp: DesiredLrp): string[] {
     ...driverNotes(state, lrp),
     ...(mostOf(lrp) > 1 ? shared : []).map(
       (use) =>
-        `all instances of ${lrp.guid} run on the same host and write to volume ${volumeText(use)}, which corrupts most databases. Use --volume-each to give each instance its own volume`,
+        `all instances of ${lrp.guid} run on the same host and write to volume ${volumeText(use)}, which corrupts most databases. To give each instance its own volume, use --volume-each with skep run or skep update, or x-skep.each in a Compose file`,
     ),
     ...folders.map(
       (source) =>
