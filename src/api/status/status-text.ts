@@ -49,13 +49,15 @@ export function survivesText(survives: Survives, servers: Servers = []): string 
 
   // Spare capacity does not help without quorum, because nothing is rescheduled then.
   const essential = cell ? essentialServers(servers) : [];
+  // A failed server counts as a host until its lease expires, but is not one that the cluster can still lose.
+  const down = servers.filter(({ health }) => health === 'unknown').length;
   const safe = [cell && 'host', zone && 'zone'].filter(Boolean).join(' or ');
   const parts =
     essential.length === 0
       ? [safe && (unknownTolerance(servers) ?? `can lose any one ${safe}`)]
       : [
           `cannot lose ${essential.join(' or ')} (needed for quorum)`,
-          cellCount > essential.length && 'can tolerate the failure of any other single host',
+          cellCount > essential.length + down && 'can tolerate the failure of any other single host',
         ];
 
   if (!cell) parts.push(failurePointText('host', worstCells));
@@ -73,12 +75,16 @@ function unknownTolerance(servers: Servers): string | undefined {
     : `unknown: ${unchecked}`;
 }
 
+const healthyVoters = (servers: Servers): Servers =>
+  fullyConnected(servers.filter(({ health }) => health !== 'learner' && health !== 'unknown'));
+
+/** Whether the cluster would keep its quorum if any one server failed. */
+export const canLoseServer = (servers: Servers): boolean =>
+  healthyVoters(servers).length > majorityOf(servers.filter(({ health }) => health !== 'learner').length);
+
 /** The servers whose failure would break quorum. */
-function essentialServers(servers: Servers): string[] {
-  const voters = servers.filter(({ health }) => health !== 'learner');
-  const healthy = fullyConnected(voters.filter(({ health }) => health !== 'unknown'));
-  return healthy.length <= majorityOf(voters.length) ? healthy.map(({ server }) => server) : [];
-}
+const essentialServers = (servers: Servers): string[] =>
+  canLoseServer(servers) ? [] : healthyVoters(servers).map(({ server }) => server);
 
 function failurePointText(kind: string, [worst, ...others]: Survives['worstCells']): string {
   if (worst === undefined) return `some ${kind}s are single points of failure`;

@@ -193,9 +193,10 @@ describe('skep status', () => {
     expect(survivesText(survives, servers)).toContain(text);
   });
 
-  test('reports no fault tolerance when every remaining host is needed for quorum', () => {
+  // A failed server still counts as a host until its lease expires.
+  test.each([2, 3])('reports no fault tolerance with a server down and %i hosts counted', (cellCount) => {
     const servers = ['leader', 'unknown', 'follower'].map((health, at) => ({ server: `s${at}`, health }));
-    expect(survivesText({ ...survives, cellCount: 2, zone: true }, servers)).toBe(
+    expect(survivesText({ ...survives, cellCount, zone: true }, servers)).toBe(
       'cannot lose s0 or s2 (needed for quorum)',
     );
   });

@@ -167,7 +167,9 @@ describe('replacement', () => {
     const record = { ...emptyQuorum, silentSince: { h3: now - 60 * minute } };
     const planned = plan({ members, record });
     expect(planned.change).toBeUndefined();
-    expect(planned.next).toEqual({ text: 'h3 is unresponsive, and no other host can become a server' });
+    expect(planned.next).toEqual({
+      text: 'h3 is unresponsive, and no other host can become a server. Bring h3 back, or add a host to replace it',
+    });
   });
 
   it('removes an unresponsive surplus server without a replacement', () => {

@@ -167,7 +167,10 @@ function aboutLost(
   }
 
   const [heir] = candidates(input);
-  if (heir === undefined) return { text: `${server} is unresponsive, and no other host can become a server` };
+  if (heir === undefined) {
+    const fix = `Bring ${server} back, or add a host to replace it`;
+    return { text: `${server} is unresponsive, and no other host can become a server. ${fix}` };
+  }
   const reason = `unresponsive for ${minutes}; ${heir.name} replaces it`;
   return { at, text: `${heir.name} replaces ${server}`, change: { kind: 'remove', server, reason } };
 }

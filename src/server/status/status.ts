@@ -61,7 +61,7 @@ export const status: Handler<'status'> = async (context, _input, call) => {
     ...(state.applications.size > 0 && { applications: state.applications.size }),
     corrupt: [...state.corrupt].slice(0, corruptMax).map(([key, reason]) => ({ key, reason })),
     ...(survives === undefined ? {} : { survives }),
-    ...verdictSummaries(context),
+    ...verdictSummaries(context, health),
     ...(hasSomethingToLose(state) && { totalLoss: lossOf(state, now).text }),
     ...(rebalance === undefined ? {} : { rebalance }),
     ...(state.quorum === undefined ? {} : { quorum: quorumView(state.quorum.value) }),

@@ -2,7 +2,11 @@
 
 import { expect, test } from 'vitest';
 import { SkepError } from '../../../src/base/core/errors.ts';
+import { emptyQuorum } from '../../../src/model/quorum.ts';
+import { currentParts } from '../../../src/server/applications/verdict/parts.ts';
+import { judge } from '../../../src/server/applications/verdict/verdict.ts';
 import { imagesOfCell } from '../../../src/store/core/needed-images.ts';
+import type { MemberStatus } from '../../../src/store/members.ts';
 import { blogScene, blogSpec, withVolume } from './blog-scene.ts';
 
 const db = withVolume('db');
@@ -25,6 +29,51 @@ test('an application is protected once its volumes and images are on a second ho
   const { home, failover } = blog.shop.volume('blog/db') ?? {};
   expect(await lose(home)).toMatchObject([{ name: 'blog', state: 'protected' }]);
   expect(await lose(home, failover?.pair?.standby.cellId)).toMatchObject([{ state: 'unprotected' }]);
+});
+
+test('the status does not claim protection once its own check finds a server down', async () => {
+  const { deploy, shop, status } = await blogScene();
+  await deploy(blogSpec({ db }));
+
+  async function failoverWith(responding: number) {
+    const ids = [...shop.state.servers.values()].map(({ value }) => value.memberId).slice(0, responding);
+    const statuses = new Map(ids.map((id) => [id, { memberId: id, leaderId: ids[0] } as MemberStatus]));
+    Object.assign(shop.api, { memberStatuses: async () => statuses });
+    return (await status()).failover;
+  }
+
+  const noQuorum = ['blog would not survive the loss of a host: the cluster would lose quorum'];
+  expect(await failoverWith(3)).toEqual([expect.stringContaining('blog survives')]);
+  expect(await failoverWith(2)).toEqual(noQuorum);
+  expect(await failoverWith(0)).toEqual(noQuorum);
+  expect(await failoverWith(3)).toEqual([expect.stringContaining('blog survives')]);
+});
+
+test('the verdict covers servers that run no part of the application', async () => {
+  const { deploy, shop, view } = await blogScene();
+  await deploy(blogSpec({ db }));
+  expect((await view()).failover?.state).toBe('protected');
+
+  const { state } = shop;
+  const [silent = ''] = state.servers.keys();
+  const quorum = { value: { ...emptyQuorum, silentSince: { [silent]: 0 } } };
+  const degraded = Object.create(state, { quorum: { value: quorum } }) as typeof state;
+  const parts = currentParts(state, state.applications.get('blog')!.value);
+
+  expect(judge({ state: degraded }, parts)?.verdict).toMatchObject({
+    state: 'unprotected',
+    obstacles: [{ text: 'the cluster would lose quorum' }],
+  });
+});
+
+test('the status counts the reasons that it leaves out', async () => {
+  const { deploy, status } = await blogScene();
+  const sticky = { placement: { sticky: true } };
+  await deploy(blogSpec({ a: sticky, b: sticky, c: sticky }));
+
+  const { failover, problems } = await status();
+  expect(failover).toEqual([expect.stringMatching(/; and 2 more reasons$/)]);
+  expect(problems.join()).toMatch(/; and 1 more reason\b/);
 });
 
 test('a plan for two lost hosts names the host that has the volume', async () => {

@@ -30,11 +30,19 @@ export interface Finding extends FailoverObstacle {
 
 export interface Cluster extends Pick<ApiContext, 'explainer'> {
   readonly state: ClusterState;
+  /** A live check found that one more server failure would break quorum. The state may not show that yet. */
+  readonly isQuorumAtRisk?: boolean;
 }
 
 type Lost = ReadonlySet<CellId>;
 
 const enableHint = 'add "failover: 15m" to the top-level x-skep in the Compose file';
+
+const quorumLoss: Finding = {
+  text: 'the cluster would lose quorum',
+  hint: 'check the servers: skep server ls',
+  isReported: true,
+};
 
 export function findingsAfterLoss(cluster: Cluster, parts: Parts, lost: Lost): Finding[] {
   const { state } = cluster;
@@ -58,6 +66,13 @@ export function findingsAfterLoss(cluster: Cluster, parts: Parts, lost: Lost): F
   return [...findings, ...restartFindings(cluster, parts, stopped, lost)];
 }
 
+/** Losing a server can break quorum even if it runs no part of the application. */
+export function findingsAfterServerLoss({ state, isQuorumAtRisk }: Cluster, parts: Parts): Finding[] {
+  const up = [...state.servers.keys()].filter((server) => !isServerDown(state, server)) as CellId[];
+  const findings = quorumFindings(state, parts, new Set(up.slice(0, 1)));
+  return findings.length === 0 && isQuorumAtRisk ? [quorumLoss] : findings;
+}
+
 function quorumFindings(state: ClusterState, { volumes }: Parts, lost: Lost): Finding[] {
   const servers = [...state.servers.keys()];
   if (servers.length < serversMin) {
@@ -66,10 +81,7 @@ function quorumFindings(state: ClusterState, { volumes }: Parts, lost: Lost): Fi
   }
 
   const survivors = servers.filter((server) => !lost.has(server as CellId) && !isServerDown(state, server));
-  if (survivors.length >= majorityOf(servers.length)) return [];
-  return [
-    { text: 'the cluster would lose quorum', hint: 'check the servers: skep server ls', isReported: true },
-  ];
+  return survivors.length >= majorityOf(servers.length) ? [] : [quorumLoss];
 }
 
 function volumeFindings(

@@ -7,7 +7,7 @@ import type { CellId } from '../../../model/ids.ts';
 import { isMirrored } from '../../../model/volume-protection.ts';
 import { edgeHosts } from '../../../store/core/edge-hosts.ts';
 import type { ClusterState } from '../../../store/core/state.ts';
-import { type Cluster, type Finding, findingsAfterLoss } from './findings.ts';
+import { type Cluster, type Finding, findingsAfterLoss, findingsAfterServerLoss } from './findings.ts';
 import { verdictNotes } from './notes.ts';
 import type { Parts } from './parts.ts';
 
@@ -30,6 +30,7 @@ export function judge(cluster: Cluster, parts: Parts, lost?: ReadonlySet<CellId>
   const all = (losses.length > 0 ? losses : [new Set<CellId>()]).flatMap((one) =>
     findingsAfterLoss(cluster, parts, one),
   );
+  if (!lost && isRequested) all.push(...findingsAfterServerLoss(cluster, parts));
   const distinct = [...new Map(all.map((one) => [one.text, one])).values()];
 
   const obstacles = distinct.filter((one) => one.state === undefined);
