@@ -60,6 +60,10 @@ export function pauseOutlook(facts: PauseFacts): PauseOutlook {
   };
 }
 
+/** Whether the estimate depends on the size of the volumes. */
+export const dependsOnSize = (facts: PauseFacts): boolean =>
+  estimate({ ...facts, bytes: 0 }).ms !== estimate({ ...facts, bytes: Number.MAX_SAFE_INTEGER }).ms;
+
 /** Prefers observed pauses to a size-based estimate. `ms` is omitted if there is no estimate. */
 function estimate({ limitMs, bytes, canSnapshot, pause, expectedMs }: PauseFacts): {
   text: string;

@@ -28,7 +28,7 @@ import { recordsOf, type VolumeChange } from './volumes.ts';
 const askDeadlineMs = 3_000;
 
 /** Database plans, keyed by volume name. */
-type Databases = ReadonlyMap<string, DatabasePlan & { readonly setting: FailoverSetting }>;
+export type Databases = ReadonlyMap<string, DatabasePlan & { readonly setting: FailoverSetting }>;
 
 /** The databases whose protection the deployment sets or changes. Throws if one needs a mirror but cannot have it. */
 export async function planDatabases(

@@ -14,6 +14,7 @@ import { type ApiContext, type Call, currentState, type Handler } from '../conte
 import { existingApplication } from '../records/applications.ts';
 import { dataBeside } from '../volumes/beside.ts';
 import { refuseEngineDown, requireCell, startMove } from '../volumes/copy-handlers.ts';
+import { measureVolumes } from '../volumes/current-sizes.ts';
 import { chooseDestination, defaultDestinations, refuseSources, whyStays } from '../volumes/move-plan.ts';
 
 interface Request {
@@ -110,7 +111,11 @@ const planApplicationMove: Handler<'planApplicationMove'> = async (
   context,
   { params: { name }, query },
   call,
-) => await describeMove(context, name, await selectVolumes(context, name, query, call), call);
+) => {
+  const selection = await selectVolumes(context, name, query, call);
+  const { withSize } = await measureVolumes(context, context.replica.state, selection.volumes, call.signal);
+  return await describeMove(context, name, { ...selection, volumes: selection.volumes.map(withSize) }, call);
+};
 
 const moveApplication: Handler<'moveApplication'> = async (context, { params: { name }, body }, call) => {
   const selection = await selectVolumes(context, name, body, call);

@@ -16,9 +16,13 @@ import { snapshotOutlook } from '../mounts/undo-plan.ts';
 import { awayEdgeWarnings } from '../routes/host-state.ts';
 import { sortedRoutes } from '../routes/list.ts';
 import { endedJobWarnings } from '../schedules/inside.ts';
+import { measureVolumes } from '../volumes/current-sizes.ts';
+import { togetherWith } from '../volumes/targets.ts';
 import type { ServiceChange } from './compare-services.ts';
+import { withVolumeFailover } from './failover.ts';
 import {
   bindWarnings,
+  type Databases,
   failoverWarnings,
   planDatabases,
   plannedMirrors,
@@ -32,10 +36,49 @@ import type { Prepared } from './prepare.ts';
 import { withPauses } from './standby-pauses.ts';
 import { plannedParts } from './verdict/planned-parts.ts';
 import { judge } from './verdict/verdict.ts';
+import { recordsOf } from './volumes.ts';
 
 /** Describes the changes that a restore makes before the deployment. */
 interface Restore {
   readonly replacesData: boolean;
+}
+
+function estimateCosts(prepared: Prepared, databases: Databases) {
+  const { volumes, warnings } = withPauses(prepared, plannedMirrors(databases));
+  return { volumes: withFailoverCosts(prepared, volumes, databases), warnings };
+}
+
+/** Estimates pauses and disk space from current sizes. Measures nothing if the plan has no such estimate. */
+async function measureCosts(
+  context: ApiContext,
+  prepared: Prepared,
+  databases: Databases,
+  { signal }: Call,
+  restore?: Restore,
+) {
+  const recorded = estimateCosts(prepared, databases);
+  const mirrors = plannedMirrors(databases);
+  const isEstimated = ({ name, pause, failover }: (typeof recorded.volumes)[number]): boolean =>
+    !mirrors.has(name) && (pause ?? failover) !== undefined;
+  // A restore replaces the data, so its current size is irrelevant.
+  if (restore || !recorded.volumes.some(isEstimated)) return recorded;
+
+  // Volumes that are mounted together or have failover can share a pause.
+  const { state, target } = prepared;
+  const used = withVolumeFailover(state, target)
+    .volumes.flatMap(({ name }) => (mirrors.has(name) ? [] : recordsOf(state, target, name)))
+    .flatMap((volume) => togetherWith(state, volume));
+  const sizes = await measureVolumes(context, state, used, signal);
+  const { volumes, warnings } = estimateCosts({ ...prepared, state: sizes.state }, databases);
+  return {
+    warnings,
+    volumes: volumes.map((change) => {
+      const field = change.pause === undefined ? 'failover' : 'pause';
+      return isEstimated(change)
+        ? { ...change, [field]: sizes.withCaveat(change[field] ?? '', used) }
+        : change;
+    }),
+  };
 }
 
 export async function planAnswer(
@@ -52,8 +95,7 @@ export async function planAnswer(
     play(context, prepared, call),
     Promise.all(services.map((service) => outlookOf(context, service, call, { ...prepared, ...restore }))),
   ]);
-  const databases = plannedMirrors(planned);
-  const { volumes, warnings: ofPauses } = withPauses(prepared, databases);
+  const { volumes, warnings: ofPauses } = await measureCosts(context, prepared, planned, call, restore);
   const leftData = services.map((service) => leftDataOf(prepared.state, prepared.current, service));
   const migrations = services.map((service) => migrationNote(prepared, service, context.clock.now()));
   const of = <T extends { readonly guid: string }>(all: readonly T[] = [], { guid }: ServiceChange): T[] =>
@@ -85,7 +127,7 @@ export async function planAnswer(
     secrets: secrets.flatMap(({ kind, name, change }) =>
       change === undefined ? [] : [{ kind, name, action: change.isFirst ? 'create' : 'update' }],
     ),
-    volumes: withFailoverCosts(prepared, volumes, planned),
+    volumes,
     differences,
     failover: judge(
       { ...context, state: prepared.state },

@@ -13,6 +13,7 @@ import { lrpsMounting } from '../../store/core/volumes.ts';
 import { type ApiContext, type Call, currentState, type Handler } from '../context.ts';
 import { besideHandlers } from '../volumes/beside.ts';
 import { changeVolumes } from '../volumes/change.ts';
+import { measureVolumes } from '../volumes/current-sizes.ts';
 import { existingVolume } from '../volumes/lookup.ts';
 import { pauseFacts } from '../volumes/pause-facts.ts';
 import { refuseFixed, togetherWith } from '../volumes/targets.ts';
@@ -65,15 +66,17 @@ const planFailover: Handler<'planFailover'> = async (context, { params, body }, 
   }
 
   const standby = group[0].standby || standbySettingSchema.parse({});
-  const pause = pauseOutlook(pauseFacts(state, group, standby.pauseLimitMs));
+  const { withSize, withCaveat } = await measureVolumes(context, state, group, call.signal);
+  const measured = [withSize(group[0]), ...group.slice(1).map(withSize)] as const;
+  const pause = pauseOutlook(pauseFacts(state, measured, standby.pauseLimitMs));
   const { rows: leftBehind } = await besideHandlers.listDataBeside(context, { params }, call);
 
   return {
     volumes,
     notes: [
       `A failover can lose up to ${exactSpan(body.maxLossMs)} of writes to ${volumes.join(', ')}.`,
-      costText(body, standby, group),
-      `Each sync pauses the containers. ${pause.text}`,
+      costText(body, standby, measured),
+      withCaveat(`Each sync pauses the containers. ${pause.text}`, group),
     ],
     warnings: [
       ...(database ? [fallbackWarning(params, database.reason), replicasWarning] : []),

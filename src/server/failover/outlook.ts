@@ -45,7 +45,7 @@ export function costText(
 ): string {
   const everyMs = Math.min(syncIntervalMs(maxLossMs), (standby || standbySettingSchema.parse({})).everyMs);
   const bytes = volumes.reduce((sum, volume) => sum + (volume.bytes ?? 0), 0);
-  const space = bytes === 0 ? '' : `, currently ${sizeText(2 * bytes)}`;
+  const space = bytes === 0 ? '' : `, about ${sizeText(2 * bytes)}`;
   return `The standby copy syncs about every ${spanOf(everyMs)}. The standby host needs disk space for two copies${space}.`;
 }
 

@@ -1,7 +1,7 @@
 /** Handlers that start moves and syncs and change standby settings. The leader runs the jobs. */
 
 import { standbyCopyOf, whyNoStandby, withStandby } from '../../api/volumes/standby.ts';
-import { pauseOutlook } from '../../api/volumes/standby-pause.ts';
+import { dependsOnSize, pauseOutlook } from '../../api/volumes/standby-pause.ts';
 import { withJob } from '../../api/volumes/volume-jobs.ts';
 import { SkepError } from '../../base/core/errors.ts';
 import { randomName } from '../../base/core/rng.ts';
@@ -21,6 +21,7 @@ import { noSuchCell, noSuchLrp } from '../lookup.ts';
 import { ensureVolume } from '../mounts/admit.ts';
 import { decodeRecord, latestState, put, putEvent, write } from '../write.ts';
 import { changeVolumes } from './change.ts';
+import { measureVolumes } from './current-sizes.ts';
 import { refuseLaterState } from './later-state.ts';
 import { existingVolume } from './lookup.ts';
 import { refuseTarget } from './move.ts';
@@ -189,7 +190,15 @@ const planStandby: Handler<'planStandby'> = async (context, { body }, call) => {
 
   const [, ...kin] = togetherWith(state, first);
   const more = others.filter((volume) => volume !== first && !kin.includes(volume));
-  return pauseOutlook(pauseFacts(state, [first, ...kin, ...more], limitMs));
+  const group = [first, ...kin, ...more] as const;
+  const recorded = pauseFacts(state, group, limitMs);
+  if (!dependsOnSize(recorded)) return pauseOutlook(recorded);
+
+  const { withSize, withCaveat } = await measureVolumes(context, state, group, call.signal);
+  const outlook = pauseOutlook(
+    pauseFacts(state, [withSize(first), ...group.slice(1).map(withSize)], limitMs),
+  );
+  return { ...outlook, text: withCaveat(outlook.text, group) };
 };
 
 const setStandby: Handler<'setStandby'> = async (context, { params, body: { now, ...request } }, call) => {

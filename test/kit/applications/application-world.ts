@@ -130,6 +130,8 @@ export class ApplicationWorld {
   activity: Partial<InstanceActivity> = { phase: 'running' };
   /** How the hosts respond to mirror requests. */
   answerAboutMirror: (cellId: CellId, ask: MirrorAsk) => unknown = () => ({ state: 'absent' });
+  /** Returns the size that hosts measure for each volume. If unset, they cannot measure volumes. */
+  measureVolume: (() => number | Promise<number>) | undefined;
   readonly git = new FakeGit();
   readonly #seen = new Set<string>();
   readonly #context: ApiContext;
@@ -165,12 +167,13 @@ export class ApplicationWorld {
           request.kind === 'volume' && request.ask.action === 'mirror'
             ? await this.answerAboutMirror(cellId, request.ask.mirror)
             : undefined;
+        const sizes = await this.#measure(request);
         await right.send(
           packFrame(
             'stdout',
             Buffer.from(
               JSON.stringify(
-                ofMirror ?? this.#fromRegistry(request) ?? this.#keptOn(cellId, request) ?? answer,
+                sizes ?? ofMirror ?? this.#fromRegistry(request) ?? this.#keptOn(cellId, request) ?? answer,
               ),
             ),
           ),
@@ -203,6 +206,13 @@ export class ApplicationWorld {
     if (request.kind !== 'imageNews') return undefined;
     this.newsQuestions.push(request.image);
     return this.registry.get(request.image) ?? { failure: 'manifest unknown' };
+  }
+
+  async #measure(request: Parameters<Dispatcher['openStream']>[1]) {
+    const ask = request.kind === 'volume' && request.ask.action === 'backup' ? request.ask.backup : undefined;
+    if (ask?.action !== 'measure' || this.measureVolume === undefined) return undefined;
+    const bytes = await this.measureVolume();
+    return { sets: ask.volumes.map(() => ({ bytes, canSnapshot: false })), freeBytes: 0, totalBytes: 0 };
   }
 
   #keptOn(cellId: CellId, request: StreamRequest): KeptData[] | undefined {
