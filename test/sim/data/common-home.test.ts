@@ -44,7 +44,10 @@ test('the plan estimates the common pause from the total size and the smallest l
   const spec = blogOf({ db: { placement }, web: { placement } });
   Object.assign(shop.host('c1').disk?.folders.state ?? {}, { canSnapshot: false });
   await deploy(shop, { ...spec, failover: undefined });
-  for (const name of ['db', 'web']) Object.assign(shop.volume(`blog/${name}`) ?? {}, { bytes: 2 ** 30 });
+  // Each volume holds 1 GiB, which its host has not reported yet.
+  const mebibyte = 'x'.repeat(2 ** 20);
+  for (const { files } of shop.host('c1').disk?.folders.sets.values() ?? [])
+    for (let index = 0; index < 1_024; index++) files.set(`file-${index}`, mebibyte);
   Object.assign(shop.state.cells.get('c1' as CellId)?.value.volumeDisk ?? {}, { canSnapshot: false });
 
   const volumes = [{ name: 'web', standby: { pauseLimitMs: 4_000 } }];
