@@ -117,7 +117,7 @@ export class CellSecrets {
         },
       );
     if (this.#held.get(owner)?.knows(hides) !== true) {
-      if (work === undefined) throw refusal('no longer runs the service or task as it was configured then');
+      if (work === undefined) throw refusal('no longer knows which secrets the container used');
       await this.ensure(owner, work, signal).catch((error: unknown) => {
         throw refusal(messageOf(error));
       });

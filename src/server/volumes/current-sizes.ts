@@ -37,8 +37,9 @@ export async function measureVolumes(
   const sizes = new Map<string, number | undefined>();
   await Promise.all(
     [...Map.groupBy(measurable, ({ home }) => home)].map(async ([home, group]) => {
-      // Hosts learned to measure on request together with rehearsals.
+      // The `measure` request is part of the rehearsals capability.
       if (home === undefined || !cellKnows(state.cells.get(home)?.value, capabilities.rehearsals)) return;
+      // On failure, the plan uses the recorded size.
       const answer = await askSizes(asking, home, group, signal).catch(() => undefined);
       for (const [place, { id }] of group.entries()) sizes.set(id, answer?.sets[place]?.bytes);
     }),
