@@ -123,6 +123,36 @@ describe('logs', () => {
     expect(gaps).toBeGreaterThan(0);
   });
 
+  dockerTest('mark a gap that comes soon after a long idle period', async () => {
+    // 5,000 lines of 1 KB fill the buffers and half a log file.
+    const script = `
+      write() { awk -v i=$1 'BEGIN { for (n = i * 5000; n < (i + 1) * 5000; n++) printf "%d %01000d\\n", n, 0 }'; }
+      write 0; sleep 3
+      for i in 1 2 3 4 5 6 7; do write $i; sleep 0.1; done
+      touch /tmp/written; sleep 3600`;
+    const id = await containers.run(
+      sh(`while [ ! -e /tmp/go ]; do echo waiting; sleep 0.1; done; ${script}`),
+    );
+    const skipped: number[] = [];
+    const marked: number[] = [];
+    let before = -1;
+
+    for await (const { text, isAfterGap } of runtime.logs(id, { follow: true, signal })) {
+      if (text === 'waiting') {
+        await statusOf(await exec(id, sh('touch /tmp/go; until [ -e /tmp/written ]; do sleep 0.1; done')));
+        continue;
+      }
+      const line = Number.parseInt(text, 10);
+      if (line !== before + 1) skipped.push(line);
+      if (isAfterGap) marked.push(line);
+      before = line;
+      if (line === 39_999) break;
+    }
+
+    expect(skipped).not.toEqual([]);
+    expect(marked).toEqual(skipped);
+  });
+
   test('following a silent container ends quietly when the signal aborts', async () => {
     const stop = new AbortController();
     const reading = textsOf(idle, { follow: true, signal: stop.signal });

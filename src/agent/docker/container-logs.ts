@@ -5,7 +5,7 @@ import { isPodman } from '../../model/engine-name.ts';
 import type { LogLine, LogOptions } from '../runtime.ts';
 import { callDeadlineMs, type Engine } from './engine.ts';
 import type { EngineInfo } from './engine-info.ts';
-import { hasBetween, mended } from './followed-log.ts';
+import { mended } from './followed-log.ts';
 import { logFrames } from './log-frames.ts';
 import { joinLines, type Message, messagesOf, startOfLast } from './log-messages.ts';
 
@@ -51,12 +51,12 @@ async function* followed(
   const { name } = await info();
   if (!name.startsWith('docker')) return yield* messages;
   const since = engine.clock.now();
-  const from = (at: number): AsyncGenerator<Message> =>
-    readMessages(engine, id, { signal: options.signal, follow: false, since: at }, 'exact');
+  const from = (at: number, tail?: number): AsyncGenerator<Message> =>
+    readMessages(engine, id, { signal: options.signal, follow: false, since: at, tail }, 'exact');
   yield* mended(messages, {
     since,
-    monotonic: () => engine.clock.monotonic(),
-    hasBetween: (before, after) => hasBetween(asFarAsItGoes(engine, from(before.at)), before, after),
+    now: () => engine.clock.now(),
+    reread: (at, tail) => asFarAsItGoes(engine, from(at, tail)),
     rest: (last) => {
       const begin = last?.at ?? (options.tail === undefined ? (options.since ?? 0) : since);
       return asFarAsItGoes(engine, options.signal.aborted ? [] : from(begin));

@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest';
-import { hasBetween, Jumps, mended, Repeats } from './followed-log.ts';
+import { mended, Repeats } from './followed-log.ts';
 import type { Message } from './log-messages.ts';
 
 const message = (stamp: number, more: Partial<Message> = {}): Message => ({
@@ -58,56 +58,79 @@ describe('repeats', () => {
 });
 
 describe('gaps', () => {
-  const at = (ms: number, bytes = 100): Message => message(ms * 1e6 + 1, { body: new Uint8Array(bytes) });
+  const at = (ms: number): Message => message(ms * 1e6 + 1);
+  const range = (length: number, from: number, step = 1): number[] =>
+    Array.from({ length }, (_, index) => from + index * step);
 
-  test('suspects a gap only when a much newer message arrives immediately', () => {
-    const jumps = new Jumps(1_000);
-    expect(jumps.isSuspicious(at(2_000), 0)).toBe(false);
-    // The workload really was silent for this long.
-    expect(jumps.isSuspicious(at(9_000), 7_000)).toBe(false);
-    expect(jumps.isSuspicious(at(9_010), 7_001)).toBe(false);
-    expect(jumps.isSuspicious(at(19_000), 7_002)).toBe(true);
+  /** Follows `seen` while the engine has `log`. Each message arrives `lag` ms after it was written. */
+  async function follow(
+    seen: readonly number[],
+    log: readonly number[],
+    { since = 0, lag = (_ms: number): number => 5_000 } = {},
+  ) {
+    const marked: number[] = [];
+    const cost = { rereads: 0, parsed: 0 };
+    let now = 0;
+    async function* arriving(): AsyncGenerator<Message> {
+      for (const ms of seen) {
+        now = ms + lag(ms);
+        yield at(ms);
+      }
+    }
+    async function* reread(from: number, tail: number | undefined): AsyncGenerator<Message> {
+      const parsed = log.slice(-(tail ?? log.length));
+      cost.rereads += 1;
+      cost.parsed += parsed.length;
+      for (const ms of parsed) if (ms >= from) yield at(ms);
+    }
+
+    for await (const one of mended(arriving(), { since, now: () => now, reread, rest: () => given() }))
+      if (one.isAfterGap) marked.push(one.at);
+    return { marked, ...cost };
+  }
+
+  test.each<[string, number[], number[], number[]]>([
+    ['an idle period', [1, 2, 900], [1, 2, 900], []],
+    ['skipped lines', [1, 2, 900, 901], [1, 2, 500, 900, 901], [900]],
+    ['a gap soon after an idle period as long', [1, 301, 601], [1, 301, 400, 601], [601]],
+    ['a short gap after a long one', [1, 5_000, 5_200], [1, 9, 5_000, 5_100, 5_200], [5_000, 5_200]],
+    ['a gap that ends with an idle period', [1, 900], [1, 2, 900], [900]],
+    ['a gap whose start has been rotated away', [2, 900], [500, 900], [900]],
+    ['a jump to the oldest remaining line', [2, 900], [900], []],
+    ['a jump that has been rotated away', [2, 900], [1_200], []],
+    ['a removed container', [2, 900], [], []],
+    ['a reread that fails after its first line', [2, 900], [2], []],
+    ['a gap longer than a reread', [1, 300_000], range(300_000, 1), [300_000]],
+  ])('marks only the lines that follow a gap: %s', async (_, seen, log, expected) => {
+    expect((await follow(seen, log)).marked).toEqual(expected);
   });
 
-  test('ignores jumps in old lines and limits how often it checks', () => {
-    const jumps = new Jumps(10_000);
-    expect([0, 5_000, 9_000].map((ms) => jumps.isSuspicious(at(ms), 0))).toEqual([false, false, false]);
-    expect([20_000, 30_000, 60_000].map((ms) => jumps.isSuspicious(at(ms), 0))).toEqual([true, false, true]);
-    expect(jumps.isSuspicious(at(61_000, 8_000_000), 0)).toBe(true);
+  test('marks a gap even if the line after it arrives late', async () => {
+    const lag = (ms: number): number => (ms === 1 ? 300 : 2_000);
+    expect((await follow([1, 301], [1, 200, 301], { lag })).marked).toEqual([301]);
   });
 
-  const missing = { rest: () => given() };
-  test('marks the first message after a gap', async () => {
-    const asked: number[][] = [];
-    const following = {
-      ...missing,
-      since: 0,
-      monotonic: () => 0,
-      hasBetween: async (before: Message, after: Message) => asked.push([before.at, after.at]) > 0,
-    };
-    const found: (boolean | undefined)[] = [];
-    for await (const one of mended(given(at(1), at(2), at(5_000), at(5_001)), following))
-      found.push(one.isAfterGap);
-    expect(found).toEqual([undefined, undefined, true, undefined]);
-    expect(asked).toEqual([[2, 5_000]]);
+  test('does not reread for a reader that keeps up, or for lines from before following started', async () => {
+    const log = range(50, 1, 500);
+    expect((await follow(log, log, { lag: () => 20 })).rereads).toBe(0);
+    expect((await follow(log, log, { since: 60_000 })).rereads).toBe(0);
   });
 
-  test('a short gap after a long one is marked too', async () => {
-    const following = { ...missing, since: 0, monotonic: () => 0, hasBetween: async () => true };
-    const found: (boolean | undefined)[] = [];
-    for await (const one of mended(given(at(1), at(5_000), at(6_000)), following)) found.push(one.isAfterGap);
-    expect(found).toEqual([undefined, true, true]);
+  test('checks a whole backlog with one reread of the end of the log', async () => {
+    const backlog = range(500, 200_000, 500);
+    const log = [...range(100_000, 1), ...backlog];
+    expect(await follow(backlog, log)).toEqual({ marked: [], rereads: 1, parsed: 1_000 });
   });
 
+  const live = { since: 0, now: () => 0, reread: () => given() };
   test.each<[string, number[], (boolean | undefined)[]]>([
     ['had not arrived yet', [2, 3, 4], [undefined, undefined]],
     ['has been partly rotated away', [300, 301], [true, undefined]],
     ['starts in the next log file', [3, 4], [undefined, undefined]],
     ['has fully arrived', [2], []],
   ])("marks gaps correctly when a container's final output %s", async (_, rest, marks) => {
-    const following = { since: 0, monotonic: () => 0, hasBetween: async () => false };
     const found: (boolean | undefined)[] = [];
-    const all = mended(given(at(1), at(2)), { ...following, rest: () => given(...rest.map((ms) => at(ms))) });
+    const all = mended(given(at(1), at(2)), { ...live, rest: () => given(...rest.map((ms) => at(ms))) });
     for await (const one of all) found.push(one.isAfterGap);
     expect(found.slice(2)).toEqual(marks);
   });
@@ -124,20 +147,9 @@ describe('gaps', () => {
       [5, 6],
     ],
   ])('the second read does not repeat %s', async (_, first, again, stamps) => {
-    const following = { since: 0, monotonic: () => 0, hasBetween: async () => false };
     const found: number[] = [];
-    for await (const { stamp } of mended(given(...first), { ...following, rest: () => given(...again) }))
+    for await (const { stamp } of mended(given(...first), { ...live, rest: () => given(...again) }))
       found.push(stamp);
     expect(found).toEqual(stamps);
-  });
-
-  test.each<[string, number[], boolean]>([
-    ['no messages in between', [1, 2, 9], false],
-    ['messages in between', [1, 2, 5, 9], true],
-    ['the log now starts later', [5, 9], true],
-    ['the log now starts with the second message', [9], false],
-    ['both have been rotated away', [12], false],
-  ])('rereads the log to check for a gap between two messages: %s', async (_, log, expected) => {
-    expect(await hasBetween(given(...log.map((ms) => at(ms))), at(2), at(9))).toBe(expected);
   });
 });

@@ -3,14 +3,11 @@
  * reached the end, at worst all of them. All Docker versions skip whole files if the reader is too slow, and close the
  * stream when the container exits, even with lines unread. Each file holds 10 MB (container-spec.ts).
  */
+import { GapFinder, jumpMs, type Reread } from './log-gaps.ts';
 import type { Message } from './log-messages.ts';
 
 /** More lines than fit in one log file, where each takes at least 71 bytes. */
 const rememberedMax = 150_000;
-/** A gap is suspected when a message is this much newer than the previous one but arrives immediately. */
-const jumpMs = 100;
-/** There is at most one gap per file, and a check can cost as much as reading the whole log. */
-const bytesPerCheck = 8_000_000;
 
 /** The messages of one stream, in timestamp order. */
 interface Passed {
@@ -64,55 +61,6 @@ function includes(sorted: readonly number[], wanted: number): boolean {
   return sorted[from] === wanted;
 }
 
-/** Detects possible gaps. Only the engine can confirm them. */
-export class Jumps {
-  readonly #since: number;
-  #last: { readonly at: number; readonly cameAt: number } | undefined;
-  #unchecked = 0;
-  /**
-   * The last jump checked. Until `bytesPerCheck` more bytes are read, only jumps at least twice as long are checked.
-   */
-  #checkedMs = 0;
-
-  /** @param since when following started. Older messages come from files that are still open, so none are missing. */
-  constructor(since: number) {
-    this.#since = since;
-  }
-
-  /**
-   * Records a skipped message.
-   * @param now monotonic time
-   */
-  skipped({ at, body }: Message, now: number): void {
-    this.#last = { at, cameAt: now };
-    this.#unchecked += body.length;
-  }
-
-  /**
-   * Confirms a real gap. It does not reflect the workload's idle periods, so the next jump is checked however short it
-   * is.
-   */
-  confirm(): void {
-    this.#checkedMs = 0;
-  }
-
-  /**
-   * Whether to query the engine for messages between the previous one and this one.
-   * @param now monotonic time
-   */
-  isSuspicious(message: Message, now: number): boolean {
-    const last = this.#last;
-    const { at } = message;
-    this.skipped(message, now);
-    if (last === undefined || at < this.#since) return false;
-    const aheadMs = at - last.at - (now - last.cameAt);
-    if (aheadMs < jumpMs || (this.#unchecked < bytesPerCheck && aheadMs < 2 * this.#checkedMs)) return false;
-    this.#unchecked = 0;
-    this.#checkedMs = aheadMs;
-    return true;
-  }
-}
-
 /** Tracks where each followed stream ended. The second read starts slightly earlier. */
 class Ends {
   /** The last message, and how many messages shared its timestamp. */
@@ -136,10 +84,10 @@ class Ends {
 }
 
 interface Following {
+  /** When following started. Older messages come from files that are still open, so none are missing. */
   readonly since: number;
-  monotonic(): number;
-  /** Whether the engine has messages between these two, or had them and has removed them. */
-  hasBetween(before: Message, after: Message): Promise<boolean>;
+  now(): number;
+  readonly reread: Reread;
   /**
    * Rereads the log after the followed stream ends.
    * @param last the last message so far, which is returned again
@@ -153,22 +101,27 @@ export async function* mended(
   following: Following,
 ): AsyncGenerator<Message> {
   const repeats = new Repeats();
-  const jumps = new Jumps(following.since);
+  const gaps = new GapFinder(following.reread);
   const ends = new Ends();
   let last: Message | undefined;
+  let arrivedAt = 0;
   for await (const message of messages) {
-    const now = following.monotonic();
-    if (repeats.has(message)) {
-      jumps.skipped(message, now);
-      continue;
-    }
-    const isDoubtful = jumps.isSuspicious(message, now);
-    const isAfterGap = isDoubtful && last !== undefined && (await following.hasBetween(last, message));
-    if (isAfterGap) jumps.confirm();
+    // The engine only skips a file if the reader is at least a whole file behind.
+    const wasBehind = last !== undefined && arrivedAt - last.at >= jumpMs;
+    arrivedAt = following.now();
+    if (repeats.has(message)) continue;
+
+    const isAfterGap =
+      last !== undefined &&
+      wasBehind &&
+      message.at >= following.since &&
+      message.at - last.at >= jumpMs &&
+      (await gaps.isGap(last, message));
     yield isAfterGap ? { ...message, isAfterGap } : message;
     last = message;
     ends.note(message);
   }
+
   let before = last;
   for await (const message of following.rest(last)) {
     const isNew = !ends.covers(message) && !repeats.has(message);
@@ -177,25 +130,4 @@ export async function* mended(
     if (isNew) yield isAfterGap ? { ...message, isAfterGap } : message;
     before = undefined;
   }
-}
-
-/**
- * Whether there are messages between `before` and `after`. The log is reread from `before`, whose file the engine may
- * have removed.
- * @param log the messages in order, without duplicates
- */
-export async function hasBetween(
-  log: AsyncIterable<Message>,
-  before: Message,
-  after: Message,
-): Promise<boolean> {
-  const isSame = (a: Message, b: Message): boolean => a.stamp === b.stamp && a.stream === b.stream;
-  let isPast = false;
-  for await (const message of log) {
-    if (isSame(message, before)) isPast = true;
-    // The engine may have removed both by now, in which case there is no way to know.
-    else if (isSame(message, after) || message.at > after.at) return false;
-    else if (isPast || message.at > before.at) return true;
-  }
-  return false;
 }
