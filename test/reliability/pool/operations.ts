@@ -323,6 +323,8 @@ async function uninstall(notes: Notes, device: string): Promise<void> {
 
   await type(notes, `${installer} --uninstall --no-drain --yes`, 'h1');
   await rig('reboot', 'h1');
+  // The rig returns once SSH is up, which can be before the pool's unit has run.
+  await poll('h1 finishes booting', () => must('h1', 'systemctl is-active multi-user.target'));
   await check(notes, 'the pool still mounts after uninstalling', 'h1', `grep original ${root}/*/data/file`);
   await check(
     notes,
