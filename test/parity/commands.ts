@@ -1,7 +1,7 @@
 /** The cases in `commands/topics`. Each runs the same commands under Compose and Skep, on one shared host. */
 
 import { execFileSync } from 'node:child_process';
-import { cpSync, existsSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { copyFileSync, cpSync, existsSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { basename, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { type NetworkHosts, networkHosts } from '../kit/networking/network-hosts.ts';
@@ -48,7 +48,7 @@ export async function startCommandHost(
   cpSync(directory, join(root, 'root/commands'), { recursive: true });
   if (compose[0] === 'docker-compose') {
     const path = execFileSync('sh', ['-c', 'command -v docker-compose'], { encoding: 'utf8' }).trim();
-    cpSync(path, join(root, 'usr/local/bin/docker-compose'), { dereference: true });
+    copyFileSync(path, join(root, 'usr/local/bin/docker-compose'));
   }
 
   const programs = {
