@@ -182,13 +182,20 @@ power_on() {
   done
 }
 
+# A killed process loses its command line first, and holds its file locks until its last thread exits.
+has_exited() { # PID
+  [ ! -d "/proc/$1" ] || [ "$(grep -csE '^(State:\s+Z|Threads:\s+1$)' "/proc/$1/status")" = 2 ]
+}
+
 power_off() {
   local pid until=$((SECONDS + 60))
-  if pid=$(qemu_pid); then kill -s KILL "$pid"; fi
-  while qemu_pid >/dev/null; do
-    [ "$SECONDS" -lt "$until" ] || die "QEMU does not end: process $pid"
-    sleep 0.05
-  done
+  if pid=$(qemu_pid); then
+    kill -s KILL "$pid"
+    until has_exited "$pid"; do
+      [ "$SECONDS" -lt "$until" ] || die "QEMU does not end: process $pid"
+      sleep 0.05
+    done
+  fi
   if [ -S "$state/ssh" ]; then ssh_to -O exit 2>/dev/null || rm -f "$state/ssh"; fi
 }
 
