@@ -5,7 +5,7 @@ import { isPodman } from '../../model/engine-name.ts';
 import type { LogLine, LogOptions } from '../runtime.ts';
 import { callDeadlineMs, type Engine } from './engine.ts';
 import type { EngineInfo } from './engine-info.ts';
-import { mended } from './followed-log.ts';
+import { repaired } from './followed-log.ts';
 import { logFrames } from './log-frames.ts';
 import { joinLines, type Message, messagesOf, startOfLast } from './log-messages.ts';
 
@@ -53,7 +53,7 @@ async function* followed(
   const since = engine.clock.now();
   const from = (at: number, tail?: number): AsyncGenerator<Message> =>
     readMessages(engine, id, { signal: options.signal, follow: false, since: at, tail }, 'exact');
-  yield* mended(messages, {
+  yield* repaired(messages, {
     since,
     now: () => engine.clock.now(),
     reread: (at, tail) => asFarAsItGoes(engine, from(at, tail)),
@@ -75,7 +75,7 @@ async function* asFarAsItGoes(
   try {
     yield* messages;
   } catch (error) {
-    log.debug('container.log_not_mended', { reason: messageOf(error) });
+    log.debug('container.log_reread_failed', { reason: messageOf(error) });
   }
 }
 

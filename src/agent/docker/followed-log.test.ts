@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest';
-import { mended, Repeats } from './followed-log.ts';
+import { Repeats, repaired } from './followed-log.ts';
 import type { Message } from './log-messages.ts';
 
 const message = (stamp: number, more: Partial<Message> = {}): Message => ({
@@ -84,7 +84,7 @@ describe('gaps', () => {
       for (const ms of parsed) if (ms >= from) yield at(ms);
     }
 
-    for await (const one of mended(arriving(), { since, now: () => now, reread, rest: () => given() }))
+    for await (const one of repaired(arriving(), { since, now: () => now, reread, rest: () => given() }))
       if (one.isAfterGap) marked.push(one.at);
     return { marked, ...cost };
   }
@@ -130,7 +130,7 @@ describe('gaps', () => {
     ['has fully arrived', [2], []],
   ])("marks gaps correctly when a container's final output %s", async (_, rest, marks) => {
     const found: (boolean | undefined)[] = [];
-    const all = mended(given(at(1), at(2)), { ...live, rest: () => given(...rest.map((ms) => at(ms))) });
+    const all = repaired(given(at(1), at(2)), { ...live, rest: () => given(...rest.map((ms) => at(ms))) });
     for await (const one of all) found.push(one.isAfterGap);
     expect(found.slice(2)).toEqual(marks);
   });
@@ -148,7 +148,7 @@ describe('gaps', () => {
     ],
   ])('the second read does not repeat %s', async (_, first, again, stamps) => {
     const found: number[] = [];
-    for await (const { stamp } of mended(given(...first), { ...live, rest: () => given(...again) }))
+    for await (const { stamp } of repaired(given(...first), { ...live, rest: () => given(...again) }))
       found.push(stamp);
     expect(found).toEqual(stamps);
   });

@@ -96,7 +96,7 @@ interface Following {
 }
 
 /** Drops duplicates, marks the first message after a gap, and appends messages missed at the end. */
-export async function* mended(
+export async function* repaired(
   messages: AsyncIterable<Message>,
   following: Following,
 ): AsyncGenerator<Message> {

@@ -1,7 +1,7 @@
-/** Tells skipped lines from idle periods in a followed log, by rereading the log. */
+/** Rereads a followed log to distinguish skipped lines from idle periods. */
 import type { Message } from './log-messages.ts';
 
-/** The shortest jump between two timestamps that is checked. Docker takes longer than this to write a 10 MB file. */
+/** Shorter jumps between timestamps are not checked, because skipping a 10 MB file usually causes a longer one. */
 export const jumpMs = 100;
 
 /** Without a tail, the engine parses the whole log to apply `since`. The shortest tail that suffices is used. */
@@ -9,7 +9,7 @@ const tails = [1_000, 10_000, 100_000, undefined];
 /** Limits the time and memory of one reread. */
 const messagesMax = 150_000;
 
-/** Reads the messages from `since` on, among the last `tail`. */
+/** Reads the last `tail` messages, omitting those older than `since`. */
 export type Reread = (since: number, tail: number | undefined) => AsyncIterable<Message>;
 
 /** What a reread found. */
@@ -20,7 +20,7 @@ interface Survey {
   readonly idle: Map<number, number>;
 }
 
-/** Checks every jump. One reread covers the reader's backlog, so later jumps in that backlog cost nothing. */
+/** One reread covers the reader's backlog, so later jumps in that backlog cost nothing. */
 export class GapFinder {
   readonly #reread: Reread;
   #survey: Survey | undefined;
