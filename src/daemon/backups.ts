@@ -1,9 +1,9 @@
 /** The backups of a server, in its data directory. */
+
 import { join } from 'node:path';
-import { randomName } from '../base/core/rng.ts';
 import { BackupKeeper } from '../store/backup-keeper.ts';
 import { encode } from '../store/core/codec.ts';
-import { eventKey } from '../store/core/keys.ts';
+import { newEventKey } from '../store/new-event-key.ts';
 import type { Replica } from '../store/replica.ts';
 import type { AgentContext } from './context.ts';
 import type { StoreAccess } from './etcd-member.ts';
@@ -43,7 +43,7 @@ export function startBackups(
       return store.health() === '' && replica.staleReason === '';
     },
     async note(event, options) {
-      const key = eventKey(event.at, randomName(rng));
+      const key = newEventKey(event.at, rng);
       await store.bbs.commit([{ compare: [], puts: [{ key, value: encode('event', event) }] }], options);
     },
   });

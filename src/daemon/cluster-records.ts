@@ -8,7 +8,8 @@ import { wordsOf } from '../model/capabilities.ts';
 import type { ClusterEvent } from '../model/event.ts';
 import type { Bbs } from '../store/bbs.ts';
 import { decode, encode } from '../store/core/codec.ts';
-import { eventKey, root, serverKey } from '../store/core/keys.ts';
+import { root, serverKey } from '../store/core/keys.ts';
+import { newEventKey } from '../store/new-event-key.ts';
 import type { BaseContext } from './context.ts';
 
 const clusterKey = `${root}cluster`;
@@ -67,7 +68,7 @@ export function announceServer(
     if (revision === 0) {
       const message = `server ${config.name} joined, with its API at ${apiAddress}`;
       const event: ClusterEvent = { v: 1, type: 'server.joined', at: now, subject: config.name, message };
-      puts.push({ key: eventKey(now, randomName(rng)), value: encode('event', event) });
+      puts.push({ key: newEventKey(now, rng), value: encode('event', event) });
     }
     const [outcome] = await bbs.commit([{ compare: [{ key, revision }], puts }], { signal });
     if (!outcome?.committed) throw new SkepError('ResourceConflict', `${key} was modified concurrently`);

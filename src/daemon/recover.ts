@@ -17,7 +17,8 @@ import { systemRng } from '../base/node/system-rng.ts';
 import type { Bbs } from '../store/bbs.ts';
 import { encode } from '../store/core/codec.ts';
 import { etcdDataDirectory } from '../store/core/etcd-args.ts';
-import { eventKey, root } from '../store/core/keys.ts';
+import { root } from '../store/core/keys.ts';
+import { newEventKey } from '../store/new-event-key.ts';
 import type { AgentConfig } from './core/agent-config.ts';
 import { recoveryPlan, stampOf } from './core/restoring.ts';
 import { endLeftEtcd, etcdDirectoryOf, holdServer, unfinished, withEtcd } from './new-store.ts';
@@ -109,7 +110,7 @@ async function settle(
   const { puts, deletes, dropped } = recoveryPlan(records, { server: name, revision, at });
   const message = `recovered as the only server after loss of quorum, at state revision ${revision}`;
   const event = { v: 1, type: 'backup.restored', at, subject: name, message } as const;
-  const noted = { key: eventKey(at, randomName(systemRng)), value: encode('event', event) };
+  const noted = { key: newEventKey(at, systemRng), value: encode('event', event) };
   const mutations = [...puts, noted].map((put) => ({ compare: [], puts: [put] }));
   // The deletes come last, so that the command can be repeated if it is interrupted.
   await bbs.commit([...mutations, { compare: [], puts: [], deletes }], { signal });

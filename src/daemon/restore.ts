@@ -17,8 +17,9 @@ import type { Restored } from '../model/restored.ts';
 import { readBackup, type VerifiedBackup, verifyBackup } from '../store/backup-file.ts';
 import type { Bbs } from '../store/bbs.ts';
 import { decode, encode } from '../store/core/codec.ts';
-import { eventKey, parseKey } from '../store/core/keys.ts';
+import { parseKey } from '../store/core/keys.ts';
 import type { Kind, RecordOf } from '../store/core/kinds.ts';
+import { newEventKey } from '../store/new-event-key.ts';
 import { type RestoredRecords, restoreRecords } from '../store/restore-records.ts';
 import { keysFor, type SecretOptions, secretsIn } from './backup-secrets.ts';
 import type { AgentConfig } from './core/agent-config.ts';
@@ -196,7 +197,7 @@ async function recordEvent(
   const message = `restored the cluster state as of ${new Date(header.at).toISOString()} (revision ${header.revision}) from ${basename(backup.path)}`;
   const cause = { code: 'restored', since: header.at };
   const event = { v: 1, type: 'backup.restored', at: restored.at, subject: server, message, cause } as const;
-  const key = eventKey(restored.at, randomName(systemRng));
+  const key = newEventKey(restored.at, systemRng);
   await bbs.commit([{ compare: [], puts: [{ key, value: encode('event', event) }] }], { signal });
 }
 

@@ -3,9 +3,10 @@
  * step that core/quorum.ts chooses. All state is in `brain/quorum`, so the next leader can resume. Not used with an
  * external etcd.
  */
+
 import { type Clock, pause, toNextBeat } from '../base/clock.ts';
 import { messageOf, SkepError } from '../base/core/errors.ts';
-import { type Rng, randomName } from '../base/core/rng.ts';
+import type { Rng } from '../base/core/rng.ts';
 import type { Log } from '../base/log.ts';
 import { defaultBrainSettings } from '../model/cell-spec.ts';
 import { defaults } from '../model/defaults.ts';
@@ -21,10 +22,11 @@ import {
 } from '../model/quorum.ts';
 import type { Bbs, Comparison, Mutation, Put } from '../store/bbs.ts';
 import { encode } from '../store/core/codec.ts';
-import { eventKey, quorumKey, serverKey } from '../store/core/keys.ts';
+import { quorumKey, serverKey } from '../store/core/keys.ts';
 import type { ClusterState } from '../store/core/state.ts';
 import type { LeaderTerm } from '../store/election.ts';
 import type { Asking, Member, MemberStatus, Members } from '../store/members.ts';
+import { newEventKey } from '../store/new-event-key.ts';
 import type { Replica } from '../store/replica.ts';
 import { type HostView, type MemberView, planQuorum } from './core/quorum.ts';
 import { type ChangeMove, endedChange, nextMove, withReason } from './core/quorum-change.ts';
@@ -193,7 +195,7 @@ class Keeper {
   #line(type: EventType, subject: string, message: string, at: Millis, actor?: string): Put {
     const who = actor === undefined || actor === automatic ? {} : { actor };
     const event = { v: 1, type, at, subject, message, ...who } as const;
-    return { key: eventKey(at, randomName(this.#options.rng)), value: encode('event', event) };
+    return { key: newEventKey(at, this.#options.rng), value: encode('event', event) };
   }
 
   /** Writes the quorum record. Returns undefined without writing if a compared record has changed. */

@@ -1,17 +1,18 @@
 /** Performs all writes of one leadership term, each guarded by the fence. Events are buffered until `flush`. */
 
 import type { Clock } from '../base/clock.ts';
-import { type Rng, randomName } from '../base/core/rng.ts';
+import type { Rng } from '../base/core/rng.ts';
 import { capabilities } from '../model/capabilities.ts';
 import { defaultDomain, defaults } from '../model/defaults.ts';
 import type { ClusterEvent, EventType } from '../model/event.ts';
 import type { Bbs } from '../store/bbs.ts';
 import { encode } from '../store/core/codec.ts';
-import { domainKey, eventKey, eventPrefix, strayPrefix } from '../store/core/keys.ts';
+import { domainKey, eventPrefix, strayPrefix } from '../store/core/keys.ts';
 import { hasOlderHost } from '../store/core/older-hosts.ts';
 import type { Fence, Mutation, Put } from '../store/core/records.ts';
 import { keepsStrays } from '../store/core/restore-plan.ts';
 import type { ClusterState } from '../store/core/state.ts';
+import { newEventKey } from '../store/new-event-key.ts';
 import { thinEvents } from './core/thin-events.ts';
 import { RunningWrites } from './running-writes.ts';
 
@@ -40,7 +41,6 @@ export class TermWriter {
   readonly #lines: Put[] = [];
   /** Event counts by type since the last flush. */
   readonly #noted = new Map<EventType, number>();
-  #lineCount = 0;
   /** The size and the oldest event of the event log when it was last searched for repeated events. */
   #searched = '';
   #revision: number;
@@ -131,10 +131,7 @@ export class TermWriter {
   }
 
   #line(event: ClusterEvent): void {
-    this.#lineCount += 1;
-    // The counter keeps events with the same timestamp in order.
-    const order = String(this.#lineCount % 1_000_000).padStart(6, '0');
-    const key = eventKey(event.at, `${order}${randomName(this.#options.rng, 6)}`);
+    const key = newEventKey(event.at, this.#options.rng);
     this.#lines.push({ key, value: encode('event', event) });
   }
 
@@ -152,7 +149,7 @@ export class TermWriter {
     const thinnings = thinEvents(state.events, clock.now());
     await this.commit(thinnings, ({ note }) => ({
       compare: [],
-      puts: [{ key: eventKey(note.at, randomName(rng)), value: encode('event', note) }],
+      puts: [{ key: newEventKey(note.at, rng), value: encode('event', note) }],
     }));
     const dropped = thinnings.flatMap((thinning) => thinning.dropped);
     await this.commit(dropped, (id) => ({ compare: [], puts: [], deletes: [eventPrefix + id] }));

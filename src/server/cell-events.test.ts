@@ -50,3 +50,9 @@ test('limits each event type separately', () => {
   const crash = { type: 'instance.crashed', subject: 'web/1', message: 'exit 1' } as const;
   expect(journal.puts('cell-1' as CellId, crash)).toHaveLength(1);
 });
+
+test('keeps events from the same millisecond in order', () => {
+  const { runs } = bench();
+  const keys = Array.from({ length: 100 }, (_, index) => runs(index)[0]?.key);
+  expect(keys.toSorted()).toEqual(keys);
+});

@@ -2,15 +2,16 @@
  * Rate-limits events from cell reports. The event log holds 10,000 entries, and starting 250,000 instances must not
  * evict everything else. Excess events of each type are replaced by one summary with their count.
  */
+
 import type { Clock, Timer } from '../base/clock.ts';
 import { messageOf } from '../base/core/errors.ts';
-import { type Rng, randomName } from '../base/core/rng.ts';
+import type { Rng } from '../base/core/rng.ts';
 import type { Log } from '../base/log.ts';
 import type { ClusterEvent, EventType } from '../model/event.ts';
 import type { CellId } from '../model/ids.ts';
 import type { Put } from '../store/bbs.ts';
 import { encode } from '../store/core/codec.ts';
-import { eventKey } from '../store/core/keys.ts';
+import { newEventKey } from '../store/new-event-key.ts';
 import type { CommitQueue } from './cell-commits.ts';
 
 /** Maximum number of events per type within `windowMs`. */
@@ -47,7 +48,7 @@ export function createCellEvents({ commits, clock, rng, log, server }: CellEvent
   let timer: Timer | undefined;
 
   function put(event: ClusterEvent): Put {
-    return { key: eventKey(event.at, randomName(rng)), value: encode('event', event) };
+    return { key: newEventKey(event.at, rng), value: encode('event', event) };
   }
 
   async function sumUp(): Promise<void> {

@@ -244,3 +244,10 @@ test('a committed write succeeds even if the replica lags', async () => {
   };
   expect((await readAndAdd(lagging)).result).toBe('1');
 });
+
+test('putEvent keeps events from the same millisecond in order', () => {
+  const context = contextWith(bbs);
+  const event = { type: 'lrp.changed', subject: 'web', message: 'changed' } as const;
+  const keys = Array.from({ length: 100 }, () => putEvent(context, {}, event).key);
+  expect(keys.toSorted()).toEqual(keys);
+});

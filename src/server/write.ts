@@ -4,14 +4,14 @@
  */
 
 import { messageOf, SkepError } from '../base/core/errors.ts';
-import { randomName } from '../base/core/rng.ts';
 import { defaults } from '../model/defaults.ts';
 import type { EventType } from '../model/event.ts';
 import type { EventFacts } from '../model/event-facts.ts';
 import type { Mutation, Put, StoredRecord } from '../store/bbs.ts';
 import { decode, encodeAt, type RecordValue } from '../store/core/codec.ts';
-import { eventKey, type Key, leaderKey, turnKey } from '../store/core/keys.ts';
+import { type Key, leaderKey, turnKey } from '../store/core/keys.ts';
 import type { ClusterState } from '../store/core/state.ts';
+import { newEventKey } from '../store/new-event-key.ts';
 import type { ApiContext, Call } from './context.ts';
 import { commitPatiently, readPatiently } from './patient-store.ts';
 
@@ -180,5 +180,5 @@ export function putEvent(
   const at = context.clock.now();
   const { actor, requestId } = call;
   const line = { v: 1, at, ...event, actor, ...(requestId && { requestId }) } as const;
-  return put(eventKey(at, randomName(context.rng)), line);
+  return put(newEventKey(at, context.rng), line);
 }
