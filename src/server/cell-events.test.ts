@@ -53,6 +53,7 @@ test('limits each event type separately', () => {
 
 test('keeps events from the same millisecond in order', () => {
   const { runs } = bench();
-  const keys = Array.from({ length: 100 }, (_, index) => runs(index)[0]?.key);
+  const keys = Array.from({ length: 100 }, (_, index) => runs(index).map(({ key }) => key)).flat();
+  expect(keys).toHaveLength(100);
   expect(keys.toSorted()).toEqual(keys);
 });
