@@ -15,12 +15,19 @@ import type { ApiContext } from './context.ts';
 
 /** A partitioned member holds a read for seconds but rejects the next one, so early attempts use a short timeout. */
 const firstTryMs = 500;
+/**
+ * A write that was forwarded to a failing leader gets no response, so it is retried early. This allows for an election,
+ * and for the client of an external etcd to try another member first.
+ */
+const firstCommitMs = 2_000;
 const againAfterMs = 100;
 /** Long enough for an election or an etcd restart. */
 const graceMs = 1_200;
 
 const seconds = defaults.changeDeadlineMs / 1_000;
 const seeStatus = "run 'skep status' to see which servers are down or unreachable";
+
+const slow = () => new StoreFailure('lost', 'Unavailable', 'etcd is responding slowly');
 
 const isPassing = (error: unknown): error is StoreFailure =>
   error instanceof StoreFailure && (error.kind === 'lost' || error.kind === 'refused');
@@ -34,7 +41,6 @@ export function readPatiently(
   const { bbs, clock, replica } = context;
   const refuseAt = clock.monotonic() + ((replica.staleReason ?? '') === '' ? graceMs : 0);
   const late = () => unchanged(context, `etcd did not respond within ${seconds} s`);
-  const slow = () => new StoreFailure('lost', 'Unavailable', 'etcd is responding slowly');
   return withDeadline(clock, defaults.changeDeadlineMs, signal, late, async (within) => {
     for (let tryMs = firstTryMs; ; ) {
       try {
@@ -96,14 +102,16 @@ export function commitPatiently(
   };
   const proof = events.length > 0 ? { compare: [], puts: events } : mutation;
   return withDeadline(clock, defaults.changeDeadlineMs, signal, late, async (within) => {
-    for (let isAgain = false; ; isAgain = true) {
+    const commit = (inner: AbortSignal) => bbs.commit([once], { signal: inner });
+    for (let isAgain = false, tryMs = firstCommitMs; ; isAgain = true) {
       try {
-        const [outcome] = await bbs.commit([once], { signal: within });
+        const [outcome] = await withDeadline(clock, tryMs, within, slow, commit);
         if (outcome?.committed) return outcome.revision;
         // The store adapter may also have sent the write twice.
         return isAgain || events.length > 0 ? await revisionIfStored(context, proof, within) : undefined;
       } catch (error) {
         if (!isPassing(error) || !(await pause(clock, againAfterMs, within))) throw error;
+        tryMs = Math.min(2 * tryMs, defaults.storeDeadlineMs);
         context.log.info('api.write_again', { reason: error.message });
       }
     }

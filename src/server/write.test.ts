@@ -143,6 +143,27 @@ describe('with a slow store', () => {
     expect(await stored()).toBe('1');
   });
 
+  test.each([
+    ['dropped', false],
+    ['applied', true],
+  ])(
+    'retries before the store times out when a failing leader %s the write silently',
+    async (_what, isApplied) => {
+      let commits = 0;
+      const commit: Bbs['commit'] = async (all, options) => {
+        if (++commits > 1) return bbs.commit(all, options);
+        if (isApplied) await bbs.commit(all, options);
+        await clock.sleep(defaults.storeDeadlineMs, options.signal);
+        throw lost();
+      };
+      const started = clock.now();
+
+      expect((await outcome(readAndAdd(contextWith({ ...bbs, commit })))).result).toBe('1');
+      expect(await stored()).toBe('1');
+      expect(clock.now() - started).toBeLessThan(defaults.storeDeadlineMs / 2);
+    },
+  );
+
   test('uses the event to confirm a write that has since been overwritten', async () => {
     const changed = () => bbs.commit([{ compare: [], puts: [{ key, value: '7' }] }], call());
     const context = contextWith(forgetful((commit) => commit().then(changed)));
