@@ -46,6 +46,8 @@ interface TrustKeeping {
 
 /** Poll intervals. */
 const lookEveryMs = { busy: 500, idle: 2_000 };
+/** With two servers, each restart breaks quorum. The pause lets waiting writes finish before the next one. */
+const betweenRestartsMs = 1_000;
 
 /** Runs until the signal aborts. Logs failures, and tries again. */
 export async function keepTrust(keeping: TrustKeeping, signal: AbortSignal): Promise<void> {
@@ -101,7 +103,7 @@ class TrustKeeper {
 
   /** The restart also ends all connections with revoked certificates. */
   async #updateEtcd(epoch: number, signal: AbortSignal): Promise<void> {
-    const { certificates, etcd, log, replica } = this.#keeping;
+    const { certificates, clock, etcd, log, replica } = this.#keeping;
     if (etcd === undefined) return;
     const serials = revokedStoreSerials(replica.state);
     await this.#refuseRevoked();
@@ -109,6 +111,7 @@ class TrustKeeper {
       await runInTurn(this.#keeping, etcd.voters, signal, async () => {
         log.info('trust.etcd_restarts', { epoch, refused: certificates.refusedSerials });
         await etcd.restart(signal);
+        await clock.sleep(betweenRestartsMs, signal);
       });
     if (this.#waitsSince === undefined) await this.#noteSettled(serials, signal);
   }

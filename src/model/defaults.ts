@@ -30,7 +30,9 @@ export const defaults = {
   etcdHeartbeatMs: 100,
   /** A leader may lose leadership if one disk write takes longer than this. */
   etcdElectionMs: 500,
-  etcdStopMs: 10_000,
+  /** etcd serves no clients while it shuts down, and can hang there waiting for a member that has lost power. */
+  etcdStopMs: 2_000,
+  etcdKillMs: 10_000,
   etcdCallMs: 5_000,
   /** Long enough to defragment a database at its 8 GiB quota on a slow disk. */
   defragmentMs: 600_000,

@@ -195,7 +195,7 @@ export async function endEtcd(target: EtcdProcess, clock: Clock): Promise<void> 
   signalEtcd(target, 'SIGTERM');
   if (await endsWithin(target, defaults.etcdStopMs, clock)) return;
   signalEtcd(target, 'SIGKILL');
-  if (await endsWithin(target, defaults.etcdStopMs, clock)) return;
+  if (await endsWithin(target, defaults.etcdKillMs, clock)) return;
   throw new SkepError('Unavailable', `etcd (pid ${target.pid}) did not exit, even after SIGKILL`, {
     hint: 'this usually means that disk I/O is hanging: check dmesg for disk errors',
   });

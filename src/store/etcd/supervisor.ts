@@ -65,7 +65,7 @@ export interface EtcdSupervisor {
    * `Unavailable` after `deadlineMs`, but the supervisor keeps trying.
    */
   restart(tls: EtcdTls, deadlineMs: number, signal: AbortSignal): Promise<void>;
-  /** Transfers leadership, then stops etcd (SIGTERM, then SIGKILL after 10 s) and the supervisor. Idempotent. */
+  /** Transfers leadership, then stops etcd (SIGTERM, then SIGKILL) and the supervisor. Idempotent. */
   stop(): Promise<void>;
   /** Resolves when the supervision has ended. */
   readonly done: Promise<void>;

@@ -5,16 +5,18 @@ import { existsSync, readdirSync } from 'node:fs';
 import { mkdir, readdir, readFile, rm, writeFile } from 'node:fs/promises';
 import { createServer } from 'node:net';
 import { dirname, join } from 'node:path';
-import { afterEach, beforeEach, expect, test } from 'vitest';
+import { afterEach, assert, beforeEach, expect, test } from 'vitest';
 import { SkepError } from '../../../src/base/core/errors.ts';
 import { seededRng } from '../../../src/base/core/rng.ts';
 import { type Log, silentLog } from '../../../src/base/log.ts';
 import { etcdProgram } from '../../../src/daemon/etcd-program.ts';
+import { defaults } from '../../../src/model/defaults.ts';
 import { etcdVersionIn, minorOf } from '../../../src/model/etcd-version.ts';
 import { etcdArgs } from '../../../src/store/core/etcd-args.ts';
-import { isAlive } from '../../../src/store/etcd/etcd-process.ts';
+import { endEtcd, findEtcd, isAlive } from '../../../src/store/etcd/etcd-process.ts';
 import type { EtcdOptions, EtcdSupervisor } from '../../../src/store/etcd/supervisor.ts';
 import { type EtcdBed, etcdBed } from '../../kit/store/etcd-member.ts';
+import { virtualClock } from '../../kit/virtual-clock.ts';
 import { eventually } from '../../kit/wait.ts';
 
 let bed: EtcdBed;
@@ -123,6 +125,24 @@ test('a member that was killed is restarted with its data', async () => {
   await eventually(restarted);
   expect(events).toContain('etcd.down');
   expect(events.filter((event) => event === 'etcd.started')).toHaveLength(2);
+});
+
+test('kills an etcd that hangs while shutting down before store calls time out', async () => {
+  const options = bed.member('one');
+  const supervisor = await bed.start(options);
+  await ready(supervisor);
+  await bed.abandon(supervisor);
+  const hung = await findEtcd(options.binary, options.dataDir);
+  assert(hung !== undefined);
+  process.kill(hung.pid, 'SIGSTOP');
+
+  const clock = virtualClock();
+  const ended = endEtcd(hung, clock);
+  await clock.advance(defaults.storeDeadlineMs / 2);
+  await eventually(() => expect(isAlive(hung)).toBe(false));
+
+  await clock.advance(1_000);
+  await ended;
 });
 
 /** Kills etcd as soon as its WAL exists. With no entries yet, it restarts as a member of no cluster. */

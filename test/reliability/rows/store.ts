@@ -192,6 +192,29 @@ export const corruptRecords: RowDefinition = {
   },
 };
 
+/** Writes through one server continuously. The returned function stops, and returns the longest time without success. */
+function probeWrites(row: Row, server: string): () => Promise<number> {
+  const client = row.lab.cluster.client(server);
+  const input = { params: { name: row.prefix }, body: { ttlSeconds: 0 } };
+  const stop = new AbortController();
+
+  const probe = async (): Promise<number> => {
+    let longestMs = 0;
+    for (let lastAt = Date.now(); !stop.signal.aborted; await row.wait(200)) {
+      const written = await client.call('upsertDomain', input, call()).catch(() => undefined);
+      longestMs = Math.max(longestMs, Date.now() - lastAt);
+      if (written !== undefined) lastAt = Date.now();
+    }
+    return longestMs;
+  };
+
+  const longest = probe();
+  return () => {
+    stop.abort();
+    return longest;
+  };
+}
+
 export const memberReplaced: RowDefinition = {
   id: 5,
   name: 'server-replaced',
@@ -211,7 +234,11 @@ export const memberReplaced: RowDefinition = {
     row.say(refused.stderr.trim().split('\n')[0] ?? '');
     // Otherwise another host would be promoted to server, which is tested elsewhere.
     await must(leader, 'skep server auto off --yes');
-    await must(leader, `skep server remove ${gone} --yes`);
+    // The two remaining servers restart etcd in turn, and neither can write during the other's restart.
+    const stopProbe = probeWrites(row, leader);
+    const removal = await shell(leader, `skep server remove ${gone} --yes`);
+    row.time('longest time without writes during the removal', await stopProbe(), 5_000);
+    row.holds('the lost server is removed', removal.code === 0, removal.stderr);
     const status = await row.lab.cluster.anyStatus();
     row.holds(
       'two voters are left',
