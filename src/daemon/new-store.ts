@@ -137,7 +137,7 @@ export async function endLeftEtcd(config: AgentConfig, folder: string): Promise<
   return true;
 }
 
-/** Runs a single etcd on a directory while `work` runs. When this resolves, etcd has ended cleanly. */
+/** Runs a single etcd on a directory while `work` runs. When this resolves, etcd has exited. */
 export async function withEtcd<T>(
   config: AgentConfig,
   how: Pick<EtcdMemberConfig, 'dataDir' | 'initialClusterState' | 'clusterToken' | 'forceNewCluster'> & {

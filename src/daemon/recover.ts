@@ -5,7 +5,7 @@
  */
 
 import { existsSync } from 'node:fs';
-import { cp } from 'node:fs/promises';
+import { cp, readdir } from 'node:fs/promises';
 import { join } from 'node:path';
 import { withDeadline } from '../base/clock.ts';
 import { SkepError } from '../base/core/errors.ts';
@@ -18,6 +18,7 @@ import type { Bbs } from '../store/bbs.ts';
 import { encode } from '../store/core/codec.ts';
 import { etcdDataDirectory } from '../store/core/etcd-args.ts';
 import { root } from '../store/core/keys.ts';
+import { etcdLogPath } from '../store/etcd/hand-over.ts';
 import { newEventKey } from '../store/new-event-key.ts';
 import type { AgentConfig } from './core/agent-config.ts';
 import { recoveryPlan, stampOf } from './core/restoring.ts';
@@ -72,13 +73,14 @@ export async function recover({ config, signal, confirm, say }: RecoverRequest):
     } as const;
     // No overall timeout: etcd's start, requests and stop each have their own, and it must not be left running.
     say('Starting etcd without the other servers ...');
-    const told = await withEtcd(config, how, signal, (bbs) => settle(bbs, config, signal)).catch(
-      (error: unknown) => {
-        const next = `Then run the command again. A copy of the old data is in ${copiedTo}`;
-        throw unfinished(error, 'recovery is incomplete', next);
-      },
-    );
-    return { ...told, copiedTo };
+    try {
+      const told = await withEtcd(config, how, signal, (bbs) => settle(bbs, config, signal));
+      await assertSnapshot(folder);
+      return { ...told, copiedTo };
+    } catch (error) {
+      const next = `Then run the command again. A copy of the old data is in ${copiedTo}`;
+      throw unfinished(error, 'recovery is incomplete', next);
+    }
   } finally {
     lock.close();
   }
@@ -100,11 +102,41 @@ function stepper(signal: AbortSignal, say: RecoverRequest['say']) {
   };
 }
 
+/**
+ * If the forced start dropped log entries that the database already has, etcd ignores as many new ones and never
+ * responds to them. Short leases use up those positions in the log.
+ */
+async function waitUntilWritable(bbs: Bbs, signal: AbortSignal): Promise<void> {
+  const done = new AbortController();
+  const waiting = AbortSignal.any([signal, done.signal]);
+  const attempts: Promise<string>[] = [];
+  try {
+    // The first attempt to time out ends the wait.
+    for (;;) {
+      attempts.push(bbs.grantLease(1_000, { signal: waiting }));
+      if (await Promise.race([...attempts, systemClock.sleep(20, waiting)])) return;
+    }
+  } finally {
+    done.abort();
+  }
+}
+
+/** Without a snapshot, servers that join later could end up with a different state. */
+async function assertSnapshot(folder: string): Promise<void> {
+  const names = await readdir(join(etcdDataDirectory(folder), 'member', 'snap'));
+  if (names.some((name) => name.endsWith('.snap'))) return;
+  throw new SkepError('Unavailable', 'etcd did not save a snapshot', {
+    hint: `check the free disk space and ${etcdLogPath(folder)}`,
+  });
+}
+
 async function settle(
   bbs: Bbs,
   { name }: AgentConfig,
   signal: AbortSignal,
 ): Promise<Omit<Recovery, 'copiedTo'>> {
+  await waitUntilWritable(bbs, signal);
+
   const { revision, records } = await bbs.list(root, { signal });
   const at = systemClock.now();
   const { puts, deletes, dropped } = recoveryPlan(records, { server: name, revision, at });

@@ -50,13 +50,20 @@ const tuning = [
   // A watch that resumes later than this takes a new snapshot.
   '--auto-compaction-mode=periodic',
   '--auto-compaction-retention=5m',
-  // etcd keeps this many entries in memory. Skep's are up to 10 MB each, so this is a tenth of the default.
-  '--snapshot-count=10000',
   // Do not lower --backend-batch-limit. It makes heartbeats cheaper in etcd 3.4. But with a slow disk, etcd then
   // falls behind in a mass start and extends no leases.
   '--logger=zap',
   '--log-outputs=stderr',
 ];
+
+/** etcd keeps this many entries in memory. Skep's are up to 10 MB each, so this is a tenth of the default. */
+const usualStart = ['--snapshot-count=10000'];
+
+/**
+ * After a crash, a forced start can drop log entries that the database already has. Taking a snapshot makes new members
+ * copy the database. If they replayed the log instead, their state would differ.
+ */
+const forcedStart = ['--force-new-cluster=true', '--snapshot-count=1'];
 
 /** Returns each flag as a single argument, in a fixed order. */
 export function etcdArgs(config: EtcdMemberConfig): string[] {
@@ -72,7 +79,7 @@ export function etcdArgs(config: EtcdMemberConfig): string[] {
     `--initial-cluster-token=${config.clusterToken}`,
     ...tlsArgs(config.tls),
     ...tuning,
-    ...(config.forceNewCluster === true ? ['--force-new-cluster=true'] : []),
+    ...(config.forceNewCluster === true ? forcedStart : usualStart),
   ];
 }
 

@@ -30,7 +30,7 @@ export const recovered: Playable = {
     await attempt(notes, 'skep status', last);
     const from = Date.now();
     await type(notes, 'systemctl stop skep', last);
-    // etcd gets 10 s to stop, and systemd kills the agent after 60 s.
+    // The agent waits for its store calls and for etcd, and systemd kills it after 60 s.
     notes.time('the agent stops without a majority', Date.now() - from, 25_000);
     await type(notes, 'skep server recover --yes && systemctl start skep', last);
     await eventually('a change', () => must(last, `skep cell label ${last} recovered=yes`));
