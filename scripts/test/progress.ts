@@ -4,6 +4,10 @@ import type { Reporter, TestCase, TestModule, TestSpecification } from 'vitest/n
 
 const everyMs = 20_000;
 
+/** Keeps both ends, because a failed command prints its error last. */
+const shortened = (text: string): string =>
+  text.length <= 800 ? text : `${text.slice(0, 300)}\n[…]\n${text.slice(-500)}`;
+
 export default class Progress implements Reporter {
   readonly #running = new Set<TestModule>();
   #ended = 0;
@@ -31,7 +35,7 @@ export default class Progress implements Reporter {
   onTestCaseResult(test: TestCase): void {
     const result = test.result();
     if (result.state !== 'failed') return;
-    const reason = result.errors[0]?.message.slice(0, 500) ?? '';
+    const reason = shortened(result.errors[0]?.message ?? '');
     console.log(`FAIL ${relative('.', test.module.moduleId)}: ${test.fullName}: ${reason}`);
   }
 
