@@ -16,6 +16,14 @@ test.each([
   [grpc(14, 'etcdserver: leader changed'), 'lost', 'Unavailable'],
   [grpc(14, 'Connection dropped'), 'lost', 'Unavailable'],
   [grpc(13, 'Received RST_STREAM with code 0 (Call ended without gRPC status)'), 'lost', 'Unavailable'],
+  [grpc(13, 'Received RST_STREAM with code 2 (Internal server error)'), 'lost', 'Unavailable'],
+  [grpc(13, 'Write error: write after end'), 'lost', 'Unavailable'],
+  [grpc(2, 'Received HTTP status code 200'), 'lost', 'Unavailable'],
+  [grpc(12, 'Received HTTP status code 404'), 'final', 'Internal'],
+  [grpc(2, 'raft: stopped'), 'lost', 'Unavailable'],
+  [grpc(2, 'context canceled'), 'lost', 'Unavailable'],
+  [grpc(2, 'context deadline exceeded'), 'lost', 'Unavailable'],
+  [grpc(2, 'raft proposal dropped'), 'refused', 'Unavailable'],
   [grpc(4, 'Deadline exceeded'), 'lost', 'Unavailable'],
   [grpc(11, 'etcdserver: mvcc: required revision has been compacted'), 'compacted', 'Unavailable'],
   [grpc(8, 'Received message larger than max (5000000 vs 4194304)'), 'pageTooLarge', 'TooLarge'],
@@ -39,6 +47,12 @@ test('reports only the cause of a connection failure', () => {
     'No connection established. Last error: Error: connect ECONNREFUSED 127.0.0.1:1. Resolution note: ';
   expect(toFailure(grpc(14, text), 'get').message).toBe(
     'etcd: get: no connection: connect ECONNREFUSED 127.0.0.1:1',
+  );
+});
+
+test('does not describe an interrupted call as HTTP 200', () => {
+  expect(toFailure(grpc(2, 'Received HTTP status code 200'), 'get').message).toBe(
+    'etcd: get: the connection closed before etcd responded',
   );
 });
 

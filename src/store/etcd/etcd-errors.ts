@@ -32,8 +32,15 @@ const byText: readonly Row[] = [
     code: 'Unavailable',
     hint: noQuorum,
   },
-  // Sent when etcd shuts down during a call.
-  { says: /^Received RST_STREAM with code 0/, kind: 'lost', code: 'Unavailable', hint: noQuorum },
+  // The leader is transferring leadership, and did not add the write to its log.
+  { says: /^raft proposal dropped/, kind: 'refused', code: 'Unavailable', hint: noQuorum },
+  // etcd shut down during the call. With TLS, the response is a bare HTTP 200 without a gRPC status.
+  {
+    says: /^(Received RST_STREAM|Received HTTP status code 200|Write error:|raft: stopped|context (canceled|deadline exceeded))/,
+    kind: 'lost',
+    code: 'Unavailable',
+    hint: noQuorum,
+  },
   { says: /required revision has been compacted/, kind: 'compacted', code: 'Unavailable' },
   { says: /^Received message larger than max/, kind: 'pageTooLarge', code: 'TooLarge', hint: tooBig },
   { says: /too many operations in txn/, kind: 'batchTooLarge', code: 'TooLarge' },
@@ -61,10 +68,11 @@ const byStatus: ReadonlyMap<number, Omit<Row, 'says'>> = new Map([
   [16, { kind: 'final', code: 'Unauthorized', hint: 'etcd requires credentials' }],
 ]);
 
-/** Strips the boilerplate that grpc-js adds around a connection error. */
+/** Rewrites a connection error from grpc-js for operators. */
 export const plainly = (text: string): string =>
   text
     .replace(/^No connection established\. Last error: (Error: )?/, 'no connection: ')
+    .replace(/^Received HTTP status code 200$/, 'the connection closed before etcd responded')
     .replace(/\. Resolution note: *$/, '');
 
 /** @param what the call and the member: `range on 127.0.0.1:7401` */

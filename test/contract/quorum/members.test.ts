@@ -8,6 +8,7 @@ import { etcdMembers } from '../../../src/store/etcd/etcd-members.ts';
 import { memberStatus } from '../../../src/store/etcd/member-client.ts';
 import type { EtcdOptions, EtcdSupervisor } from '../../../src/store/etcd/supervisor.ts';
 import type { Members } from '../../../src/store/members.ts';
+import { permanentErrorsDuring } from '../../kit/store/busy-clients.ts';
 import { type EtcdBed, etcdBed } from '../../kit/store/etcd-member.ts';
 import { eventually } from '../../kit/wait.ts';
 
@@ -207,4 +208,18 @@ test('a leader transfers Raft leadership before stopping, and a removed member r
   const gone = (): void => expect(two.supervisor.health.reason).toContain('removed from the cluster');
   await eventually(gone);
   third.close();
+});
+
+test('writes that arrive during a leadership transfer can be retried', async () => {
+  await join('two', '127.0.0.2');
+  const endpoints = [new URL(first.clientUrl).host];
+  const bbs = etcdBbs({ endpoints, clock: systemClock, log: silentLog, rng: seededRng(1) });
+  onTestFinished(() => bbs.close());
+  const write = () => bbs.commit([{ compare: [], puts: [{ key: '/key', value: '1' }] }], options);
+  const transfer = async () => {
+    await eventually(() => members.handOver('one', 'two', options));
+    await eventually(() => members.handOver('two', 'one', options));
+  };
+
+  expect(await permanentErrorsDuring(transfer, write)).toEqual([]);
 });

@@ -1,9 +1,10 @@
-/** Tests an external etcd over TLS: server verification, client certificates and reloading renewed files. */
+/** Tests an external etcd over TLS: server verification, client certificates, restarts and renewed files. */
 import { type ChildProcess, spawn } from 'node:child_process';
+import { once } from 'node:events';
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { afterAll, beforeAll, expect, test } from 'vitest';
+import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
 import type { KeyPair } from '../../../src/base/certificates.ts';
 import { systemClock } from '../../../src/base/node/system-clock.ts';
 import { systemRng } from '../../../src/base/node/system-rng.ts';
@@ -12,11 +13,13 @@ import { outsideCredentials } from '../../../src/daemon/outside-etcd.ts';
 import { etcdBbs } from '../../../src/store/etcd/etcd-bbs.ts';
 import { freePorts } from '../../kit/ports.ts';
 import { recordingLog } from '../../kit/recording-log.ts';
+import { permanentErrorsDuring } from '../../kit/store/busy-clients.ts';
 import { virtualClock } from '../../kit/virtual-clock.ts';
 import { eventually } from '../../kit/wait.ts';
 
 let folder: string;
 let etcd: ChildProcess;
+let args: string[];
 let endpoint: string;
 const file = (name: string): string => join(folder, name);
 
@@ -49,30 +52,39 @@ beforeAll(async () => {
   const [port, peerPort] = (await freePorts(2)) as [number, number];
   endpoint = `https://127.0.0.1:${port}`;
   const peer = `http://127.0.0.1:${peerPort}`;
-  const args = ['--name', 'own', '--data-dir', file('data'), '--unsafe-no-fsync', '--log-level', 'error'];
+  args = ['--name', 'own', '--data-dir', file('data'), '--unsafe-no-fsync', '--log-level', 'error'];
   args.push('--listen-client-urls', endpoint, '--advertise-client-urls', endpoint);
   args.push('--listen-peer-urls', peer, '--initial-advertise-peer-urls', peer);
   args.push('--initial-cluster', `own=${peer}`, '--client-cert-auth', '--trusted-ca-file', file('ca.pem'));
   args.push('--cert-file', file('server.pem'), '--key-file', file('server.key'));
-  etcd = spawn('etcd', args, { stdio: 'ignore' });
-  await eventually('etcd answers over TLS', () =>
-    readWith({ caFile: file('ca.pem'), certFile: file('client.pem'), keyFile: file('client.key') }),
-  );
+  await startEtcd();
 });
 
 afterAll(async () => {
-  const ended = new Promise((resolve) => etcd.once('exit', resolve));
-  etcd.kill('SIGKILL');
-  await ended;
+  await stopEtcd('SIGKILL');
   rmSync(folder, { recursive: true, force: true });
 });
 
+async function startEtcd(): Promise<void> {
+  etcd = spawn('etcd', args, { stdio: 'ignore' });
+  await eventually('etcd answers over TLS', () => readWith({ caFile: file('ca.pem'), ...client() }));
+}
+
+async function stopEtcd(signal: NodeJS.Signals): Promise<void> {
+  etcd.kill(signal);
+  await once(etcd, 'exit');
+}
+
 type Files = { caFile: string; certFile?: string; keyFile?: string };
 
-async function readWith(etcdTls: Files, at: string = endpoint): Promise<void> {
+function connectWith(etcdTls: Files, at: string = endpoint) {
   const { log } = recordingLog();
   const credentials = outsideCredentials({ etcdTls }, { clock: systemClock, log });
-  const bbs = etcdBbs({ endpoints: [at], credentials, clock: systemClock, log, rng: systemRng });
+  return etcdBbs({ endpoints: [at], credentials, clock: systemClock, log, rng: systemRng });
+}
+
+async function readWith(etcdTls: Files, at?: string): Promise<void> {
+  const bbs = connectWith(etcdTls, at);
   try {
     await bbs.read(['/a'], { signal: AbortSignal.timeout(3_000) });
   } finally {
@@ -100,6 +112,17 @@ test.each([
 test('fails to read if the server certificate does not match the address', async () => {
   const elsewhere = endpoint.replace('127.0.0.1', 'localhost');
   await expect(readWith({ caFile: file('ca.pem'), ...client() }, elsewhere)).rejects.toThrow();
+});
+
+// With TLS, etcd ends such calls without a gRPC status.
+test('calls that are in flight when etcd shuts down can be retried', async () => {
+  const bbs = connectWith({ caFile: file('ca.pem'), ...client() });
+  onTestFinished(() => bbs.close());
+  const { signal } = new AbortController();
+  const write = () => bbs.commit([{ compare: [], puts: [{ key: '/a', value: '1' }] }], { signal });
+  const restart = () => stopEtcd('SIGTERM').then(startEtcd);
+
+  expect(await permanentErrorsDuring(restart, write)).toEqual([]);
 });
 
 test('reloads changed certificate files and reports a missing one', async () => {
