@@ -3,7 +3,7 @@
 import { join } from 'node:path';
 import { untilAborted } from '../base/clock.ts';
 import { messageOf, SkepError } from '../base/core/errors.ts';
-import { withPort } from '../model/address.ts';
+import { isLoopback, withPort } from '../model/address.ts';
 import type { Bbs, ReadPages } from '../store/bbs.ts';
 import type { Election } from '../store/election.ts';
 import { etcdBbs } from '../store/etcd/etcd-bbs.ts';
@@ -22,6 +22,7 @@ import type { HostCertificates } from './host-certificates.ts';
 import { type MemberStatuses, memberStatuses } from './member-statuses.ts';
 import { outsideCredentials } from './outside-etcd.ts';
 import { updatePeerUrlRemotely } from './peer-links.ts';
+import { resetPeerConnections } from './peer-reset.ts';
 import { membershipChecker, untilRemoved } from './removal.ts';
 import type { EtcdTrust } from './trust-keeper.ts';
 
@@ -97,7 +98,12 @@ async function ownMember(context: AgentContext, signal: AbortSignal): Promise<Ow
   const status = memberStatus({ clientUrl, credentials, clock });
   const etcd = await startEtcd({ ...member, tls, credentials, status, clock, rng, log, signal: unending });
   const bbs = etcdBbs({ endpoints: [clientUrl], credentials, isLocal: true, clock, log, rng });
-  const members = etcdMembers({ clientUrl, credentials, status, clock });
+  const disconnect = async (peer: string, until: AbortSignal): Promise<void> => {
+    // On loopback, all peers connect from the same address, and none can lose power on its own.
+    if (isLoopback(config.address)) return;
+    await resetPeerConnections(peer, { port: config.ports.etcdPeer, log, signal: until });
+  };
+  const members = etcdMembers({ clientUrl, credentials, status, disconnect, clock });
   const statuses = memberStatuses(members, { clientUrl, status, bbs }, context);
   const read = (): Promise<MemberStatus> => status.read(signal);
   const watch = (stir: () => void, until: AbortSignal): void => watchLog(dataDir, log, stir, until);

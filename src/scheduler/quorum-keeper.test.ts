@@ -124,7 +124,7 @@ test('the replacement timer for an unresponsive server survives a leader change'
   expect(members.calls).toEqual([]);
   expect(replica.state.quorum?.value.next?.at).toBe(said?.at);
   await clock.advance(30_000);
-  expect(members.calls).toEqual(['remove h3']);
+  expect(members.calls).toEqual(['remove unreachable h3']);
 });
 
 test("deletes a removed server's record and promotes its replacement", async () => {
@@ -300,7 +300,7 @@ test('handles a removal request that arrives while polling a dead server', async
   await lead();
   await put(quorumKey, { ...emptyQuorum, change: removal('h3') });
   await clock.advance(10_000);
-  expect(members.calls).toEqual(['remove h3']);
+  expect(members.calls).toEqual(['remove unreachable h3']);
   expect(replica.state.quorum?.value.last).toMatchObject({ server: 'h3', isDone: true });
 });
 

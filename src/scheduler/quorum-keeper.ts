@@ -227,7 +227,7 @@ class Keeper {
         return await members.handOver(server, move.to, options);
       case 'remove':
         log.info('quorum.removes', { server, reason: change.reason });
-        return await members.remove(server, options);
+        return await members.remove(server, { ...options, isUnreachable: move.isUnreachable });
       case 'end':
         return await this.#end(record, change, move, now);
     }

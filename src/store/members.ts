@@ -38,6 +38,12 @@ export interface AskingStatuses extends Asking {
   readonly checksVotes?: boolean;
 }
 
+export interface Removal {
+  readonly signal: AbortSignal;
+  /** The member is not responding, so its connections may be stalled. */
+  readonly isUnreachable?: boolean;
+}
+
 export interface Members {
   /** Lists the members. Changes made through this object are always included, regardless of `maxAgeMs`. */
   list(options: Asking): Promise<readonly Member[]>;
@@ -52,7 +58,7 @@ export interface Members {
    * Removes a member by server name, or by peer URL if it never started and has no name. Throws `ResourceNotFound` if
    * there is none.
    */
-  remove(server: string, options: { readonly signal: AbortSignal }): Promise<void>;
+  remove(server: string, options: Removal): Promise<void>;
   /** Transfers Raft leadership between voters, identified by server name. Throws `Unavailable` on failure. */
   handOver(from: string, to: string, options: { readonly signal: AbortSignal }): Promise<void>;
   /**

@@ -36,7 +36,10 @@ describe('adding', () => {
     expect(move(two, [])).toEqual({ do: 'wait', why: 'the host is offline' });
     const late = now - defaults.serverChangeDeadlineMs;
     expect(move(two, [], late)).toMatchObject({ do: 'end', isDone: false });
-    expect(move([...two, buildMember('h3', { isLearner: true })], [], late)).toEqual({ do: 'remove' });
+    expect(move([...two, buildMember('h3', { isLearner: true })], [], late)).toEqual({
+      do: 'remove',
+      isUnreachable: false,
+    });
   });
 
   it('fails immediately if the host cannot be a server', () => {
@@ -59,7 +62,11 @@ describe('removing', () => {
     nextMove({ change: change('remove', more), members, hosts: [], now });
 
   it('removes a server if quorum allows it, and finishes once it is gone', () => {
-    expect(move(three)).toEqual({ do: 'remove' });
+    expect(move(three)).toEqual({ do: 'remove', isUnreachable: false });
+    expect(move([...two, buildMember('h3', { isReachable: false })])).toEqual({
+      do: 'remove',
+      isUnreachable: true,
+    });
     expect(move(two)).toMatchObject({ do: 'end', isDone: true });
   });
 

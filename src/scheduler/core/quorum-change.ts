@@ -10,7 +10,7 @@ export type ChangeMove =
   | { readonly do: 'order' }
   /** Another server must lead Raft first. */
   | { readonly do: 'handOver'; readonly to: string }
-  | { readonly do: 'remove' }
+  | { readonly do: 'remove'; readonly isUnreachable: boolean }
   | { readonly do: 'end'; readonly isDone: boolean; readonly outcome: string };
 
 export interface ChangeInput {
@@ -38,6 +38,8 @@ export function withReason(record: Quorum, move: ChangeMove, failure: string | u
 const failed = (outcome: string): ChangeMove => ({ do: 'end', isDone: false, outcome });
 const done = (outcome: string): ChangeMove => ({ do: 'end', isDone: true, outcome });
 
+const remove = ({ isReachable }: MemberView): ChangeMove => ({ do: 'remove', isUnreachable: !isReachable });
+
 function addMove({ change, members, hosts, now }: ChangeInput): ChangeMove {
   const { server } = change;
   const member = members.find((member) => member.server === server);
@@ -45,7 +47,7 @@ function addMove({ change, members, hosts, now }: ChangeInput): ChangeMove {
 
   const host = hosts.find(({ name }) => name === server);
   if (now - change.at >= defaults.serverChangeDeadlineMs) {
-    if (member?.isLearner === true) return { do: 'remove' };
+    if (member?.isLearner === true) return remove(member);
     if (member !== undefined) return done('it is a voting member, but is not responding');
     return failed(host === undefined ? 'the host is offline' : 'the host did not join as a server in time');
   }
@@ -61,7 +63,7 @@ function removeMove({ change, members, now }: ChangeInput): ChangeMove {
   const member = members.find((member) => member.server === server);
   if (member === undefined) return done('it is no longer a server');
   if (change.by === automatic && member.isReachable) return failed('the server is responding again');
-  if (member.isLearner) return { do: 'remove' };
+  if (member.isLearner) return remove(member);
 
   const voters = members.filter(({ isLearner }) => !isLearner);
   const { isSafe, left, reachable, needed } = withoutVoter(voters, server);
@@ -72,7 +74,7 @@ function removeMove({ change, members, now }: ChangeInput): ChangeMove {
       voters.filter((voter) => voter.server !== server),
       now,
     );
-  return isSafe ? { do: 'remove' } : { do: 'wait', why };
+  return isSafe ? remove(member) : { do: 'wait', why };
 }
 
 /** Delay before trying the next leadership candidate. Longer than one etcd call. */

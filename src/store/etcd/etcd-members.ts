@@ -2,7 +2,7 @@
 import type { Clock } from '../../base/clock.ts';
 import { SkepError } from '../../base/core/errors.ts';
 import { defaults } from '../../model/defaults.ts';
-import type { Asking, Defragmented, Member, Members } from '../members.ts';
+import type { Asking, Defragmented, Member, Members, Removal } from '../members.ts';
 import type { Method, StoreCredentials } from './grpc.ts';
 import { type MemberClient, type MemberStatusReader, memberClient } from './member-client.ts';
 import { alarmAction, alarmType, cluster, everyAlarm, maintenance } from './messages.ts';
@@ -13,6 +13,8 @@ export interface EtcdMembersOptions {
   readonly credentials?: StoreCredentials | undefined;
   /** A shared status reader for the same member. The caller closes it. */
   readonly status?: MemberStatusReader;
+  /** Resets a peer's connections to this member. Called before an unreachable member is removed. */
+  readonly disconnect?: (peerUrl: string, signal: AbortSignal) => Promise<void>;
   readonly clock: Clock;
 }
 
@@ -41,12 +43,14 @@ class EtcdMembers implements OwnMembers {
   readonly #clock: Clock;
   readonly #credentials: StoreCredentials | undefined;
   readonly #status: MemberStatusReader | undefined;
+  readonly #disconnect: EtcdMembersOptions['disconnect'];
   #changes = 0;
   #last: LastList | undefined;
 
-  constructor({ clientUrl, credentials, status, clock }: EtcdMembersOptions) {
+  constructor({ clientUrl, credentials, status, disconnect, clock }: EtcdMembersOptions) {
     this.#client = memberClient(clientUrl, credentials);
     this.#status = status;
+    this.#disconnect = disconnect;
     this.#clock = clock;
     this.#credentials = credentials;
   }
@@ -113,9 +117,10 @@ class EtcdMembers implements OwnMembers {
     if (learner) await this.#change(`promote server ${server}`, options.signal, cluster.promote, { id });
   }
 
-  async remove(server: string, options: { readonly signal: AbortSignal }): Promise<void> {
-    const { id } = await this.#find(server, options.signal);
-    await this.#change(`remove server ${server}`, options.signal, cluster.remove, { id });
+  async remove(server: string, { signal, isUnreachable }: Removal): Promise<void> {
+    const { id, peerUrls } = await this.#find(server, signal);
+    if (isUnreachable === true) for (const url of peerUrls) await this.#disconnect?.(url, signal);
+    await this.#change(`remove server ${server}`, signal, cluster.remove, { id });
   }
 
   /** Only the leader can transfer leadership, so the request goes directly to it. */

@@ -223,3 +223,21 @@ test('writes that arrive during a leadership transfer can be retried', async () 
 
   expect(await permanentErrorsDuring(transfer, write)).toEqual([]);
 });
+
+test.each([true, false])(
+  'disconnects a member before removing it only if it is unreachable (%s)',
+  async (isUnreachable) => {
+    const { peerUrl } = bed.member('two', '127.0.0.2');
+    await members.add('two', peerUrl, options);
+    const disconnected: [url: string, memberCount: number][] = [];
+    const disconnect = async (url: string) =>
+      void disconnected.push([url, (await members.list(options)).length]);
+    const remover = etcdMembers({ clientUrl: first.clientUrl, disconnect, clock: systemClock });
+    onTestFinished(() => remover.close());
+
+    await remover.remove(peerUrl, { ...options, isUnreachable });
+
+    expect(disconnected).toEqual(isUnreachable ? [[peerUrl, 2]] : []);
+    expect(await members.list(options)).toHaveLength(1);
+  },
+);

@@ -37,8 +37,8 @@ export function fakeMembers(...servers: readonly string[]): FakeMembers {
     list: async () => members,
     add: async () => '',
     promote: async (server) => fake.promoteNow(server),
-    async remove(server) {
-      calls.push(`remove ${server}`);
+    async remove(server, { isUnreachable }) {
+      calls.push(`remove ${isUnreachable === true ? 'unreachable ' : ''}${server}`);
       if (!members.some((member) => member.server === server))
         throw new SkepError('ResourceNotFound', `there is no server ${server}`);
       members = members.filter((member) => member.server !== server);
