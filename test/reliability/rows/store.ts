@@ -235,7 +235,7 @@ export const memberReplaced: RowDefinition = {
     // Otherwise another host would be promoted to server, which is tested elsewhere.
     await must(leader, 'skep server auto off --yes');
     // Fill the leader's connection to the lost server, so that etcd is blocked writing to it during the removal.
-    for (let count = 0; count < 5; count++) await etcdctl(row, 'put', '/filler', 'x'.repeat(100_000));
+    for (let count = 0; count < 5; count++) await etcdctl(row, 'put', '/skep-filler', 'x'.repeat(100_000));
     // The two remaining servers restart etcd in turn, and neither can write during the other's restart.
     const stopProbe = probeWrites(row, leader);
     const removal = await shell(leader, `skep server remove ${gone} --yes`);
