@@ -4,7 +4,7 @@
  */
 import { messageOf } from '../base/core/errors.ts';
 import type { Log } from '../base/log.ts';
-import { runTool } from '../router/kernel/program.ts';
+import { runShortProgram } from '../base/short-program.ts';
 
 const deadlineMs = 2_000;
 
@@ -19,7 +19,10 @@ interface PeerReset {
 export async function resetPeerConnections(peerUrl: string, { port, log, signal }: PeerReset): Promise<void> {
   try {
     const filter = ['sport', '=', `:${port}`, 'and', 'dst', new URL(peerUrl).hostname];
-    await runTool('ss', ['-Htn', '--kill', 'state', 'established', ...filter], { signal, deadlineMs });
+    await runShortProgram('ss', ['-Htn', '--kill', 'state', 'established', ...filter], {
+      signal,
+      deadlineMs,
+    });
   } catch (error) {
     signal.throwIfAborted();
     log.info('etcd.peer_not_reset', { peerUrl, reason: messageOf(error) });
