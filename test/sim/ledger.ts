@@ -41,8 +41,10 @@ export class Ledger {
   readonly volumes = new Map<string, Volume>();
   /** Keyed by data set ID. */
   readonly stated = new Map<string, Stated>();
-  /** The IDs of volumes and sets that an operator asked to delete. The value is true for `--lost`. */
-  readonly unwanted = new Map<string, boolean>();
+  /** The IDs of volumes and sets that an operator asked to delete. */
+  readonly unwanted = new Set<string>();
+  /** The `volume rm --lost` requests that were not rejected, and so may take effect. */
+  readonly lostRemovals = new Set<{ readonly volumeId: string }>();
   /** The IDs of sets that were lost with their disk. */
   readonly burnt = new Set<string>();
   /** Called when a volume record changes. */
@@ -211,7 +213,8 @@ export class Ledger {
       return isWanted && identity.volumes?.some(({ setId }) => setId === before.data);
     });
     if (home === undefined || user === undefined) return;
-    if (this.unwanted.get(before.id) === false || checker.isPresent(home.cellId))
+    const isAbandoned = [...this.lostRemovals].some(({ volumeId }) => volumeId === before.id);
+    if (!isAbandoned || checker.isPresent(home.cellId))
       fail(`${before.name} is removed under ${whoIs(home, user)}`);
   }
 

@@ -4,6 +4,7 @@
  */
 
 import { pause } from '../../src/base/clock.ts';
+import { SkepError } from '../../src/base/core/errors.ts';
 import { intBetween } from '../../src/base/core/rng.ts';
 import { desiredLrpSpecSchema } from '../../src/model/desired-lrp.ts';
 import type { CellId, ProcessGuid } from '../../src/model/ids.ts';
@@ -31,6 +32,8 @@ const lrps: Readonly<Record<string, object>> = {
 };
 const images = ['web', 'web', 'stubborn', 'flaky', 'slow'];
 const mendEveryMs = 5_000;
+/** The errors after which a request has certainly had no effect. */
+const rejections = new Set(['InvalidStateTransition', 'ResourceConflict', 'ResourceNotFound']);
 
 const paramsOf = ({ domain, name }: Volume) => ({ domain, name });
 
@@ -261,9 +264,17 @@ export class VolumeWorkload {
   }
 
   #remove(volume: Volume, lost: boolean): void {
-    this.#ledger.unwanted.set(volume.id, lost);
+    const { unwanted, lostRemovals } = this.#ledger;
+    const request = { volumeId: volume.id };
+    unwanted.add(volume.id);
+    if (lost) lostRemovals.add(request);
+
+    const input = { params: paramsOf(volume), query: { lost, ifId: volume.id } };
     this.#client.call(`volume rm ${volume.name}${lost ? ' --lost' : ''}`, (context, call) =>
-      operations.removeVolume(context, { params: paramsOf(volume), query: { lost, ifId: volume.id } }, call),
+      operations.removeVolume(context, input, call).catch((error: unknown) => {
+        if (error instanceof SkepError && rejections.has(error.code)) lostRemovals.delete(request);
+        throw error;
+      }),
     );
   }
 
@@ -271,7 +282,7 @@ export class VolumeWorkload {
     const set = this.#client.oneOf(volume.sets)?.id;
     if (set === undefined) return;
     this.#afterThought(() => {
-      this.#ledger.unwanted.set(set, false);
+      this.#ledger.unwanted.add(set);
       this.#client.call(`volume rm ${volume.name}@${set}`, (context, call) =>
         operations.removeVolume(context, { params: paramsOf(volume), query: { lost: false, set } }, call),
       );

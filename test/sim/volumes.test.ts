@@ -279,13 +279,39 @@ test('rejects switching to a copy that another operator has just removed', async
   const old = scenario.volume().data;
   await scenario.move(scenario.second.cellId);
   await scenario.stage.advance(1_000);
-  scenario.ledger.unwanted.set(old, false);
+  scenario.ledger.unwanted.add(old);
   // Its cell cannot delete it yet.
   scenario.home.engine.fault('down');
   scenario.lag();
   await scenario.must(removal({ set: old }));
   expect(await scenario.ask(use(old), scenario.follower)).toContain('was removed');
   expect(scenario.volume().job).toBeUndefined();
+});
+
+describe('keeps a lost volume whose host comes back before the removal is stored', () => {
+  test.each([
+    ['with a current replica', false, 'volume data is not lost: it is on c1'],
+    ['with a stale replica', true, 'volume data may no longer be lost, so it was not removed'],
+  ])('%s', async (_name, isStale, message) => {
+    const { cluster, run, loseHome, lag, ask, volume, home, follower } = await volumeScenario();
+    await run();
+    await loseHome();
+    const { data } = volume();
+
+    const slowRemoval: Work = (context, call) => {
+      const commit: ApiContext['bbs']['commit'] = async (...args) => {
+        if (isStale) lag();
+        if (home.agent === undefined) home.startAgent();
+        while (!cluster.checker.isPresent(home.cellId)) await context.clock.sleep(10, call.signal);
+        return context.bbs.commit(...args);
+      };
+      const bbs = { ...context.bbs, read: context.bbs.read.bind(context.bbs), commit };
+      return removal({ lost: true })({ ...context, bbs }, call);
+    };
+
+    expect(await ask(slowRemoval, follower)).toBe(message);
+    expect(volume().data).toBe(data);
+  });
 });
 
 describe('the ledger notices', () => {

@@ -8,9 +8,16 @@ import type { CellId } from '../../model/ids.ts';
 import { partOfVolume } from '../../model/restorable.ts';
 import { isFull } from '../../model/volume-disk.ts';
 import { volumeText } from '../../model/volume-use.ts';
-import { backupKeysKey, clusterBackupKey, discardKey, volumeKey } from '../../store/core/keys.ts';
+import {
+  backupKeysKey,
+  clusterBackupKey,
+  discardKey,
+  presenceKey,
+  volumeKey,
+} from '../../store/core/keys.ts';
 import { refuseOlderHosts } from '../../store/core/older-hosts.ts';
 import type { ClusterState } from '../../store/core/state.ts';
+import { volumeOf } from '../../store/core/volumes.ts';
 import { withDeletedVolumes } from '../backups/core/deleted-volumes.ts';
 import { currentState, type Handler } from '../context.ts';
 import { noSuchCell } from '../lookup.ts';
@@ -92,7 +99,11 @@ const removeVolume: Handler<'removeVolume'> = async (context, { params, query },
   const state = await latestState(context, call.signal);
   const key = volumeKey(params);
   const subject = volumeText(params);
-  const { revision } = await write(context, call, [key, clusterBackupKey], ([record, target]) => {
+  // A lost host can return while the write waits for etcd, so the commit also compares its presence.
+  const lostHome = query.lost && query.set === undefined ? volumeOf(state, params)?.home : undefined;
+  const keys = [key, clusterBackupKey, ...(lostHome === undefined ? [] : [presenceKey(lostHome)])];
+
+  const { revision } = await write(context, call, keys, ([record, target, presence]) => {
     const volume = decodeRecord('volume', record);
     if (volume !== undefined && (query.ifId ?? volume.id) !== volume.id) {
       const message = `volume ${subject} was recreated during the operation: nothing was changed`;
@@ -106,6 +117,16 @@ const removeVolume: Handler<'removeVolume'> = async (context, { params, query },
         ? volume && volumeRemoval(state, volume, query.lost)
         : setRemoval(state, params, volume, query.set);
     if (removal === undefined) throw noSuchVolume(state, params);
+
+    if (
+      lostHome !== undefined &&
+      (volume?.home !== lostHome || presence?.revision !== state.cells.get(lostHome)?.revision)
+    ) {
+      const message = `volume ${subject} may no longer be lost, so it was not removed`;
+      throw new SkepError('ResourceConflict', message, {
+        hint: `review its current state: skep volume show ${subject}`,
+      });
+    }
 
     const { next, sets, message } = removal;
     const backups =
