@@ -164,12 +164,10 @@ async function failOver(notes: Notes, blog: Application, home: string): Promise<
     0,
   );
   notes.holds('the data is from a single instant', violations.length === 0, violations.join('; '));
-  notes.count(
-    'rows in the large table',
-    Number(await sql(notes, 'select count(*) from archive')),
-    archiveRows,
-    true,
-  );
+
+  // A warning about the busy cluster may precede the result.
+  const count = await sql(notes, 'select count(*) from archive');
+  notes.count('rows in the large table', Number(count.trim().split('\n').at(-1)), archiveRows, true);
 
   await rig('start', home);
   await waitForProtection();
