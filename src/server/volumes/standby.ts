@@ -27,7 +27,7 @@ import type { JobKind } from './jobs.ts';
 import { pauseFacts } from './pause-facts.ts';
 import type { RunningJob } from './running-job.ts';
 import { chooseCell, findGroupHost, mayTake } from './standby-host.ts';
-import { hasSet, togetherWith, whyOtherOwners } from './targets.ts';
+import { hasSet, startingUntil, startupMs, togetherWith, whyOtherOwners } from './targets.ts';
 import { CellFault, type LatePause, withTransfer } from './transfer.ts';
 
 /**
@@ -63,7 +63,7 @@ export const standbyKind: JobKind<'copy'> = {
     const volumes = group.length > 0 ? group : copiedTogether(state, volume);
     const mustRegroup =
       group.length > 0 && (groupIdOf(group) === undefined || standby.obstacle !== undefined);
-    const at = dueAt(state, volume, leadOf(volumes)?.standby.cell, mustRegroup);
+    const at = dueAt(state, volume, leadOf(volumes)?.standby.cell, mustRegroup, now);
     if (at === undefined) return undefined;
     if (group.some(({ job }) => job !== undefined))
       return { at: waitsUntil(group), job: { kind: 'copy' }, volumes };
@@ -148,6 +148,7 @@ function dueAt(
   volume: Volume,
   requested: CellId | undefined,
   mustRegroup: boolean,
+  now: Millis,
 ): Millis | undefined {
   const { standby, home, data, isNew, hold } = volume;
   if (!standby || home === undefined || isNew === true || hold !== undefined) return undefined;
@@ -159,7 +160,16 @@ function dueAt(
     isInPlace(state, volume, requested) && !predatesDeployment(state, volume) && !mustRegroup,
   );
   const cellId = standbyCopyOf(volume)?.cellId;
-  if (cellId === undefined || state.cells.has(cellId)) return at;
+  if (cellId === undefined) return at;
+
+  const presence = state.cells.get(cellId)?.value;
+  if (presence !== undefined) {
+    if (presence.volumeDisk !== undefined && standby.obstacle === undefined) return at;
+
+    // A sync would now move the copy, so let the agent finish starting, unless it keeps restarting.
+    const latest = refreshAt(volume, standby, true) + absenceMs + startupMs;
+    return Math.max(at, Math.min(startingUntil(state, cellId, now), latest));
+  }
 
   // The brain records the loss shortly afterwards, unless an operator has removed the cell.
   const member = state.roster?.value.cells[cellId];

@@ -1,7 +1,8 @@
 /** The requirements for a cell to store a volume. */
 
 import { SkepError } from '../../base/core/errors.ts';
-import type { CellId } from '../../model/ids.ts';
+import type { CellId, Millis } from '../../model/ids.ts';
+import { isFuture } from '../../model/stored-time.ts';
 import type { Volume } from '../../model/volume.ts';
 import { standbyHostOf } from '../../model/volume.ts';
 import { volumeText } from '../../model/volume-use.ts';
@@ -10,6 +11,15 @@ import type { ClusterState } from '../../store/core/state.ts';
 import { usersOf, volumesOn } from '../../store/core/volumes.ts';
 
 export { mountSetOf as togetherWith } from '../../store/core/recovery-groups.ts';
+
+/** An agent registers before it has inspected its disk, and possibly before Docker responds. */
+export const startupMs = 30_000;
+
+/** Until when the cell may only seem unfit because its agent is starting. Zero if it is down or its clock is ahead. */
+export function startingUntil({ cells }: ClusterState, cellId: CellId, now: Millis): Millis {
+  const startedAt = cells.get(cellId)?.value.registeredAt;
+  return startedAt === undefined || isFuture(startedAt, now) ? 0 : startedAt + startupMs;
+}
 
 /** Returns why the cell cannot receive a copy, such as "is down", or undefined if it can. */
 export function whyNoTarget({ cells, cellSpecs }: ClusterState, cellId: CellId): string | undefined {

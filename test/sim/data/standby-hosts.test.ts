@@ -1,10 +1,11 @@
 /** What a standby host prepares in advance, and what users notice of a sync. */
-import { expect, test } from 'vitest';
+import { describe, expect, test } from 'vitest';
 import { standbyCopyOf } from '../../../src/api/volumes/standby.ts';
 import { SkepError } from '../../../src/base/core/errors.ts';
 import type { ProcessGuid } from '../../../src/model/ids.ts';
 import { volumeIdOf } from '../../../src/model/volume-use.ts';
 import type { SimHost } from '../host.ts';
+import { openGroupedShop } from './grouped-shop.ts';
 import { Shop } from './shop.ts';
 
 const standbyOf = (shop: Shop, text: string) => standbyCopyOf(shop.volume(text) ?? { sets: [] })?.cellId;
@@ -91,6 +92,47 @@ test('a standby copy leaves a host that cannot pull the image, but only for one 
   fixes.get(spare)?.();
   await shop.untilProtected(text);
   await expectToStay(spare.name);
+});
+
+describe("while the standby host's agent starts", () => {
+  const text = 'shop/data';
+
+  /** An agent registers without waiting for its first look at the disk, which takes `diskMs` here. */
+  async function withSlowDisk(diskMs: number) {
+    const shop = await openGroupedShop();
+    await shop.stage.advance(20_000);
+    const host = shop.host(standbyOf(shop, text));
+    const { folders } = host.disk ?? expect.unreachable();
+    const { signal } = new AbortController();
+    const disk = folders.disk.bind(folders);
+    folders.disk = () => shop.stage.cluster.world.clock.sleep(diskMs, signal).then(disk);
+    return { shop, host, stage: shop.stage };
+  }
+
+  test.each([0, 100_000])('its copies stay, after a stop of %d ms', async (downMs) => {
+    const { shop, host, stage } = await withSlowDisk(3_000);
+    host.killAgent();
+    await stage.advance(downMs);
+    host.startAgent();
+
+    await stage.advance(60_000);
+    await shop.untilProtected(text);
+    expect(standbyOf(shop, text)).toBe(host.name);
+  });
+
+  test.each([
+    ['its disk hangs', 1, 45_000],
+    ['it keeps restarting', 15, 20_000],
+  ])('its copies move if %s', async (_name, restarts, upMs) => {
+    const { shop, host, stage } = await withSlowDisk(3_600_000);
+    for (let restart = 0; restart < restarts; restart++) {
+      host.killAgent();
+      host.startAgent();
+      await stage.advance(upMs);
+    }
+
+    expect(standbyOf(shop, text)).not.toBe(host.name);
+  });
 });
 
 test.each(['exec', 'console'] as const)(

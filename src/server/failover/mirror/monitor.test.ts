@@ -146,6 +146,22 @@ describe('a running primary', () => {
     expect([world.followers, standbyKind.due?.(app.state, world.volume, 0)]).toEqual([[], undefined]);
   });
 
+  test.for([
+    ['its disk never responds', 1, 45_000],
+    ['it keeps restarting', 9, 15_000],
+  ] as const)('keeps the mirror while its agent starts, but not if %s', async ([, starts, upMs]) => {
+    const { world, app, mirror, third } = await MirrorWorld.paired();
+    const hosts = () => world.followers.map(({ cellId }) => cellId);
+    for (let start = 0; start < starts; start++) {
+      await app.setCell(mirror, true, { volumeDisk: undefined, registeredAt: app.server.clock.now() });
+      await app.pass(15_000);
+      if (start === 0) expect(hosts()).toEqual([mirror]);
+      await app.pass(upMs - 15_000);
+    }
+
+    expect(hosts()).toEqual([mirror, third]);
+  });
+
   test('gets a new mirror, and keeps the lost one until that is in sync', async () => {
     const { world, app, mirror, third } = await MirrorWorld.paired();
     await world.setHost(mirror, false);

@@ -26,7 +26,8 @@ import { askCell, askCells, toEach } from '../../ask-cell.ts';
 import type { ApiContext, Call } from '../../context.ts';
 import { restartHandlers } from '../../updates/restarts.ts';
 import { copyHandlers } from '../../volumes/copy-handlers.ts';
-import { hasSet } from '../../volumes/targets.ts';
+import { absenceMs } from '../../volumes/standby.ts';
+import { hasSet, startingUntil } from '../../volumes/targets.ts';
 import { clusterObstacle, type Group } from '../obstacles.ts';
 import { askPrimary, askTimeoutMs, Conditions, saveFinding } from './checks.ts';
 import { databaseService } from './eligibility.ts';
@@ -187,7 +188,10 @@ export class MirrorMonitor {
   #reconciler(volume: Mirrored, reports: MirrorReports): (stored: Volume) => Volume {
     const { replica, rng, clock } = this.#context;
     const { primary } = reports;
-    const hasFailed = this.#hasNewestFailed(volume.mirror, reports);
+    const newest = {
+      hasFailed: this.#hasNewestFailed(volume.mirror, reports),
+      isStarting: this.#isNewestStarting(volume.mirror),
+    };
     const id = randomName(rng, 16);
 
     return (stored) => {
@@ -199,7 +203,7 @@ export class MirrorMonitor {
       const mirror = withReports(replica.state, stored, stored.mirror, reports, clock.now());
       const isBlocked = whyUnsupported(replica.state, stored, primary) ?? writingTask(replica.state, stored);
       const mayPlace = primary.state === 'running' && !isBlocked && job?.kind !== 'move';
-      const host = mayPlace ? chooseFollowerHost(this.#context, { ...stored, mirror }, hasFailed) : undefined;
+      const host = mayPlace ? chooseFollowerHost(this.#context, { ...stored, mirror }, newest) : undefined;
 
       const next = { ...stored, mirror: host ? withFollowerOn(mirror, host, id) : mirror };
       if (mirror.pairedWith === undefined || job !== undefined) return next;
@@ -217,6 +221,14 @@ export class MirrorMonitor {
     if (failingMs < exactBackoffMs(patience, this.#replacements + 1)) return isMissing && phase === 'sealed';
     this.#replacements += 1;
     return true;
+  }
+
+  /** An agent that keeps restarting gets no more time than a host that is down. */
+  #isNewestStarting({ followers }: Mirror): boolean {
+    const { replica, clock } = this.#context;
+    const host = followers.at(-1)?.cellId;
+    const isStarting = host !== undefined && clock.now() < startingUntil(replica.state, host, clock.now());
+    return this.#conditions.track('agentStarting', isStarting && host) < absenceMs && isStarting;
   }
 
   /** Returns what prevents a failover. */

@@ -42,11 +42,12 @@ export function isExpectedBack(
 /**
  * The host for a new follower. Undefined if the newest one can stay, or if no host is better.
  * @param hasFailed the newest follower is not going to recover
+ * @param isStarting its host's agent has just started, so the host may only seem unfit
  */
 export function chooseFollowerHost(
   { replica: { state }, explainer, clock }: ApiContext,
   volume: Volume,
-  hasFailed: boolean,
+  { hasFailed, isStarting }: { readonly hasFailed: boolean; readonly isStarting: boolean },
 ): CellId | undefined {
   const current = volume.mirror?.followers.at(-1)?.cellId;
   const { cell: requested } = volume.standby || {};
@@ -57,7 +58,7 @@ export function chooseFollowerHost(
   if (current !== undefined && isExpectedBack(state, current, clock.now())) return undefined;
   if (requested !== undefined && isFit(requested))
     return requested === current && !hasFailed ? undefined : requested;
-  if (current !== undefined && !hasFailed && isFit(current)) return undefined;
+  if (current !== undefined && !hasFailed && (isStarting || isFit(current))) return undefined;
 
   const hosts = [...state.cells.values()]
     .filter(
