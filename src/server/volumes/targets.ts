@@ -15,7 +15,7 @@ export { mountSetOf as togetherWith } from '../../store/core/recovery-groups.ts'
 /** An agent registers before it has inspected its disk, and possibly before Docker responds. */
 export const startupMs = 30_000;
 
-/** Until when the cell may only seem unfit because its agent is starting. Zero if it is down or its clock is ahead. */
+/** Returns when the startup grace period ends, or 0 if the cell is down or its clock is ahead. */
 export function startingUntil({ cells }: ClusterState, cellId: CellId, now: Millis): Millis {
   const startedAt = cells.get(cellId)?.value.registeredAt;
   return startedAt === undefined || isFuture(startedAt, now) ? 0 : startedAt + startupMs;

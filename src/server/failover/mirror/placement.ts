@@ -42,7 +42,7 @@ export function isExpectedBack(
 /**
  * The host for a new follower. Undefined if the newest one can stay, or if no host is better.
  * @param hasFailed the newest follower is not going to recover
- * @param isStarting its host's agent has just started, so the host may only seem unfit
+ * @param isStarting the agent on that follower's host has just started, and may not be ready yet
  */
 export function chooseFollowerHost(
   { replica: { state }, explainer, clock }: ApiContext,
