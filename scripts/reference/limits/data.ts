@@ -38,6 +38,7 @@ import { logLimits } from '../../../src/server/rehearsals/run.ts';
 import { workWaitMs } from '../../../src/server/volumes/lease.ts';
 import { moveKind } from '../../../src/server/volumes/move.ts';
 import { absenceMs, graceMs, standbyKind } from '../../../src/server/volumes/standby.ts';
+import { startupMs } from '../../../src/server/volumes/targets.ts';
 import { count, type Topic, time } from './topic.ts';
 
 export const dataTopics: readonly Topic[] = [
@@ -85,6 +86,7 @@ export const dataTopics: readonly Topic[] = [
       ['Databases in a mirrored server', count(databasesMax)],
       ['Sync delay that triggers a warning', time(graceMs.waiting)],
       ['Delay before replacing a standby host that is down', time(absenceMs)],
+      ['Time for a standby host to become ready after its agent starts', time(startupMs)],
       ['Large files per sync deferred until after the pause (XFS and btrfs)', count(clonesMax)],
       ['Maximum wait for tasks and `skep cp` before a move or restore', time(workWaitMs)],
       ['Maximum wait for `skep cp` before a pause', time(copyWaitMs)],
