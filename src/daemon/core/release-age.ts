@@ -2,7 +2,7 @@
 import { type Check, check } from '../../api/status/doctor-shapes.ts';
 
 /** Set for each release. `npm run check:patches` fails while it is out of date. */
-export const releaseDate = '2027-01-01';
+export const releaseDate = '2027-01-08';
 
 const maxAgeMs = 183 * 86_400_000;
 
