@@ -1,5 +1,5 @@
 /** Tests a server's local backups: scheduling, retention and failure reporting. */
-import { mkdtempSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
+import { mkdtempSync, readdirSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, test } from 'vitest';
@@ -11,6 +11,7 @@ import type { ReadPages } from './bbs.ts';
 import { root } from './core/keys.ts';
 
 const hourMs = 60 * 60_000;
+const weekMs = 7 * 24 * hourMs;
 let folder: string;
 let clock: VirtualClock;
 let told: ClusterEvent[];
@@ -19,6 +20,8 @@ let life: AbortController;
 let isReady: boolean;
 /** Number of calls to `isReady`. */
 let asked: number;
+/** Number of log lines. */
+let logged: number;
 
 beforeEach(() => {
   folder = mkdtempSync(join(tmpdir(), 'skep-keeper-'));
@@ -27,6 +30,7 @@ beforeEach(() => {
   failure = undefined;
   isReady = true;
   asked = 0;
+  logged = 0;
   life = new AbortController();
 });
 afterEach(() => {
@@ -48,7 +52,7 @@ function keeper(everyMs = hourMs): BackupKeeper {
     version: '1.0.0',
     policy: { everyMs, newest: 3, days: 1 },
     clock,
-    log: silentLog,
+    log: { ...silentLog, info: () => void logged++, warn: () => void logged++ },
     isReady: () => {
       asked += 1;
       return isReady;
@@ -117,6 +121,44 @@ test('reports a failure once, cleans up and retries', async () => {
   failure = undefined;
   await until(() => told.length === 2);
   expect(told[1]?.type).toBe('backup.saved');
+});
+
+/** Makes listing the backups fail, until the returned function is called. */
+function breakDirectory(): () => void {
+  const [path, aside] = [join(folder, 'backups'), join(folder, 'aside')];
+  renameSync(path, aside);
+  writeFileSync(path, '');
+  return () => {
+    rmSync(path);
+    renameSync(aside, path);
+  };
+}
+
+test('reports an unreadable directory only once a backup is due', async () => {
+  const kept = keeper(weekMs);
+  await kept.save({ signal: life.signal });
+  breakDirectory();
+  logged = 0;
+
+  void kept.run(life.signal);
+  await until(() => logged >= 2);
+  expect(told.map(({ type }) => type)).toEqual(['backup.saved']);
+
+  await clock.advance(weekMs);
+  await until(() => told.length === 2);
+  expect(told[1]).toMatchObject({ type: 'backup.failed', message: expect.stringContaining('ENOTDIR') });
+});
+
+test('retries after a failure even if no backup is due, so that the problem clears', async () => {
+  await keeper(weekMs).save({ signal: life.signal });
+  const repair = breakDirectory();
+  // A restarted server does not know when its next backup is due.
+  void keeper(weekMs).run(life.signal);
+  await until(() => told.length === 2);
+
+  repair();
+  await until(() => told.length === 3);
+  expect(told.map(({ type }) => type)).toEqual(['backup.saved', 'backup.failed', 'backup.saved']);
 });
 
 test('with an interval of 0, only saves backups on demand', async () => {

@@ -80,8 +80,8 @@ export class BackupKeeper implements Backups {
   #streams = 0;
   /** Whether the failure has been logged as an event. It is logged only once until a backup succeeds. */
   #hasFailed = false;
-  /** Cached due time, valid while the directory contains these files. */
-  #due: { readonly names: string; readonly at: number } | undefined;
+  /** The last known due time, and the files it was read from. It is reread when they change. */
+  #due: { readonly names?: string; readonly at: number } | undefined;
 
   constructor(options: BackupKeeperOptions) {
     this.#options = options;
@@ -91,18 +91,31 @@ export class BackupKeeper implements Backups {
   async run(signal: AbortSignal): Promise<void> {
     const { clock, policy, isReady } = this.#options;
     if (policy.everyMs === 0) return;
-    let notBefore = 0;
+    let retryAt = 0;
     while (!signal.aborted) {
       try {
-        const isDue = clock.now() >= Math.max(notBefore, await this.#dueAt());
+        // Only a successful backup clears a reported failure, so the retry ignores the schedule.
+        const isDue = this.#hasFailed ? clock.now() >= retryAt : await this.#isScheduled();
         // Check readiness last, because it queries the store.
         if (isDue && (await isReady())) await this.save({ signal });
       } catch (error) {
         if (signal.aborted) return;
-        notBefore = clock.now() + retryMs;
+        retryAt = clock.now() + retryMs;
         await this.#tellFailure(error, signal);
       }
       await pause(clock, lookMs, signal);
+    }
+  }
+
+  /** An unreadable directory is not a failed backup while the last known due time is still ahead. */
+  async #isScheduled(): Promise<boolean> {
+    const { clock, log, folder } = this.#options;
+    try {
+      return clock.now() >= (await this.#dueAt());
+    } catch (error) {
+      if (clock.now() >= (this.#due?.at ?? 0)) throw error;
+      log.info('backup.not_listed', { reason: messageOf(error), folder });
+      return false;
     }
   }
 
@@ -141,6 +154,7 @@ export class BackupKeeper implements Backups {
     this.#isSaving = true;
     try {
       const saved = await this.#write(signal);
+      this.#due = { at: nextBackupAt(saved.header.at, this.#options.policy, this.#options.server) };
       await this.#tidy();
       this.#hasFailed = false;
       await this.#tellSaved(saved, signal);
