@@ -107,7 +107,7 @@ export class BackupKeeper implements Backups {
     }
   }
 
-  /** An unreadable directory is not a failed backup while the last known due time is still ahead. */
+  /** Whether a backup is due. Errors reading the directory are ignored until the last known due time. */
   async #isScheduled(): Promise<boolean> {
     const { clock, log, folder } = this.#options;
     try {
