@@ -12,12 +12,12 @@ export function withDeletedVolumes(backup: ClusterBackup, volumes: readonly Volu
   return { ...backup, deletedVolumes: [...names].slice(0, namesMax) };
 }
 
-/** @param created the volumes that a deployment would start empty */
+/** @param created the volumes that a deployment would create, either empty or populated from a directory */
 export const restorableWarnings = ({ clusterBackup }: ClusterState, created: readonly VolumeId[]): string[] =>
   created
     .map(volumeText)
     .filter((name) => clusterBackup?.value.deletedVolumes?.includes(name))
     .map(
       (name) =>
-        `volume ${name} will start empty, but a deleted volume with that name has a backup. To use that data, first run: skep volume restore ${name}`,
+        `volume ${name} is new, but a deleted volume with that name has a backup. To use that data instead, first run: skep volume restore ${name}`,
     );

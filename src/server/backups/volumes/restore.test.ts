@@ -90,7 +90,9 @@ test('only an admin can restore a deleted volume, which keeps its dump command',
   const world = await backedUp();
   await world.call('setVolumeBackup', { params: queue, body: { before: 'dump' } });
   await world.call('removeVolume', { params: queue, query: {} });
-  expect(restorableWarnings(world.state, [queue, data])).toHaveLength(1);
+  expect(restorableWarnings(world.state, [queue, data])).toEqual([
+    expect.stringMatching(/queue is new, but .* has a backup.*skep volume restore \S*queue$/),
+  ]);
   await world.backUpNow();
 
   for (const route of ['listVolumeFiles', 'listVolumeBackups', 'restoreVolume'] as const)
