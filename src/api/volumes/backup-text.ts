@@ -7,7 +7,7 @@ import { capabilities, cellKnows } from '../../model/capabilities.ts';
 import type { CellPresence } from '../../model/cell.ts';
 import type { Volume } from '../../model/volume.ts';
 import type { Backup, BackupSettings, Retention, Writer } from '../../model/volume-backup.ts';
-import { volumeText } from '../../model/volume-use.ts';
+import { type VolumeId, volumeText } from '../../model/volume-use.ts';
 import { rebuildWarnings } from '../mirror/text.ts';
 import { atText, sinceText } from '../moments.ts';
 import type { VolumeProblem } from './volume-routes.ts';
@@ -24,6 +24,9 @@ export function backupCell(volume: Volume, now: number): string {
   const age = backup.last === undefined ? 'none' : roughSpan(now - backup.last.at);
   return hasFailedBackup(volume) ? `${age}, failed` : age;
 }
+
+export const restorableWarning = (id: VolumeId): string =>
+  `volume ${volumeText(id)} is new, but a deleted volume with that name has a backup. To use that data instead, first run: skep volume restore ${volumeText(id)}`;
 
 export const keepText = (keep: Retention): string =>
   Object.entries(keep)

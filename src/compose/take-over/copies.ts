@@ -2,6 +2,7 @@
 
 import type { ApplicationPlan } from '../../api/applications/application-shapes.ts';
 import { type InspectedProject, isAnonymousVolume } from '../../api/applications/compose-projects.ts';
+import { restorableWarning } from '../../api/volumes/backup-text.ts';
 import { SkepError } from '../../base/core/errors.ts';
 import type { ApplicationSpec } from '../../model/application.ts';
 import { unnamedVolumeOf } from '../../model/application-names.ts';
@@ -139,7 +140,17 @@ export function withCopies(
     folder: `${title} on ${host}`,
   }));
   const others = plan.volumes.filter(({ name }) => !due.some(({ entry }) => entry === name));
-  return { ...plan, volumes: [...others, ...copied], hasChanges: plan.hasChanges || due.length > 0 };
+
+  // Restoring these first would not help, because the copies would replace the restored data.
+  const obsolete = due.map(({ volume }) => restorableWarning({ domain: plan.name, name: volume }));
+  const warnings = plan.warnings.filter((text) => !obsolete.includes(text));
+
+  return {
+    ...plan,
+    volumes: [...others, ...copied],
+    warnings,
+    hasChanges: plan.hasChanges || due.length > 0,
+  };
 }
 
 /** A path that this checkout lacks would become an empty directory. The host copies only writable directories. */

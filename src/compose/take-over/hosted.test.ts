@@ -2,10 +2,12 @@ import { describe, expect, test } from 'vitest';
 import { specOf, translated } from '../../../test/kit/applications/compose-apps.ts';
 import { readingOf, readTexts } from '../../../test/kit/applications/compose-files.ts';
 import { oldContainer } from '../../../test/kit/applications/old-swarm.ts';
+import type { ApplicationPlan } from '../../api/applications/application-shapes.ts';
 import { inspectedProjectSchema } from '../../api/applications/compose-projects.ts';
+import { restorableWarning } from '../../api/volumes/backup-text.ts';
 import { newVolume } from '../../model/volume.ts';
 import type { Container } from '../import/engine.ts';
-import { dueCopies, findCopies, refuseMissingFiles, withImageVolumes } from './copies.ts';
+import { dueCopies, findCopies, refuseMissingFiles, withCopies, withImageVolumes } from './copies.ts';
 import { listDifferences } from './differences.ts';
 import { secondCopyWarnings } from './directories.ts';
 import { findOld } from './old.ts';
@@ -92,6 +94,16 @@ describe('copies', () => {
     ]).toEqual([0, 0, 1, 1]);
     expect(() => due(true, 500, ['web'])).toThrow('already using');
     expect(() => due(false, 2_000, ['web'])).toThrow('already using');
+  });
+
+  test('does not suggest restoring a volume that the copy would replace', () => {
+    const { spec, own } = load('web: {image: web, volumes: ["./data:/d", "db:/db"]}', [
+      oldContainer('web', { Mounts: [bind('/srv/data', '/d')] }),
+    ]);
+    const warnings = ['data.folder', 'db'].map((name) => restorableWarning({ domain: 'shop', name }));
+    const plan = { name: 'shop', volumes: [], warnings } as unknown as ApplicationPlan;
+
+    expect(withCopies(plan, findCopies(spec, own, 'a'), [], 'a').warnings).toEqual([warnings[1]]);
   });
 
   test.each([

@@ -196,6 +196,7 @@ async function computeChanges(
         name,
         target.services.map(({ lrp }) => lrp),
       ).filter((id) => !adoptions.some((one) => one.name === id.name)),
+      refill,
     ),
     ...applyPasswordWarnings(state, current, services),
     ...dataWarnings,

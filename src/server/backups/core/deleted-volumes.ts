@@ -1,5 +1,6 @@
 /** The record lists the deleted volumes that have backups, so that a deployment can warn without reading the target. */
 
+import { restorableWarning } from '../../../api/volumes/backup-text.ts';
 import type { ClusterBackup } from '../../../model/cluster-backup.ts';
 import type { VolumeId } from '../../../model/volume-use.ts';
 import { volumeText } from '../../../model/volume-use.ts';
@@ -12,12 +13,17 @@ export function withDeletedVolumes(backup: ClusterBackup, volumes: readonly Volu
   return { ...backup, deletedVolumes: [...names].slice(0, namesMax) };
 }
 
-/** @param created the volumes that a deployment would create, either empty or populated from a directory */
-export const restorableWarnings = ({ clusterBackup }: ClusterState, created: readonly VolumeId[]): string[] =>
+/**
+ * @param created the volumes that a deployment would create, either empty or populated from a directory
+ * @param refill the volumes whose data it would replace, even if they were restored first
+ */
+export const restorableWarnings = (
+  { clusterBackup }: ClusterState,
+  created: readonly VolumeId[],
+  refill: readonly string[],
+): string[] =>
   created
-    .map(volumeText)
-    .filter((name) => clusterBackup?.value.deletedVolumes?.includes(name))
-    .map(
-      (name) =>
-        `volume ${name} is new, but a deleted volume with that name has a backup. To use that data instead, first run: skep volume restore ${name}`,
-    );
+    .filter(
+      (id) => !refill.includes(id.name) && clusterBackup?.value.deletedVolumes?.includes(volumeText(id)),
+    )
+    .map(restorableWarning);

@@ -90,9 +90,10 @@ test('only an admin can restore a deleted volume, which keeps its dump command',
   const world = await backedUp();
   await world.call('setVolumeBackup', { params: queue, body: { before: 'dump' } });
   await world.call('removeVolume', { params: queue, query: {} });
-  expect(restorableWarnings(world.state, [queue, data])).toEqual([
+  expect(restorableWarnings(world.state, [queue, data], [])).toEqual([
     expect.stringMatching(/queue is new, but .* has a backup.*skep volume restore \S*queue$/),
   ]);
+  expect(restorableWarnings(world.state, [queue], [queue.name])).toEqual([]);
   await world.backUpNow();
 
   for (const route of ['listVolumeFiles', 'listVolumeBackups', 'restoreVolume'] as const)
