@@ -13,6 +13,9 @@ import { isWithin } from '../../model/host-mounts.ts';
 import type { Cli } from '../cli.ts';
 import { followJob } from '../volumes/follow-job.ts';
 
+/** Short, because the project is down while its volumes are activated. */
+const activationPollMs = 50;
+
 /**
  * The host deletes unfinished copies.
  * @param stopWriters runs after the live passes. Before each stop, it reports the paths that are still mounted, so
@@ -87,6 +90,7 @@ async function openImport(cli: Cli, query: ImportQuery & { readonly source: stri
       { ...cli, note: () => undefined },
       { domain, name },
       (await answer).jobId,
+      { everyMs: activationPollMs },
     );
     if (outcome !== 'done')
       throw new SkepError('Unavailable', `could not populate volume ${domain}/${name}: ${text}`);

@@ -21,7 +21,7 @@ export async function followJob(
   cli: Cli,
   id: VolumeId,
   jobId: string,
-  label = volumeText(id),
+  { label = volumeText(id), everyMs = pollMs } = {},
 ): Promise<JobEnd> {
   const { clock } = cli.io;
   const text = volumeText(id);
@@ -38,7 +38,7 @@ export async function followJob(
     what: 'the job',
     howToWatch: `skep volume show ${text}`,
     afterInterrupt: `To cancel the operation: skep volume cancel ${text}`,
-    everyMs: pollMs,
+    everyMs,
     ask,
     isDone(now, waitedMs) {
       // The response may come from another server that has not seen the job yet.

@@ -113,7 +113,7 @@ export async function followMove(
     return exitCodes.done;
   }
 
-  const end = await followJob(cli, volumeIdOf(first), job, subject);
+  const end = await followJob(cli, volumeIdOf(first), job, { label: subject });
   const after = await Promise.all(volumes.map((name) => findVolume(cli, name)));
   const hasMoved = after[0]?.home === to;
   if (isData(cli)) await printData(cli, { ...begun, ...end, home: after[0]?.home });
