@@ -9,6 +9,7 @@ import { imageOf, loadImage, loadTestImage } from '../hosts/images.ts';
 import { laptop, type } from '../hosts/laptop.ts';
 import { addressOf, fileOn, must, newestRig, powerCutAt, rig } from '../hosts/rig.ts';
 import type { Notes } from '../notes.ts';
+import { useInstalledRelease } from '../scale/laptop.ts';
 import { containers, makeHosts } from '../upkeep/world.ts';
 import { Application } from './application.ts';
 import { measureDowntime } from './downtime.ts';
@@ -46,6 +47,8 @@ export const fromCompose: Playable = {
     await startUnderCompose(notes);
     const original = await describeOriginal();
     await install(notes);
+    // The laptop shares the server's cores, so a CLI that runs from source would slow the applications' startup.
+    await useInstalledRelease();
 
     const baselines = await restartUnderCompose(notes);
     await moveTags();
