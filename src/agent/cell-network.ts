@@ -5,6 +5,7 @@
  */
 
 import type { CellRequestResult } from '../api/cells/cell-protocol.ts';
+import type { NetworkChoice } from '../api/cells/preparation.ts';
 import type { Clock } from '../base/clock.ts';
 import { messageOf, SkepError } from '../base/core/errors.ts';
 import { intBetween, type Rng } from '../base/core/rng.ts';
@@ -24,7 +25,7 @@ import { withInternalIp } from './core/container-spec.ts';
 import { exposedRange, noPorts, portsInTurn, portsToExpose } from './core/exposed-ports.ts';
 import { staleNetworks } from './core/stale-networks.ts';
 import type { Links } from './links/links.ts';
-import { compartmentOf, isLrp, rightsLeft, rightsOf } from './network-rights.ts';
+import { isLrp, networkOwnerOf, rightsLeft, rightsOf } from './network-rights.ts';
 import type { Runtime } from './runtime.ts';
 
 /** A container and its assignment. */
@@ -119,6 +120,10 @@ export class CellNetwork {
 
   engineFound(): void {
     this.#options.router?.engineFound();
+  }
+
+  async ensure(choice: NetworkChoice, signal: AbortSignal): Promise<void> {
+    await this.#options.router?.ensureNetwork(networkOwnerOf(choice), { signal });
   }
 
   /** Creates a container, on a network assigned by the router if there is one. */
@@ -236,8 +241,7 @@ export class CellNetwork {
     const exposed = isLrp(work) ? await this.#expose(work, signal) : [];
     return {
       instanceGuid: spec.identity.instanceGuid,
-      application: work.domain,
-      ...(work.innerNetworks && { compartment: compartmentOf(work) }),
+      ...networkOwnerOf(work),
       ...rightsOf(work),
       exposed,
       ...(containersOf<ContainerOptions>(work).some((one) => one.dockerDefaults) && { needsBinding: true }),

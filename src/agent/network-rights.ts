@@ -1,9 +1,10 @@
 /** Derives a container's network permissions and DNS settings. */
 
+import type { NetworkChoice } from '../api/cells/preparation.ts';
 import type { DesiredLrp } from '../model/desired-lrp.ts';
 import { innerGroup, networkZone } from '../model/service.ts';
 import type { Task } from '../model/task.ts';
-import type { Newcomer } from '../router/ports.ts';
+import type { NetworkOwner, Newcomer } from '../router/ports.ts';
 import type { Container } from './core/container.ts';
 
 export const isLrp = (work: DesiredLrp | Task): work is DesiredLrp => 'ports' in work;
@@ -31,12 +32,16 @@ export function rightsOf(work: DesiredLrp | Task): Rights {
   return { ...own, mayReach: [...(own.mayReach ?? []), ...zonesOf(work), ...inner] };
 }
 
-const zonesOf = ({ networks = [] }: DesiredLrp | Task): string[] =>
-  networks.map(({ name }) => networkZone(name));
+const zonesOf = ({ networks = [] }: NetworkChoice): string[] => networks.map(({ name }) => networkZone(name));
 
 /** Traffic within a bridge is not filtered, so only containers with identical networks share one. */
-export const compartmentOf = (work: DesiredLrp | Task): string =>
+const compartmentOf = (work: NetworkChoice): string =>
   [work.domain, (work.innerNetworks ?? []).toSorted().join('+'), zonesOf(work).sort().join('+')].join('/');
+
+export const networkOwnerOf = (work: NetworkChoice): NetworkOwner => ({
+  application: work.domain,
+  ...(work.innerNetworks && { compartment: compartmentOf(work) }),
+});
 
 /**
  * An unassigned container keeps its last permissions. If a restarted agent does not know its restrictions, all egress

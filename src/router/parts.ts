@@ -1,7 +1,7 @@
 /** Interfaces of the router's components, which tests can replace. */
 import type { HostProblem } from '../model/host-problem.ts';
 import type { CellId } from '../model/ids.ts';
-import type { EngineNetwork, LocalContainer, Newcomer } from './ports.ts';
+import type { EngineNetwork, LocalContainer, NetworkOwner, Newcomer } from './ports.ts';
 
 /** The network and address allocated to a new container. */
 export interface NetworkEndpoint {
@@ -28,6 +28,8 @@ export interface Places {
     range: string,
     options: { readonly signal: AbortSignal },
   ): Promise<NetworkEndpoint>;
+  /** Creates the network if there is none, without allocating an address. */
+  ensure(owner: NetworkOwner, range: string, options: { readonly signal: AbortSignal }): Promise<void>;
   /** Receives all containers of the cell. Networks that stay empty are removed. */
   holds(containers: readonly LocalContainer[]): void;
   /** Calls back each time `networks` changes. */

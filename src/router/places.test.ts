@@ -200,3 +200,21 @@ test('calls back only when a network is added or removed', async () => {
   await clock.advance(5_000_000);
   expect(seen).toEqual([0, 1, 0]);
 });
+
+test.each([
+  ['uses it', false, 1],
+  ['recreates it if it was pruned', true, 2],
+])('creates a network once in advance, and the first container %s', async (_case, isPruned, creations) => {
+  const { clock, calls, networks, places, choose } = world();
+  places.holds([]);
+  const ensured = Promise.all([1, 2].map(() => places.ensure({ application: 'shop' }, range, stop)));
+  await clock.advance(1_000);
+  await ensured;
+  expect([...networks.keys()]).toEqual(['skep-shop']);
+
+  if (isPruned) networks.clear();
+  const chosen = choose('a');
+  await clock.advance(1_000);
+  expect(await chosen).toMatchObject({ network: { name: 'skep-shop' }, address: '198.19.128.2' });
+  expect(calls.filter((call) => call.startsWith('create'))).toHaveLength(creations);
+});

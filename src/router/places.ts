@@ -19,7 +19,7 @@ import {
   settle,
 } from './core/places.ts';
 import type { NetworkEndpoint, Places } from './parts.ts';
-import type { EngineNetworks, LocalContainer, Newcomer } from './ports.ts';
+import type { EngineNetworks, LocalContainer, NetworkOwner, Newcomer } from './ports.ts';
 
 export interface PlacesOptions {
   readonly engine: EngineNetworks;
@@ -30,6 +30,9 @@ export interface PlacesOptions {
   readonly log: Log;
   readonly signal: AbortSignal;
 }
+
+type RoomFilter = (room: Room) => boolean;
+type Find<T> = (isGood: RoomFilter) => T | undefined;
 
 /** Creating a network takes about 250 ms, and several containers may be queued for theirs. */
 const deadlineMs = 60_000;
@@ -98,16 +101,35 @@ class EnginePlaces implements RunningPlaces {
     // The fast path skips empty networks, which may have been removed externally and must be checked with the engine.
     const spot = this.#enter(newcomer, range, isInUse);
     if (spot !== undefined) return spot;
-    return await withDeadline(this.#options.clock, deadlineMs, signal, tooLate, async (inner) => {
+    return await this.#findOrCreate(
+      newcomer,
+      range,
+      (isGood) => this.#enter(newcomer, range, isGood),
+      signal,
+    );
+  }
+
+  async ensure(
+    owner: NetworkOwner,
+    range: string,
+    { signal }: { readonly signal: AbortSignal },
+  ): Promise<void> {
+    const find = (isGood: RoomFilter) =>
+      this.#rooms.find((room) => isFor(room, owner, range) && isGood(room));
+    await this.#findOrCreate(owner, range, find, signal);
+  }
+
+  #findOrCreate<T>(owner: NetworkOwner, range: string, find: Find<T>, signal: AbortSignal): Promise<T> {
+    return withDeadline(this.#options.clock, deadlineMs, signal, tooLate, async (inner) => {
       await this.#heard.promise;
-      return await this.#inTurn(() => this.#makeRoom(newcomer, range, inner));
+      return await this.#inTurn(() => this.#makeRoom(owner, range, find, inner));
     });
   }
 
-  #enter(newcomer: Newcomer, range: string, isGood: (room: Room) => boolean): NetworkEndpoint | undefined {
-    const { instanceGuid, application, compartment = application } = newcomer;
+  #enter(newcomer: Newcomer, range: string, isGood: RoomFilter): NetworkEndpoint | undefined {
+    const { instanceGuid } = newcomer;
     for (const room of this.#rooms) {
-      if (room.network.application !== compartment || !isInRange(room, range) || !isGood(room)) continue;
+      if (!isFor(room, newcomer, range) || !isGood(room)) continue;
       const next = enter(room, instanceGuid, this.#options.clock.monotonic(), newcomer);
       if (next === undefined) continue;
       this.#rooms = this.#rooms.map((one) => (one === room ? next : one));
@@ -117,16 +139,14 @@ class EnginePlaces implements RunningPlaces {
     return undefined;
   }
 
-  /** Finds or creates a network with a free address. A concurrent request may already have created one. */
-  async #makeRoom(newcomer: Newcomer, range: string, signal: AbortSignal): Promise<NetworkEndpoint> {
+  /** Creates networks until `find` accepts one. A concurrent request may already have created one. */
+  async #makeRoom<T>(owner: NetworkOwner, range: string, find: Find<T>, signal: AbortSignal): Promise<T> {
     const refused: AppNetwork[] = [];
     for (;;) {
       signal.throwIfAborted();
-      const found =
-        this.#enter(newcomer, range, isInUse) ??
-        (await this.#look(signal).then(() => this.#enter(newcomer, range, () => true)));
+      const found = find(isInUse) ?? (await this.#look(signal).then(() => find(() => true)));
       if (found !== undefined) return found;
-      const plan = await this.#plan(newcomer, range, refused, signal);
+      const plan = await this.#plan(owner, range, refused, signal);
       try {
         await this.#make(plan, signal);
       } catch (error) {
@@ -137,7 +157,7 @@ class EnginePlaces implements RunningPlaces {
   }
 
   async #plan(
-    { application, compartment = application }: Newcomer,
+    { application, compartment = application }: NetworkOwner,
     range: string,
     refused: readonly AppNetwork[],
     signal: AbortSignal,
@@ -225,6 +245,12 @@ class EnginePlaces implements RunningPlaces {
     }).done;
   }
 }
+
+const isFor = (
+  room: Room,
+  { application, compartment = application }: NetworkOwner,
+  range: string,
+): boolean => room.network.application === compartment && isInRange(room, range);
 
 const isInUse = ({ emptySince }: Room): boolean => emptySince === undefined;
 

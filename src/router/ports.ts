@@ -38,6 +38,8 @@ export interface Newcomer {
   readonly isOnHost?: boolean | undefined;
 }
 
+export type NetworkOwner = Pick<Newcomer, 'application' | 'compartment'>;
+
 /** The network settings for a new container. */
 export interface Place {
   /** The name of the Docker network. */
@@ -97,6 +99,8 @@ export interface Router {
    * default network is used. Throws if the engine does not respond.
    */
   place(newcomer: Newcomer, options: { readonly signal: AbortSignal }): Promise<Place | undefined>;
+  /** Creates a network ahead of its first container, unless service networking is off. It is removed if it stays empty. */
+  ensureNetwork(owner: NetworkOwner, options: { readonly signal: AbortSignal }): Promise<void>;
   /**
    * Receives all of the cell's containers whenever one starts, exits or changes. First called once the engine has
    * listed them and a server has sent their permissions. Until then, the previous agent's rules stay in place.

@@ -24,7 +24,7 @@ import type { Kernel } from './kernel-port.ts';
 import type { ServiceList } from './list.ts';
 import type { Names } from './names.ts';
 import type { Neighbours, NetworkEndpoint, Places, ProxyState } from './parts.ts';
-import type { Finishing, LocalContainer, Newcomer, Place, Router } from './ports.ts';
+import type { Finishing, LocalContainer, NetworkOwner, Newcomer, Place, Router } from './ports.ts';
 import { type PublishedPorts, watchPublishedPorts } from './published-ports.ts';
 import { RuleKeeper } from './rule-keeper.ts';
 
@@ -227,6 +227,12 @@ class HostRouter implements Router {
     if (this.isOn) return { network: spot.network.name, address: spot.address, mac: spot.mac, ...dnsConfig };
     this.#release(reservation);
     return undefined;
+  }
+
+  async ensureNetwork(owner: NetworkOwner, { signal }: { readonly signal: AbortSignal }): Promise<void> {
+    await this.#keeper.checked;
+    const range = this.isOn ? await this.#range(signal) : undefined;
+    if (range !== undefined) await this.#options.places.ensure(owner, range, { signal });
   }
 
   /** A container may query DNS as soon as it starts, so its DNS server and rules must be ready first. */

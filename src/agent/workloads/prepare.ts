@@ -1,6 +1,6 @@
 /**
- * Prepares for an instance's start: fetches its images, validates its bind mounts and starts its volume snapshots.
- * Changes no data.
+ * Prepares for an instance's start: fetches its images, validates its bind mounts, creates its network and starts its
+ * volume snapshots. Changes no data.
  */
 
 import type { Prepared, PrepareRequest } from '../../api/cells/preparation.ts';
@@ -14,7 +14,7 @@ import { isMissingTimeFile } from '../volumes/host-directories.ts';
 import type { HostPaths } from '../volumes/host-paths.ts';
 
 export async function prepareStart(
-  { images, engine, snapshots }: Pick<CellContext, 'images' | 'engine' | 'snapshots'>,
+  { images, engine, network, snapshots }: Pick<CellContext, 'images' | 'engine' | 'network' | 'snapshots'>,
   { paths, volumes }: { readonly paths: HostPaths | undefined; readonly volumes: AssignedVolumes },
   request: PrepareRequest,
   signal: AbortSignal,
@@ -22,6 +22,7 @@ export async function prepareStart(
   try {
     if (paths !== undefined) await requirePaths(paths, request);
     for (const { image, ...options } of request.images) await images.ensure(image, { signal, ...options });
+    if (request.network !== undefined) await network.ensure(request.network, signal);
     for (const record of volumes.records)
       if (request.snapshots?.includes(record.volumeId) === true) await snapshots.prepare(record, signal);
     return {};

@@ -1,10 +1,18 @@
 /** Asks a cell to prepare what an instance needs while its predecessor is still running. */
 
 import { z } from 'zod';
+import { containerNetworkShape } from '../../model/container-network.ts';
+import { domainNameSchema } from '../../model/ids.ts';
 import { sourceSchema } from '../../model/registry.ts';
 import { pullPolicySchema } from '../../model/workload.ts';
 import { imageMaxChars } from '../images/image-shapes.ts';
 import { directoryGrantsSchema } from '../volumes/volume-protocol.ts';
+
+const { networks, innerNetworks } = containerNetworkShape;
+
+/** The settings that determine a container's network on its host. */
+const networkChoiceSchema = z.object({ domain: domainNameSchema, networks, innerNetworks });
+export type NetworkChoice = z.infer<typeof networkChoiceSchema>;
 
 export const prepareRequest = z.object({
   kind: z.literal('prepare'),
@@ -21,6 +29,8 @@ export const prepareRequest = z.object({
   grants: directoryGrantsSchema.optional(),
   /** IDs of the volumes that the start will snapshot. Ignored by older cells. */
   snapshots: z.array(z.string()).optional(),
+  /** The network to create, if the host does not have it yet. Ignored by older cells. */
+  network: networkChoiceSchema.optional(),
 });
 export type PrepareRequest = z.infer<typeof prepareRequest>;
 

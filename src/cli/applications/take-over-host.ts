@@ -150,7 +150,7 @@ export class HostMigration {
     const { host } = hosted;
     const params = { name: spec.name };
 
-    cli.note(`Checking the images, ports and mounts on ${host}`);
+    cli.note(`Preparing the images, ports, mounts and networks on ${host}`);
     await cli.client.call(
       'prepareApplication',
       { params, body: { ...request, preferredHost: host } },

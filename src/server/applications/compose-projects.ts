@@ -66,9 +66,11 @@ const prepareApplication: Handler<'prepareApplication'> = async (context, { para
         sources: await sourcesOf(context, repositoryOf(one.image), signal),
       })),
     );
+    const { domain, networks, innerNetworks, networkMode } = next;
     const needs = {
       images: await withoutPushed(context, images, signal),
       hostPaths: hostPathsOf(state, next),
+      ...(networkMode === undefined && { network: { domain, networks, innerNetworks } }),
     };
     const { failure } = await askCell(
       context,

@@ -160,6 +160,7 @@ describe.skipIf(because(await whyNoHosts()))('unmanaged containers', { timeout: 
     await runAsCompose('h2', 'sync', `-v /root/blog/data:/d ${image}`);
     await expect(skep(`${up} --take-over`)).rejects.toThrow('sync-web-1 can write');
     expect(await state()).toContain('running always');
+    expect(await on('h2', 'docker network ls')).toContain('skep-blog');
     await on('h2', 'docker rm -f sync-web-1');
 
     await skep(`${up} --take-over`);

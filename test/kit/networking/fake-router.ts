@@ -34,6 +34,7 @@ export function fakeRouter(): FakeRouter {
       const address = `198.19.128.${newcomers.length + 1}`;
       return { network: `skep-${application}`, address, resolvConf: `/resolv/${application}` };
     },
+    ensureNetwork: () => Promise.resolve(),
     holds: (containers) => void told.push(containers),
     engineFound: () => undefined,
     take: () => undefined,

@@ -94,6 +94,7 @@ export class RouterWorld {
     places: {
       networks,
       choose: (newcomer) => Promise.resolve(this.#choose(newcomer)),
+      ensure: () => Promise.resolve(),
       holds: nothing,
       onChange: nothing,
     },
