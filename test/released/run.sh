@@ -1,11 +1,16 @@
 #!/bin/bash
-# Checks this checkout against released commits. Needs root, the git history, and the packages that `npm run test:slow` installs.
+# Checks this checkout against released commits. Needs root and the git history. Installs any missing Debian packages.
 #
 #     npm run compatibility                every release
 #     npm run compatibility -- COMMIT...   only these
 set -euo pipefail
 cd "$(dirname "$0")/../.."
 [ $# -gt 0 ] || set -- 2c18f6e 186cbe85 ebac42c1 03816a2f 748b24ae
+
+# shellcheck source=/dev/null
+. scripts/test/packages.sh
+# shellcheck disable=SC2046 # a list of names
+sh test/reliability/runner/install.sh $(missing_packages)
 
 work=$(mktemp -d /var/tmp/skep-released.XXXXXX)
 trap 'rm -rf "$work"' EXIT
