@@ -47,6 +47,8 @@ refuse_newer_records() {
     *' 0.3.'*) set -- --before 0.4.0 ;;
     0.4.*) return 0 ;;
     *' 0.4.'*) set -- --before 0.5.0 ;;
+    0.5.*) return 0 ;;
+    *' 0.5.'*) set -- --before 0.6.0 ;;
     *) return 0 ;;
   esac
   # A cell may have become a server since it was installed.

@@ -11,6 +11,7 @@
 import { type CellPresence, newFields, serviceAddresses } from './cell.ts';
 import { composeCapabilities } from './compose-capabilities.ts';
 import { dataCapabilities } from './data-capabilities.ts';
+import { format7, format7Hints } from './format-7.ts';
 import { rolloutRecords } from './rollout.ts';
 import { laterRouteFields } from './route.ts';
 import { keptFailures } from './task.ts';
@@ -19,19 +20,20 @@ import { volumeRecords } from './volume.ts';
 /**
  * The newest format that this release reads. Increment it for the first entry that needs a new format after a release.
  */
-export const newestFormat = 6;
+export const newestFormat = 7;
 /** Maps each release that introduced a format to the previous format. Also listed in packaging/install/rollback.sh. */
 export const formatBefore: ReadonlyMap<string, number> = new Map([
   ['0.2.0', 2],
   ['0.3.0', 3],
   ['0.4.0', 4],
   ['0.5.0', 5],
+  ['0.6.0', 6],
 ]);
 
 /** Added by a server to each presence it writes. API clients compare the values, so a new format adds a key. */
-export const writerMarks = { writtenIn: 3, writerFormats: { 4: true, 5: true, 6: true } } satisfies {
+export const writerMarks = { writtenIn: 3, writerFormats: { 4: true, 5: true, 6: true, 7: true } } satisfies {
   writtenIn: 3;
-  writerFormats: Record<4 | 5 | typeof newestFormat, true>;
+  writerFormats: Record<4 | 5 | 6 | typeof newestFormat, true>;
 };
 
 export interface Capability {
@@ -421,6 +423,8 @@ export const capabilities = {
     format: 3,
     fields: { task: ['inside'] },
   },
+  format7,
+  format7Hints,
 } as const satisfies Record<string, Capability>;
 
 export const allCapabilities: readonly Capability[] = Object.values(capabilities);

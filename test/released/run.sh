@@ -5,7 +5,7 @@
 #     npm run compatibility -- COMMIT...   only these
 set -euo pipefail
 cd "$(dirname "$0")/../.."
-[ $# -gt 0 ] || set -- 2c18f6e 186cbe85 ebac42c1 03816a2f 748b24ae
+[ $# -gt 0 ] || set -- 2c18f6e 186cbe85 ebac42c1 03816a2f 748b24ae e526043b1
 
 # shellcheck source=/dev/null
 . scripts/test/packages.sh

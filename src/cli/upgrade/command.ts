@@ -39,9 +39,9 @@ Examples:
   $ skep upgrade
   $ skep upgrade --etcd apt
   $ skep upgrade --etcd apt --etcd-minor 3.5
-  $ skep upgrade skep-0.5.0-linux-x64.run --plan
-  $ skep upgrade skep-0.5.0-linux-x64.run --cells 5
-  $ skep upgrade skep-0.5.0-linux-x64.run --rollback`;
+  $ skep upgrade skep-0.6.0-linux-x64.run --plan
+  $ skep upgrade skep-0.6.0-linux-x64.run --cells 5
+  $ skep upgrade skep-0.6.0-linux-x64.run --rollback`;
 
 const maxCellsAtOnce = 100;
 

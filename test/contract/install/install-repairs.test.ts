@@ -153,6 +153,7 @@ describe.skipIf(because(noRoot))('install.sh', { timeout: 120_000 }, () => {
     ['0.2.0', '0.3.0'],
     ['0.3.0', '0.4.0'],
     ['0.4.0', '0.5.0'],
+    ['0.5.0', '0.6.0'],
   ])('checks for records that %s cannot read', async (previous, current) => {
     for (const version of [previous, current]) await install(releases.make(version), 0);
     put(at('newer'), 'echo "asked: $*"');

@@ -10,4 +10,5 @@ export const releasedBackups = [
   { commit: '98cb06ca', lrps: ['db', 'web'] },
   { commit: 'ce362a99', lrps: ['db', 'web'] },
   { commit: '261c1e38', lrps: ['db', 'web'] },
+  { commit: 'e526043b1', lrps: ['db', 'web'] },
 ].map((one) => ({ ...one, file: join(import.meta.dirname, 'released', `${one.commit}.skep-backup`) }));

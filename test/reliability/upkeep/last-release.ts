@@ -17,7 +17,7 @@ import { listRigHosts } from '../quiet/hosts.ts';
 import { checkShop, containers, hosts, installShop, makeHosts, sql, underLoad } from './world.ts';
 
 /** The release before the version in package.json. Change both together. */
-const releasedCommit = '748b24ae';
+const releasedCommit = 'e526043b1';
 const releasedCheckout = '/root/released';
 
 export const upgradeFromRelease: Playable = {
@@ -27,8 +27,6 @@ export const upgradeFromRelease: Playable = {
   outcome: 'No container restarts, and each release can update an application stored by the other',
   headline: /requests, failed/,
   packages: ['git'],
-  // The scenario ends on 0.4.0, which keeps restarting nft on Debian 13. This checkout is checked before the rollback.
-  expectedNoise: /logs network\.watch_ended: .*"program":"nft"|started \S*nft .*monitor/,
   async play(notes) {
     await makeHosts(hosts.length);
     await useRelease();

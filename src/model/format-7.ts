@@ -1,0 +1,44 @@
+/** The fields that 0.6.0 adds to stored records. They share one capability. */
+
+type Field = readonly [kind: string, path: string];
+
+/** A record with one of these fields is stored in format 7, which 0.5.0 does not modify. */
+const guardedFields: readonly Field[] = [
+  // Copies
+  //
+  // Backups
+  //
+  // Migrated volumes
+  //
+  // Migration plans
+  //
+  // Hosts
+];
+
+/** Fields that 0.5.0 can safely drop, such as those that a host reports again. */
+const droppableFields: readonly Field[] = [
+  // Copies
+  //
+  // Backups
+  //
+  // Migrated volumes
+  //
+  // Migration plans
+  //
+  // Hosts
+];
+
+const pathsByKind = (fields: readonly Field[]): Record<string, string[]> =>
+  Object.fromEntries(
+    [...Map.groupBy(fields, ([kind]) => kind)].map(([kind, group]) => [kind, group.map(([, path]) => path)]),
+  );
+
+export const format7 = {
+  servers: 'format-7',
+  cells: 'format-7',
+  what: 'this feature',
+  format: 7,
+  fields: pathsByKind(guardedFields),
+};
+
+export const format7Hints = { what: 'this feature', format: 1, fields: pathsByKind(droppableFields) };
