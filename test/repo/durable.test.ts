@@ -24,6 +24,7 @@ const exceptions: Readonly<Record<string, readonly [calls: string, reason: strin
   'src/agent/host/metric-files.ts': ['appendFile', 'rows with checksums; a cut loses the last minutes'],
   'src/agent/host/pty-shell.ts': ['writeFile', '/proc'],
   'src/agent/host/rsync-copier.ts': ['writeFile', 'the input of one run of rsync'],
+  'src/agent/host/saved-digests.ts': ['open', 'only reads'],
   'src/agent/host/secret-directory.ts': ['writeFile', 'a tmpfs'],
   'src/agent/host/volume-directories.ts': [
     'copyFile rename writeFile',

@@ -72,6 +72,7 @@ export class SimDisk {
     };
     const files: VolumeFiles = {
       flush: slow(async () => process.clock.now()),
+      mountIdOf: async () => 'mount',
       markWritten: slow(async () => undefined),
       count: slow(async () => ({ entries: 1, diskBytes: 1 })),
       pack: lacking,

@@ -9,14 +9,15 @@ import type { Listing } from '../volumes/core/listing.ts';
 import { NumberTable } from '../volumes/core/number-table.ts';
 import { eachDirectory } from '../volumes/each-directory.ts';
 import { digestFiles } from './digest-files.ts';
+import { mountIdOf } from './mount-id.ts';
+import { digestsFile, trustDigests } from './saved-digests.ts';
 
 export const directoryProver =
   (clock: Clock): Copier['prover'] =>
   async (path, setDirectory, isAnew) => {
-    const file = `${setDirectory}/digests`;
-    const digests = new Digests(
-      new NumberTable(isAnew ? undefined : await readFile(file).catch(() => undefined)),
-    );
+    const mountId = await mountIdOf(path);
+    const saved = isAnew ? undefined : await readFile(digestsFile(setDirectory)).catch(() => undefined);
+    const digests = new Digests(new NumberTable(saved));
     let memory: NumberTable | undefined;
 
     const prepare = async (listing: Listing, signal: AbortSignal): Promise<void> => {
@@ -47,6 +48,8 @@ export const directoryProver =
         return digests.isUnchanged(listing);
       },
       async prove(listing, settledAt, signal) {
+        if ((await mountIdOf(path)) !== mountId)
+          throw new SkepError('ResourceConflict', `the disk of ${path} was remounted during the copy`);
         await read(listing, { settledAt, isLive: false }, signal);
         await prepare(listing, signal);
         const proof = digests.prove(listing);
@@ -55,8 +58,13 @@ export const directoryProver =
         return proof;
       },
       async remember() {
-        // Only a cache: if the write fails, the next copy reads more.
-        if (memory !== undefined) await writeDurably(file, memory.bytes).catch(() => undefined);
+        if (memory === undefined) return;
+        try {
+          await writeDurably(digestsFile(setDirectory), memory.bytes);
+          if (saved === undefined) await trustDigests(setDirectory, mountId);
+        } catch {
+          // Only a cache: the next copy reads more.
+        }
       },
     };
   };

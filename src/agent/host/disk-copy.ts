@@ -10,6 +10,7 @@ import { type Directory, type Listing, totalsOf } from '../volumes/core/listing.
 import type { LocalCopy } from '../volumes/directories.ts';
 import { eachDirectory, tallyContent } from '../volumes/each-directory.ts';
 import { cloneAll, cloneChanges } from './clone-changes.ts';
+import { mountIdOf } from './mount-id.ts';
 import { copyOnHost, rsyncCopier } from './rsync-copier.ts';
 
 const livePassesMax = 4;
@@ -30,6 +31,7 @@ export class DiskCopy implements LocalCopy {
   /** The target's files include every change before this time. */
   #since = 0;
   #hasLinks = false;
+  #mountId: string | undefined;
 
   /** @param to an empty directory */
   constructor(clock: Clock, from: string, to: string, isSnapshot: boolean) {
@@ -45,6 +47,7 @@ export class DiskCopy implements LocalCopy {
     if (this.#isSnapshot && !(await this.#hasRsync(signal))) return;
     for (let passes = 1; passes <= livePassesMax; passes++) {
       const begunAt = this.#clock.monotonic();
+      await this.#startOverIfRemounted();
       const since = await this.#copier.flush(this.#from, signal);
       const { files } = await this.#pass({ isLive: true }, signal);
       this.#since = since;
@@ -57,7 +60,18 @@ export class DiskCopy implements LocalCopy {
   }
 
   async finish(pids: readonly number[], signal: AbortSignal): Promise<Listing> {
+    await this.#startOverIfRemounted();
     return (await this.#pass({ pids }, signal)).source;
+  }
+
+  /** A crash between two passes may have lost the source's timestamps. */
+  async #startOverIfRemounted(): Promise<void> {
+    const mountId = await mountIdOf(this.#from);
+    if (this.#mountId !== undefined && mountId !== this.#mountId) {
+      this.#source = this.#target = this.#held = undefined;
+      this.#since = 0;
+    }
+    this.#mountId = mountId;
   }
 
   async #pass(options: ListOptions, signal: AbortSignal): Promise<Changes & { readonly source: Listing }> {

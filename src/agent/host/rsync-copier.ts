@@ -21,6 +21,7 @@ import { directoryProver } from './directory-prover.ts';
 import { compressedShare, forEachFile } from './file-digest.ts';
 import { mayHideWrites } from './hidden-writes.ts';
 import { listDirectory } from './list-directory.ts';
+import { findOldDigests, reread } from './saved-digests.ts';
 
 const [partial, vanished] = [23, 24];
 /** rsync's errors for a file that shrinks or a path that changes during a read. The next pass resends those files. */
@@ -60,18 +61,21 @@ write only = yes
 /** @param searchPath the PATH used to find the programs */
 export function rsyncCopier(clock: Clock, searchPath = process.env['PATH']): Copier {
   const env = { PATH: searchPath, LC_ALL: 'C' };
+  const flush: Copier['flush'] = async (path, signal) => {
+    const at = clock.now() - coarseTickMs;
+    requireSuccess(await start('sync', ['--file-system', path], { env, clock }, signal).ended);
+    return at;
+  };
   return {
     async check(signal) {
       requireSuccess(await start('rsync', ['--version'], { env, clock }, signal).ended);
     },
-    async flush(path, signal) {
-      const at = clock.now() - coarseTickMs;
-      requireSuccess(await start('sync', ['--file-system', path], { env, clock }, signal).ended);
-      return at;
-    },
+    flush,
     list: (path, options, signal) => listDirectory(clock, path, options, signal),
     mayHideWrites,
     prover: directoryProver(clock),
+    findOldDigests,
+    reread: (files, signal) => reread(files, { clock, signal, flush: (path) => flush(path, signal) }),
     clone: (from, to, changes, source, signal) =>
       cloneChanges({ from, to, changes, source, isLive: false }, { clock, signal }),
     send: (path, run, line, signal) =>

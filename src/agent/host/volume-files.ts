@@ -1,7 +1,5 @@
 /** Reads and writes the files of a set for backups, exports and imports, with GNU tar and find. */
 import { isUtf8 } from 'node:buffer';
-import { constants } from 'node:fs';
-import { open } from 'node:fs/promises';
 import { Readable } from 'node:stream';
 import type { Clock } from '../../base/clock.ts';
 import { inLines, type ProgramOptions, runProgram } from '../../base/run-program.ts';
@@ -10,6 +8,8 @@ import { tickMs, totalsOf } from '../volumes/core/listing.ts';
 import { programFailure, tarFlags } from '../volumes/core/tar-text.ts';
 import { directoryTree } from './directory-tree.ts';
 import { listDirectory } from './list-directory.ts';
+import { mountIdOf } from './mount-id.ts';
+import { renewCtime } from './saved-digests.ts';
 import { shiftOwners } from './shift-owners.ts';
 import { unpack } from './tar-import.ts';
 import { runTreeProgram } from './tree-program.ts';
@@ -42,15 +42,19 @@ export function volumeFiles(clock: Clock): VolumeFiles {
       if (end.status !== 0) throw programFailure('sync', end);
       return at;
     },
+    mountIdOf,
     async markWritten(folder, since, signal) {
       const find = [`${folder}/`, '-ignore_readdir_race', '-type', 'f', '-newerct', after(since)];
       const found: string[] = [];
       const split = inLines((line) => found.push(line), '\0');
       const onOutput = async (chunk: Buffer): Promise<void> => {
         split(chunk);
-        for (const line of found.splice(0)) await renewChangeTime(line);
+        for (const line of found.splice(0)) {
+          const gap = line.indexOf(' ');
+          await renewCtime(folder, { inode: line.slice(0, gap), path: line.slice(gap + 1) });
+        }
       };
-      const end = await runProgram('find', [...find, '-printf', '%i %p\\0'], { clock, signal, onOutput });
+      const end = await runProgram('find', [...find, '-printf', '%i %P\\0'], { clock, signal, onOutput });
       // A directory may vanish while find is in it.
       const stderr = end.stderr.replace(/^.*No such file or directory\n/gm, '');
       if (end.status !== 0 && (stderr !== '' || end.status !== 1))
@@ -83,19 +87,4 @@ export function volumeFiles(clock: Clock): VolumeFiles {
     unpack: (folder, archive, signal) => unpack(folder, archive, { clock, signal }),
     shiftOwners,
   };
-}
-
-/** The container can swap the file for a link at any moment, so only the inode that was found is touched. */
-async function renewChangeTime(line: string): Promise<void> {
-  const path = Buffer.from(line.slice(line.indexOf(' ') + 1), 'latin1');
-  const file = await open(path, constants.O_RDONLY | constants.O_NOFOLLOW | constants.O_NONBLOCK).catch(
-    () => undefined,
-  );
-  try {
-    const facts = await file?.stat({ bigint: true });
-    if (facts !== undefined && line.startsWith(`${facts.ino} `))
-      await file?.chmod(Number(facts.mode) & 0o7777);
-  } finally {
-    await file?.close();
-  }
 }

@@ -9,8 +9,9 @@ import { receiveVolumes } from './copy-receiver.ts';
 import { type Copying, sendVolumes } from './copy-sender.ts';
 import { DirectLines } from './direct-line.ts';
 import { inAll } from './nesting.ts';
+import { Rereads } from './rereads.ts';
 
-type Cell = Pick<Copying, 'volumes' | 'images' | 'clock' | 'rng'> & { readonly log: Log };
+type Cell = Pick<Copying, 'volumes' | 'images' | 'clock' | 'rng' | 'signal'> & { readonly log: Log };
 
 interface Tools extends Pick<Copying, 'imageFiles'> {
   readonly copier?: Copier | undefined;
@@ -21,6 +22,7 @@ export class CellCopies {
   readonly #cell: Cell;
   readonly #tools: Tools;
   readonly #direct: DirectLines | undefined;
+  readonly #rereads: Rereads;
   /** The incoming transfer for each volume. */
   readonly #arriving = new Map<
     string,
@@ -30,6 +32,7 @@ export class CellCopies {
   constructor(cell: Cell, tools: Tools) {
     this.#cell = cell;
     this.#tools = tools;
+    this.#rereads = new Rereads(cell);
     this.#direct = tools.directSockets && new DirectLines(tools.directSockets, cell);
   }
 
@@ -40,7 +43,8 @@ export class CellCopies {
     await wire.use(async () => {
       if (copier === undefined)
         throw new SkepError('InvalidConfig', 'this host does not support copying volumes');
-      const copying = { volumes, images, clock, rng, copier, imageFiles, direct: this.#direct, wire, signal };
+      const tools = { copier, imageFiles, direct: this.#direct, rereads: this.#rereads };
+      const copying = { volumes, images, clock, rng, ...tools, wire, signal };
       await (ask.action === 'send' ? sendVolumes(copying, ask) : this.#receive(copying, ask));
     });
   }

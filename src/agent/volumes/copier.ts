@@ -32,6 +32,12 @@ export interface ListOptions {
   readonly pids?: readonly number[] | undefined;
 }
 
+export interface CopyFiles {
+  readonly path: string;
+  /** Holds the copy's label and saved digests. */
+  readonly setFolder: string;
+}
+
 /** Computes proofs (checksums) of one directory. */
 export interface Prover extends Pick<Digests, 'sample' | 'findMismatch'> {
   /** Whether this directory inode was at this path in every proof since the given time. */
@@ -74,6 +80,13 @@ export interface Copier {
    * @param isAnew ignore the digests saved by earlier provers
    */
   prover(path: string, setFolder: string, isAnew: boolean): Promise<Prover>;
+  /** Returns a key for the saved digests if they predate the current mount of the file system. It survives a rename. */
+  findOldDigests(files: CopyFiles): Promise<string | undefined>;
+  /**
+   * Compares every file with its saved digest, and updates the ctime of those that differ. Returns their number. Safe
+   * during writes and transfers.
+   */
+  reread(files: CopyFiles, signal: AbortSignal): Promise<number>;
   /** Clones the changed files into an empty directory, sharing blocks with the originals. */
   clone(from: string, to: string, changes: Changes, source: Listing, signal: AbortSignal): Promise<void>;
   send(path: string, run: CopyRun, line: Line, signal: AbortSignal): Promise<void>;

@@ -17,7 +17,7 @@ export async function receiveVolumes(
   copying: Copying,
   { sets, images, listenAt, isStandby }: ReceiveAsk,
 ): Promise<void> {
-  const { volumes, copier, wire, signal } = copying;
+  const { volumes, copier, rereads, wire, signal } = copying;
   const { folders } = volumes;
   await copier.check(signal);
   await refuseOldEpochs(copying, sets);
@@ -25,9 +25,11 @@ export async function receiveVolumes(
   const ready = await prepare(copying, sets);
   const targets: Target[] = [];
   for (const [place, set] of sets.entries()) {
-    const path = folders.pathOf(set.id);
-    const prover = await copier.prover(path, `${folders.root}/${set.id}`, ready[place]?.origin === undefined);
-    targets.push({ ...set, path, prover });
+    const [path, setFolder] = [folders.pathOf(set.id), `${folders.root}/${set.id}`];
+    const mayResume =
+      ready[place]?.origin !== undefined &&
+      (await rereads.mayTrustTimestamps(copier, { path, setFolder }, isStandby === true));
+    targets.push({ ...set, path, prover: await copier.prover(path, setFolder, !mayResume) });
   }
 
   const direct = listenAt === undefined ? undefined : await copying.direct?.listen(listenAt, signal);

@@ -16,10 +16,12 @@ import type { DirectLines, SendingLine } from './direct-line.ts';
 import type { ImageFiles } from './image-files.ts';
 import { beside, inAll } from './nesting.ts';
 import { PauseTooLong, pidsOf } from './pauses.ts';
+import type { Rereads } from './rereads.ts';
 
 export interface Copying extends Pick<CellContext, 'volumes' | 'clock' | 'rng'> {
   readonly images: Pick<CellContext['images'], 'ensure'>;
   readonly copier: Copier;
+  readonly rereads: Rereads;
   readonly imageFiles?: Pick<ImageFiles, 'hasMarks'> | undefined;
   /** If unset, all data is relayed through the server. */
   readonly direct?: DirectLines | undefined;
@@ -65,7 +67,7 @@ class Sender {
 
   /** Sends the volume sizes and learns what the receiver already has. Returns the receiver's direct address. */
   async #offer(): Promise<CopyMessageOf<'targets'>['direct']> {
-    const { volumes, copier, clock, wire, signal } = this.#copying;
+    const { volumes, copier, rereads, clock, wire, signal } = this.#copying;
     await copier.check(signal);
     const offered: { data: string; path: string; listed: Listed }[] = [];
     for (const volume of this.#ask.volumes) {
@@ -83,8 +85,13 @@ class Sender {
     const { sets, direct } = await wire.receive('targets');
 
     for (const [set, { data, path, listed }] of offered.entries()) {
-      const { since = 0, hasLinks = true } = sets[set] ?? {};
-      const prover = await copier.prover(path, `${volumes.folders.root}/${data}`, since === 0);
+      const { since: baseline = 0, hasLinks = true } = sets[set] ?? {};
+      const setFolder = `${volumes.folders.root}/${data}`;
+      const isStandby = this.#ask.maySkipPause === true;
+      const mayResume =
+        baseline > 0 && (await rereads.mayTrustTimestamps(copier, { path, setFolder }, isStandby));
+      const since = mayResume ? baseline : 0;
+      const prover = await copier.prover(path, setFolder, !mayResume);
       const send = (from: string, run: CopyRun, inner: AbortSignal) => this.#send(set, from, run, inner);
       this.#sources.push(new CopySource({ copier, clock, path, prover, listed, since, hasLinks, send }));
     }

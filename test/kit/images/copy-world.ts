@@ -65,7 +65,10 @@ function copyCell(cellId: string, runsHere: () => boolean, signal: AbortSignal) 
   const images = { ensure: async (image: string) => void engine.images.push(image) };
   const quirks = { hasJoined: false, isLeaderOlder: false };
   const imageFiles = { hasMarks: async () => quirks.hasJoined };
-  const copies = new CellCopies({ volumes, images, clock, log, rng: seededRng(7) }, { copier, imageFiles });
+  const copies = new CellCopies(
+    { volumes, images, clock, log, rng: seededRng(7), signal },
+    { copier, imageFiles },
+  );
   const sockets = new Set<Socket>();
   const openStream = (request: Parameters<Dispatcher['openStream']>[1]): Socket => {
     const { left, right } = socketPair();

@@ -50,8 +50,10 @@ export const inNext = (name: string): string => join(directories().pathOf(set.id
 export const sets = async () => (await directories().list()).map(({ id }) => id).sort();
 
 /** Sets up a fresh cell and returns its cleanup function, for use in `beforeEach`. */
-export async function beginCell(): Promise<() => void> {
-  cell.root = fs.mkdtempSync(join(tmpdir(), 'skep-backups-'));
+export const beginCell = () => beginCellOn(tmpdir());
+
+export async function beginCellOn(disk: string): Promise<() => void> {
+  cell.root = fs.mkdtempSync(join(disk, 'skep-backups-'));
   await directories().begin({ ...set, id: volume.data });
   await directories().stamp(volume.data, { isComplete: true } as never);
   cell.data = directories().pathOf(volume.data);

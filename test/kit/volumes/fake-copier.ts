@@ -64,6 +64,8 @@ export function fakeCopier(folders: FakeVolumeDirectories, clock: Clock): FakeCo
       prove: async (listing) => ({ text: sums.get(listing) ?? '', fingerprint: sums.get(listing) ?? '' }),
       remember: async () => void remembered.set(path, scanned.get(path)),
     }),
+    findOldDigests: async () => undefined,
+    reread: async () => 0,
     async clone(from, to) {
       setAt(to).files = new Map(setAt(from).files);
     },

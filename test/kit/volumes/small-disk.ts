@@ -4,6 +4,7 @@
 import { execFileSync } from 'node:child_process';
 import {
   closeSync,
+  fdatasyncSync,
   mkdirSync,
   mkdtempSync,
   openSync,
@@ -30,6 +31,11 @@ export interface SmallDisk {
   remount(how: 'ro' | 'rw'): void;
   /** Discards every change that has not reached the disk, and mounts it again. */
   cutPower(): Promise<void>;
+  /**
+   * Overwrites the start of a file as a database does, and cuts the power. Returns whether the file kept its old
+   * timestamps, which it does unless the journal happened to be committed in between.
+   */
+  cutPowerAfterWrite(file: string, text: string): Promise<boolean>;
   /** Unmounts once the disk is no longer busy. A killed process takes a moment to release it. */
   close(): Promise<void>;
 }
@@ -54,6 +60,16 @@ export function smallDisk(megabytes: number, type: 'ext4' | 'xfs' = 'ext4'): Sma
     isFrozen = false;
   };
   const unmount = () => eventually('the disk is free', async () => run('umount', path));
+  const cutPower = async (): Promise<void> => {
+    // ext4 implements the same ioctl.
+    run('xfs_io', '-x', '-c', 'shutdown', path);
+    await unmount();
+
+    // Another test's mount namespace may still hold the dead file system, so mount a copy.
+    run('cp', image, `${image}.copy`);
+    run('mv', `${image}.copy`, image);
+    run('mount', '-o', type === 'xfs' ? 'loop,nouuid' : 'loop', image, path);
+  };
   return {
     path,
     fill(path) {
@@ -67,15 +83,16 @@ export function smallDisk(megabytes: number, type: 'ext4' | 'xfs' = 'ext4'): Sma
     },
     thaw,
     remount: (how) => run('mount', '-o', `remount,${how}`, path),
-    async cutPower() {
-      // ext4 implements the same ioctl.
-      run('xfs_io', '-x', '-c', 'shutdown', path);
-      await unmount();
-
-      // Another test's mount namespace may still hold the dead file system, so mount a copy.
-      run('cp', image, `${image}.copy`);
-      run('mv', `${image}.copy`, image);
-      run('mount', '-o', type === 'xfs' ? 'loop,nouuid' : 'loop', image, path);
+    cutPower,
+    async cutPowerAfterWrite(file, text) {
+      const before = timestampsOf(file);
+      run('sync', '--file-system', path);
+      const descriptor = openSync(file, 'r+');
+      writeSync(descriptor, text, 0);
+      fdatasyncSync(descriptor);
+      closeSync(descriptor);
+      await cutPower();
+      return timestampsOf(file) === before;
     },
     async close() {
       thaw();
@@ -83,6 +100,11 @@ export function smallDisk(megabytes: number, type: 'ext4' | 'xfs' = 'ext4'): Sma
       rmSync(folder, { recursive: true });
     },
   };
+}
+
+function timestampsOf(file: string): string {
+  const { mtimeNs, ctimeNs } = statSync(file, { bigint: true });
+  return `${mtimeNs} ${ctimeNs}`;
 }
 
 /** Allocates most of the space with fallocate, and writes the rest. */

@@ -35,12 +35,15 @@ function cellOn(disk: string, engine: Partial<Runtime> = {}) {
   const volumes = new CellVolumes({ volumeDirectories: folders, runtime, clock, log, signal, owner });
   const images = { ensure: async () => undefined };
   const sockets = directSockets(0);
-  const copies = new CellCopies({ volumes, images, clock, log, rng }, { copier, directSockets: sockets });
+  const copies = new CellCopies(
+    { volumes, images, clock, log, rng, signal },
+    { copier, directSockets: sockets },
+  );
   return { folders, copier, sockets, copies, users };
 }
 
-export async function twoCells(disk = tmpdir(), engine: Partial<Runtime> = {}) {
-  const cells = { a: cellOn(disk, engine), b: cellOn(disk) };
+export async function twoCells(disk = tmpdir(), engine: Partial<Runtime> = {}, standbyDisk = disk) {
+  const cells = { a: cellOn(disk, engine), b: cellOn(standbyDisk) };
   const standby = { everyMs: 300_000, pauseLimitMs: 60_000, since: 0 };
   let volume = buildVolume('data', 'a', { standby });
   await cells.a.folders.begin({ ...volume, id: volume.data, volumeId: volume.id });
@@ -52,6 +55,7 @@ export async function twoCells(disk = tmpdir(), engine: Partial<Runtime> = {}) {
   /** @param between runs before the last pass */
   async function copy({
     isMove = false,
+    isCompared = true,
     between = (_newSet: string): unknown => undefined,
     limitMs = standby.pauseLimitMs,
   } = {}): Promise<void> {
@@ -88,7 +92,7 @@ export async function twoCells(disk = tmpdir(), engine: Partial<Runtime> = {}) {
     );
     await Promise.all(served);
     if (failure !== undefined) throw failure;
-    expect(shell(listing, copied())).toBe(shell(listing, home()));
+    if (isCompared) expect(shell(listing, copied())).toBe(shell(listing, home()));
   }
   const copied = () => cells.b.folders.pathOf(standbyCopyOf(volume)?.id ?? '');
   return { ...cells, knows, progress, copy, home, copied, data: volume.data, volumeId: volume.id };

@@ -69,6 +69,8 @@ export interface Repositories {
 export interface VolumeFiles {
   /** Flushes all dirty pages to disk. Returns the time just before the flush. */
   flush(folder: string, signal: AbortSignal): Promise<number>;
+  /** Changes when the file system is mounted again. Timestamps from before that may have been lost in a crash. */
+  mountIdOf(folder: string): Promise<string>;
   /** Updates the ctime of files written after `since`, so that restic rereads them. */
   markWritten(folder: string, since: number, signal: AbortSignal): Promise<void>;
   /** Some of the symbolic links whose targets are not valid UTF-8. */

@@ -20,8 +20,10 @@ export class VolumeReader {
   readonly #work: Work;
   readonly #known: readonly Snapshot[];
   readonly #folder: string;
+  /** Names the volume's active copy and the mount of its file system. */
+  #source = '';
   /** The last snapshot read from a copy, where restic can compare only sizes and mtimes. */
-  readonly #ofCopy: Snapshot | undefined;
+  #ofCopy: Snapshot | undefined;
   /** The last snapshot read from the volume itself. */
   #parent: Pick<Snapshot, 'id' | 'syncedAt'> | undefined;
   #syncedAt = 0;
@@ -37,10 +39,6 @@ export class VolumeReader {
     this.#work = work;
     this.#known = known;
     this.#folder = work.cell.volumes.folders.pathOf(data);
-    this.#ofCopy = known.find(({ source }) => source === `${data}:copy`);
-    this.#parent = known.find(({ source }) => source === data);
-    // After the clock was set back, ctimes no longer show what was written since.
-    if ((this.#parent?.syncedAt ?? 0) > work.cell.clock.now()) this.#parent = undefined;
   }
 
   /**
@@ -65,11 +63,13 @@ export class VolumeReader {
 
   /** Call it before the volume is copied or read. After a flush, the first write to any file updates its ctime. */
   async flush(): Promise<void> {
+    await this.#findParents();
     this.#syncedAt = await this.#work.files.flush(this.#folder, this.#work.signal);
   }
 
   async prepare(): Promise<void> {
     const { files, signal } = this.#work;
+    await this.#findParents();
     if (this.#parent !== undefined) await files.markWritten(this.#folder, this.#parent.syncedAt, signal);
     await this.flush();
   }
@@ -100,13 +100,26 @@ export class VolumeReader {
     return { ...made, addedBytes: this.#addedBytes };
   }
 
+  /** A crash can lose timestamps, so snapshots from before the last mount are not used as parents. */
+  async #findParents(): Promise<void> {
+    const { files, cell } = this.#work;
+    const current = `${this.ask.volume.data}@${await files.mountIdOf(this.#folder)}`;
+    if (current === this.#source) return;
+
+    this.#source = current;
+    this.#ofCopy = this.#known.find(({ source }) => source === `${current}:copy`);
+    this.#parent = this.#known.find(({ source }) => source === current);
+    // After the clock was set back, ctimes no longer show what was written since.
+    if ((this.#parent?.syncedAt ?? 0) > cell.clock.now()) this.#parent = undefined;
+  }
+
   async #pass(
     folder: string,
     options: Pick<PassOptions, 'of' | 'parent' | 'signal'>,
     newestMtime?: number,
   ): Promise<Pass> {
     const { volume, writers, hostnames } = this.ask;
-    const source = typeof options.of === 'string' ? volume.data : `${volume.data}:copy`;
+    const source = typeof options.of === 'string' ? this.#source : `${this.#source}:copy`;
     const notes = {
       volume: volumeText(volume),
       writers,

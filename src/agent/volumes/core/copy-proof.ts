@@ -61,7 +61,7 @@ interface Part {
   isSettled: boolean;
 }
 
-const fileKey = ({ inode, size, ctime }: Entry): number => textHash(`f ${inode} ${size} ${ctime}`);
+export const fileKey = ({ inode, size, ctime }: Entry): number => textHash(`f ${inode} ${size} ${ctime}`);
 const directoryKey = (path: string, inode: string): number => textHash(`d ${inode} ${path}`);
 const versionKey = textHash('version');
 /** Placeholder digest for a memory-mapped file, which can change without a new ctime. */
