@@ -1,9 +1,11 @@
 /** The interface to engine resources that belong to other tools, such as Swarm and Compose. */
+
 import type {
   ContainerState,
   InspectedContainer,
   InspectedImage,
 } from '../api/applications/compose-projects.ts';
+import type { Layer } from '../api/applications/container-data.ts';
 import type { ForeignContainer } from '../api/applications/foreign-shapes.ts';
 
 export interface ForeignVolume {
@@ -40,6 +42,9 @@ export interface Foreign {
   /** Returns undefined if the container no longer exists. */
   inspect(id: string, signal: AbortSignal): Promise<InspectedContainer | undefined>;
   inspectImage(id: string, signal: AbortSignal): Promise<InspectedImage | undefined>;
+  layer(id: string, signal: AbortSignal): Layer;
+  /** Streams the contents of a directory in a container as a tar archive. */
+  readDirectory(id: string, path: string, signal: AbortSignal): Promise<AsyncIterable<Uint8Array>>;
   /** Sets a container's restart policy, and then starts it or waits for it to stop. */
   setState(state: ContainerState, signal: AbortSignal): Promise<void>;
   /** Without a Compose project, all running containers. Otherwise that project's, including stopped ones. */

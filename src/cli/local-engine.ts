@@ -1,5 +1,6 @@
 /** The engine of the user's `docker` command. The adapter is run/local-engine.ts. */
 
+import type { Layer } from '../api/applications/container-data.ts';
 import { SkepError } from '../base/core/errors.ts';
 import {
   type Container,
@@ -17,6 +18,7 @@ export interface LocalEngine {
   /** Resolves once the container has stopped. With `isForGood`, it stays stopped when the engine restarts. */
   stop(id: string, isForGood: boolean): Promise<void>;
   start(id: string): Promise<void>;
+  readonly layer: (id: string) => Layer;
 }
 
 export interface EngineInfo {

@@ -72,7 +72,7 @@ export function containerFiles(engine: Engine, id: string, lock: () => () => voi
   };
 }
 
-async function stat(docker: Docker, id: string, path: string, abortSignal: AbortSignal) {
+export async function stat(docker: Docker, id: string, path: string, abortSignal: AbortSignal) {
   try {
     const answer = (await docker.getContainer(id).infoArchive({ path, abortSignal })) as IncomingMessage;
     answer.resume();

@@ -12,6 +12,7 @@ import {
 import { messageOf, SkepError } from '../../base/core/errors.ts';
 import { secretMaxBytes } from '../../model/secret-use.ts';
 import type { EngineContainer, Foreign } from '../foreign.ts';
+import { layerOf, openDirectory } from './container-layer.ts';
 import { identityOf } from './container-view.ts';
 import { engineStatus, unlessMissing } from './docker-errors.ts';
 import type { DockerRuntimeOptions } from './docker-runtime.ts';
@@ -119,6 +120,8 @@ export function foreignEngine({ dockerHost, clock, log }: DockerRuntimeOptions):
   const engine = connectEngine({ address: findEngine(dockerHost), clock, log });
   return {
     ...containerCalls(engine),
+    layer: (id, signal) => layerOf(engine, id, signal),
+    readDirectory: (id, path, signal) => openDirectory(engine, id, path, signal),
     async node(signal) {
       const call = { what: "get the engine's name", signal };
       const info = await engine.getJson<{ Name?: string; Swarm?: { NodeID?: string } }>(call, '/info');

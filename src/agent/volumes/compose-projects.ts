@@ -7,6 +7,7 @@ import type {
   InspectedContainer,
   InspectedProject,
 } from '../../api/applications/compose-projects.ts';
+import { findContainerData } from '../../api/applications/container-data.ts';
 import { allEnded } from '../../base/all-ended.ts';
 import { SkepError } from '../../base/core/errors.ts';
 import type { CellParts } from '../cell-parts.ts';
@@ -22,7 +23,7 @@ export async function answerAboutCompose(
   signal: AbortSignal,
 ): Promise<unknown> {
   if (ask.action === 'list') return summarize((await host.foreign?.allContainers(signal)) ?? []);
-  if (ask.action === 'inspect') return await inspectProject(host, ask.project, signal);
+  if (ask.action === 'inspect') return await inspectProject(host, ask, signal);
 
   const { foreign, members } = await openProject(host, ask.project, signal);
   const unknown = ask.containers.find(({ id }) => !members.some((member) => member.id === id));
@@ -65,7 +66,7 @@ function summarize(containers: readonly EngineContainer[]): ComposeProject[] {
 
 async function inspectProject(
   host: ProjectHost,
-  project: string,
+  { project, findsData }: Extract<ComposeAsk, { action: 'inspect' }>,
   signal: AbortSignal,
 ): Promise<InspectedProject> {
   const { foreign, members, others } = await openProject(host, project, signal);
@@ -91,6 +92,7 @@ async function inspectProject(
     containers,
     images,
     sources,
+    data: findsData ? await findContainerData(containers, (id) => foreign.layer(id, signal)) : undefined,
     neighbours: neighbours.map((one) => ({ ...one, Config: {}, Mounts: [] })),
   };
 }

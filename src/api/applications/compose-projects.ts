@@ -75,6 +75,20 @@ const mountSourceSchema = z.object({
 });
 export type MountSource = z.infer<typeof mountSourceSchema>;
 
+/** A directory in which a container has written data outside its mounts. */
+const containerDataSchema = z.object({
+  path: z.string(),
+  /** The size of the new and changed files. */
+  bytes: z.number(),
+  /** True if only some of the files were measured. */
+  isPartial: z.boolean(),
+  /** The largest file that was measured. */
+  largest: z.string().optional(),
+  /** True if the directory contains neither files from the image nor a mounted directory. */
+  isSeparate: z.boolean(),
+});
+export type ContainerData = z.infer<typeof containerDataSchema>;
+
 export const inspectedProjectSchema = z.object({
   containers: z.array(inspectedContainerSchema),
   /** The host's other running containers, with only their names, ports and networks. */
@@ -83,6 +97,13 @@ export const inspectedProjectSchema = z.object({
   images: z.record(z.string(), inspectedImageSchema),
   /** The sources of the containers' bind mounts, by path. */
   sources: z.record(z.string(), mountSourceSchema),
+  /** Each container's data outside its mounts, or the reason it could not be checked, by container ID. */
+  data: z
+    .record(
+      z.string(),
+      z.object({ directories: z.array(containerDataSchema), failure: z.string().optional() }),
+    )
+    .optional(),
 });
 export type InspectedProject = z.infer<typeof inspectedProjectSchema>;
 
@@ -101,10 +122,13 @@ export const containerStatesSchema = z.array(containerStateSchema).min(1).max(25
 
 export const composeAskSchema = z.discriminatedUnion('action', [
   z.object({ action: z.literal('list') }),
-  z.object({ action: z.literal('inspect'), project: domainNameSchema }),
+  z.object({ action: z.literal('inspect'), project: domainNameSchema, findsData: z.boolean().optional() }),
   z.object({ action: z.literal('set'), project: domainNameSchema, containers: containerStatesSchema }),
 ]);
 export type ComposeAsk = z.infer<typeof composeAskSchema>;
+
+/** Generous, because the engine compares each container's files with its image. */
+export const projectInspectionMs = 600_000;
 
 /** Generous, because the engine kills a container after its own stop timeout. */
 export const containerStopMs = 900_000;

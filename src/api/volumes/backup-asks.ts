@@ -107,7 +107,13 @@ export const backupAskSchema = z.discriminatedUnion('action', [
   /** Like `fetchBackup`, but reads the data from `stdin` frames until `endInput`. */
   z.object({ action: z.literal('import'), set, hostPath: z.string().optional() }),
   /** Copies a Compose project's mount in passes: a live one for each `stdin` frame, and the final one at `endInput`. */
-  z.object({ action: z.literal('importProject'), set, project: z.string(), source: z.string() }),
+  z.object({
+    action: z.literal('importProject'),
+    set,
+    project: z.string(),
+    source: z.string(),
+    container: z.string().optional(),
+  }),
   /**
    * Marks the set as complete if no local container uses the volume. With `mustBeWhole`, also requires all `joined`
    * directories.

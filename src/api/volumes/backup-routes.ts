@@ -155,6 +155,8 @@ export const importQuerySchema = z.strictObject({
   project: volumeParams.shape.domain.optional(),
   /** The host path of one of that project's bind mounts or anonymous volumes. */
   source: z.string().startsWith('/').max(4_096).optional(),
+  /** The ID of one of that project's containers. If set, `source` is a directory in that container. */
+  container: z.string().max(64).optional(),
   /** Proceeds even if there is no data for a nested `VOLUME` path. */
   allowMissing: z.stringbool().optional(),
 });

@@ -34,7 +34,7 @@ export async function copyData(
   cli.signal.addEventListener('abort', closeAll, { once: true });
 
   try {
-    for (const { volume: name, source, title } of copies) {
+    for (const { volume: name, source, container, title } of copies) {
       cli.note(`Copying ${title} into volume ${project}/${name}`);
       const opened = await openImport(cli, {
         domain: project,
@@ -42,6 +42,7 @@ export async function copyData(
         cell: host,
         project,
         source,
+        container,
         ifNew: false,
       });
       imports.push(opened);
@@ -53,7 +54,8 @@ export async function copyData(
     cli.signal.throwIfAborted();
     await stopWriters((mounted) => {
       for (const one of imports)
-        if (!mounted.some((path) => isWithin(path, one.source))) one.finish().catch(() => undefined);
+        if (one.container === undefined && !mounted.some((path) => isWithin(path, one.source)))
+          one.finish().catch(() => undefined);
     });
     await allEnded(imports.map((one) => one.finish()));
     if (copies.length > 0) cli.note('Copied the final changes, and verified the data');
@@ -98,6 +100,7 @@ async function openImport(cli: Cli, query: ImportQuery & { readonly source: stri
 
   return {
     source: query.source,
+    container: query.container,
     async catchUp(): Promise<void> {
       requests += 1;
       caughtUp = Promise.withResolvers();

@@ -6,6 +6,7 @@ import { type ContainerState, containerStopMs } from '../../api/applications/com
 import { messageOf } from '../../base/core/errors.ts';
 import { originalProject } from '../../compose/hand-back/record.ts';
 import type { Container } from '../../compose/import/engine.ts';
+import { carryContainerData } from '../../compose/take-over/container-data.ts';
 import {
   type DataCopy,
   dueCopies,
@@ -31,6 +32,8 @@ import { gatherTakeOverFacts, type HostedProject, type Move } from './take-over-
 /** The host gives up on a stalled pull much sooner. */
 const prepareMs = 3_600_000;
 
+export const hashOf = (base64: string): string => hash('sha256', Buffer.from(base64, 'base64'));
+
 /** Works out what to migrate, and amends the deployment for it. Changes nothing. */
 export async function planOnHost(cli: Cli, move: Move, hosted: HostedProject) {
   const { host, containers, neighbours } = hosted;
@@ -48,30 +51,34 @@ export async function planOnHost(cli: Cli, move: Move, hosted: HostedProject) {
     ...findOld({ ...engine, containers: neighbours as Container[] }, project, []).others,
   ];
 
-  const spec = withImageVolumes(request.spec, found.own, hosted.images);
-  refuseMissingFiles(spec, found.own, hosted.sources, host);
-  const copies = findCopies(spec, found.own, host);
+  const mounted = withImageVolumes(request.spec, found.own, hosted.images);
+  refuseMissingFiles(mounted, found.own, hosted.sources, host);
+  const facts = await gatherTakeOverFacts(
+    cli,
+    { ...move, request: { ...request, spec: mounted } },
+    { ...found, engine, own: found.own.map((old) => ({ ...old, places: [host] })), others },
+  );
+
+  const onHost = { host, copies: findCopies(mounted, found.own, host), deployed: facts.deployed ?? [] };
+  const { spec, copies: carried } = carryContainerData({ ...facts.scene, hosted: onHost }, hosted.data ?? {});
+  const copies = [...onHost.copies, ...carried];
   // Without its data the project cannot serve anyway, and one stop is quicker than handing over each service.
   const stopsFirst =
     copies.length > 0 || found.own.some((old) => ['first', 'volume'].includes(turnOf(spec, old)));
-  const own = found.own.map((old) => ({ ...old, stopsFirst, places: [host] }));
+  const own = facts.scene.own.map((old) => ({ ...old, stopsFirst }));
 
-  const facts = await gatherTakeOverFacts(
-    cli,
-    { ...move, request: { ...request, spec } },
-    { ...found, engine, own, others },
-  );
   const waived = [...(request.empty ?? []), ...(request.refill ?? [])];
   const due = dueCopies(
     copies.filter(({ entry }) => !waived.includes(entry)),
     facts.scene.volumes,
     facts.deployed,
   );
-  const scene = { ...facts.scene, hosted: { host, copies, deployed: facts.deployed ?? [] } };
+  const scene = { ...facts.scene, spec, own, hosted: { ...onHost, copies } };
   refuseMovedVolumes(scene, due);
 
-  const hashOf = (base64: string) => hash('sha256', Buffer.from(base64, 'base64'));
-  const differences = listDifferences({ project, spec, running: hosted, hashOf }).map((text) => `  ${text}`);
+  const differences = listDifferences({ project, spec: mounted, running: hosted, hashOf }).map(
+    (text) => `  ${text}`,
+  );
   const heading = `Your files differ from the containers on ${host}. Skep will use your files:`;
   const lines = [...(differences.length > 0 ? [heading, ...differences] : []), ...(move.hooks.lines ?? [])];
 

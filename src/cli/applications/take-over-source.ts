@@ -1,5 +1,6 @@
 /** Chooses how `skep up --take-over` reaches a project: through a host's agent, or with the caller's own Docker access. */
 
+import { projectInspectionMs } from '../../api/applications/compose-projects.ts';
 import { SkepError } from '../../base/core/errors.ts';
 import { someOf } from '../../base/core/text.ts';
 import type { Project } from '../../compose/read/project.ts';
@@ -29,7 +30,11 @@ export async function findHostedProject(
 
   try {
     return {
-      ...(await cli.client.call('inspectComposeProject', { params: { id: host, project: name } }, cli)),
+      ...(await cli.client.call(
+        'inspectComposeProject',
+        { params: { id: host, project: name } },
+        { ...cli, deadlineMs: projectInspectionMs },
+      )),
       host,
     };
   } catch (error) {

@@ -4,8 +4,10 @@
  */
 
 import type { ApplicationPlan } from '../../api/applications/application-shapes.ts';
+import { findContainerData } from '../../api/applications/container-data.ts';
 import { pause } from '../../base/clock.ts';
 import { messageOf, SkepError } from '../../base/core/errors.ts';
+import { refuseContainerData } from '../../compose/take-over/container-data.ts';
 import { hasRunSince, type Old } from '../../compose/take-over/old.ts';
 import {
   inOneStep,
@@ -24,6 +26,7 @@ import {
   takeOverLines,
   wayBack,
 } from '../../compose/take-over/review.ts';
+import { refuseUploadedData } from '../../compose/take-over/uploads.ts';
 import type { ApplicationSpec } from '../../model/application.ts';
 import type { ProcessGuid } from '../../model/ids.ts';
 import { allMounts } from '../../model/volume-use.ts';
@@ -40,7 +43,7 @@ import { handBack } from './hand-back/command.ts';
 import { applicationInForce } from './in-force.ts';
 import { OldServices } from './old-services.ts';
 import { gatherTakeOverFacts, type Move, surveyDeadlineMs, surveyOf } from './take-over-facts.ts';
-import { HostMigration, planOnHost } from './take-over-host.ts';
+import { HostMigration, hashOf, planOnHost } from './take-over-host.ts';
 import { keepRunningImages } from './take-over-images.ts';
 import { waitForRoutes } from './take-over-routes.ts';
 
@@ -62,6 +65,11 @@ export async function takeOver(cli: Cli, asked: Move): Promise<number> {
     ? planOnHost(cli, asked, asked.hosted)
     : planLocally(cli, asked));
   if (scene.own.length === 0) throw notFound(scene.spec.name);
+  refuseUploadedData(
+    scene,
+    move.project,
+    (path, base64) => hashOf(base64) === move.hosted?.sources[path]?.hash,
+  );
 
   // Once a service has been migrated, it may have been updated since.
   const pending = scene.own.filter(({ isUp, containers }) =>
@@ -106,7 +114,12 @@ async function planLocally(cli: Cli, move: Move) {
     throw notFound(spec.name, `. This machine's Docker could not be checked: ${messageOf(error)}`);
   });
   if (found.elsewhere !== undefined) throw found.elsewhere;
-  return { ...(await gatherTakeOverFacts(cli, move, found)), move, olds };
+
+  const facts = await gatherTakeOverFacts(cli, move, found);
+  const engine = await cli.io.localEngine(cli.signal);
+  const containers = found.own.flatMap((old) => (old.isUp ? old.containers : []));
+  refuseContainerData(facts.scene, await findContainerData(containers, engine.layer));
+  return { ...facts, move, olds };
 }
 
 const notFound = (name: string, ending = ' or on this machine'): SkepError =>

@@ -1,4 +1,5 @@
 /** Connects to the user's Docker, for `skep import` and `skep up --take-over`. */
+import { layerOf } from '../../agent/docker/container-layer.ts';
 import { engineStatus } from '../../agent/docker/docker-errors.ts';
 import type { LocalEngine } from '../local-engine.ts';
 import { userEngine } from './user-engine.ts';
@@ -14,6 +15,7 @@ export async function localEngine(signal: AbortSignal): Promise<LocalEngine> {
   const engine = await userEngine(signal);
   return {
     get: (path) => engine.getJson({ what: `read ${path.split('?')[0]}`, signal }, path),
+    layer: (id) => layerOf(engine, id, signal),
     updateService: ({ ID, Version }, spec) =>
       engine.call({ what: `update service ${spec.Name}`, signal }, async (docker, abortSignal) => {
         // Pass the query and body separately, or docker-modem also puts environment variables in the URL.

@@ -4,11 +4,11 @@ import type { ApplicationPlan } from '../../api/applications/application-shapes.
 import { type InspectedProject, isAnonymousVolume } from '../../api/applications/compose-projects.ts';
 import { restorableWarning } from '../../api/volumes/backup-text.ts';
 import { SkepError } from '../../base/core/errors.ts';
-import type { ApplicationSpec } from '../../model/application.ts';
+import type { ApplicationService, ApplicationSpec } from '../../model/application.ts';
 import { unnamedVolumeOf } from '../../model/application-names.ts';
 import { plainDirectory } from '../../model/image-data.ts';
 import type { Volume } from '../../model/volume.ts';
-import { unmounted, volumeText } from '../../model/volume-use.ts';
+import { unmounted, volumeMounts, volumeText } from '../../model/volume-use.ts';
 import { type Container, nameOf } from '../import/engine.ts';
 import { hasRunSince, type Old } from './old.ts';
 import { memberFor, serviceFor } from './order.ts';
@@ -18,30 +18,27 @@ export interface DataCopy {
   readonly entry: string;
   /** The same, with the suffix of a per-instance volume. */
   readonly volume: string;
-  /** The path on the host. */
+  /** The path on the host, or in `container`. */
   readonly source: string;
+  /** The ID of a container that has the data outside its mounts. */
+  readonly container?: string;
   /** Describes the source in messages. */
   readonly title: string;
   readonly uses: readonly { readonly key: string; readonly container: Container; readonly target: string }[];
 }
 
-/** Adds the mounts that the server would add for the images' `VOLUME`s, so that their volumes can be populated first. */
-export function withImageVolumes(
+/** Adds an anonymous volume at each path that has no mount. The server keeps these mounts in later deployments. */
+export function withAnonymousVolumes(
   spec: ApplicationSpec,
-  olds: readonly Old[],
-  images: InspectedProject['images'],
+  pathsOf: (service: ApplicationService) => string[],
 ): ApplicationSpec {
-  const taken = new Set(spec.volumes.map(({ name }) => name));
+  const taken = new Set([
+    ...spec.volumes.map(({ name }) => name),
+    ...spec.services.flatMap(({ lrp }) => volumeMounts(lrp).map(({ volume }) => volume)),
+  ]);
   const services = spec.services.map((service) => {
     const { name, lrp } = service;
-    const container = olds.find(({ key }) => key === name)?.containers[0];
-    if (container === undefined || lrp.completes === 'must') return service;
-
-    const declared = Object.keys(images[container.Image]?.Config?.Volumes ?? {}).map(plainDirectory);
-    const paths = (container.Mounts ?? []).flatMap(({ Name = '', Destination }) =>
-      isAnonymousVolume(Name) && declared.includes(Destination) ? Destination : [],
-    );
-    const added = unmounted(paths.sort(), lrp).map((path) => {
+    const added = unmounted([...new Set(pathsOf(service))].sort(), lrp).map((path) => {
       let volume = unnamedVolumeOf(name, path);
       for (let number = 2; taken.has(volume); number++) volume = `${unnamedVolumeOf(name, path)}-${number}`;
       taken.add(volume);
@@ -54,14 +51,36 @@ export function withImageVolumes(
   return { ...spec, services };
 }
 
+/** Adds the mounts that the server would add for the images' `VOLUME`s, so that their volumes can be populated first. */
+export const withImageVolumes = (
+  spec: ApplicationSpec,
+  olds: readonly Old[],
+  images: InspectedProject['images'],
+): ApplicationSpec =>
+  withAnonymousVolumes(spec, ({ name, lrp }) => {
+    const container = olds.find(({ key }) => key === name)?.containers[0];
+    if (container === undefined || lrp.completes === 'must') return [];
+
+    const declared = Object.keys(images[container.Image]?.Config?.Volumes ?? {}).map(plainDirectory);
+    return (container.Mounts ?? []).flatMap(({ Name = '', Destination }) =>
+      isAnonymousVolume(Name) && declared.includes(Destination) ? Destination : [],
+    );
+  });
+
+/** Maps each container to the suffix of its per-instance volumes. */
+export const instancesOf = (spec: ApplicationSpec, old: Old, host: string): Map<Container, string | number> =>
+  new Map(
+    old.containers
+      .toSorted((a, b) => a.Name.localeCompare(b.Name, 'en', { numeric: true }))
+      .map((container, index) => [container, serviceFor(spec, old)?.lrp.everyCell ? host : index]),
+  );
+
 /** Matches mounts by container path. If several sources map to one volume, the others count as data left behind. */
 export function findCopies(spec: ApplicationSpec, olds: readonly Old[], host: string): DataCopy[] {
   const all = olds.flatMap((old) =>
-    old.containers
-      .toSorted((a, b) => a.Name.localeCompare(b.Name, 'en', { numeric: true }))
-      .flatMap((container, index) =>
-        copiesFor(spec, old, container, serviceFor(spec, old)?.lrp.everyCell ? host : index),
-      ),
+    [...instancesOf(spec, old, host)].flatMap(([container, instance]) =>
+      copiesFor(spec, old, container, instance),
+    ),
   );
 
   return [...Map.groupBy(all, ({ volume }) => volume).values()].flatMap((group) =>

@@ -4,10 +4,13 @@ import type { ApplicationPlan } from '../../api/applications/application-shapes.
 import type { Survey } from '../../api/applications/foreign-shapes.ts';
 import { SkepError } from '../../base/core/errors.ts';
 import type { ApplicationSpec } from '../../model/application.ts';
+import { isWithin } from '../../model/host-mounts.ts';
 import type { CellId } from '../../model/ids.ts';
+import { pathOf, usesOf } from '../../model/secret-use.ts';
 import type { Volume } from '../../model/volume.ts';
 import { volumeText } from '../../model/volume-use.ts';
 import { nameOf } from '../import/engine.ts';
+import { cleanPath } from '../read/paths.ts';
 import type { DataCopy } from './copies.ts';
 import { commandBack, type Engine, isIngress, joinsNetwork, type Old, type OldMount, pinOf } from './old.ts';
 import {
@@ -102,15 +105,20 @@ export function refuseMovedVolumes(
   );
 }
 
+/** The original services whose data Skep has yet to take over. */
+export const pendingServices = ({ own, spec, hosted }: TakeOverFacts): Old[] =>
+  own.filter(
+    (old) =>
+      old.isUp ||
+      (hosted?.deployed.includes(old.key) === false && serviceFor(spec, old)?.lrp.completes !== 'must'),
+  );
+
 /** Throws unless each new service gets the data of the old one. */
 export function refuseTakeOver(facts: TakeOverFacts, plan: ApplicationPlan): void {
   const { own, survey, spec, hosted } = facts;
-  const isPending = (old: Old): boolean =>
-    old.isUp ||
-    (hosted?.deployed.includes(old.key) === false && serviceFor(spec, old)?.lrp.completes !== 'must');
   const copied = hosted?.copies.flatMap(({ uses }) => uses) ?? [];
 
-  for (const old of own.filter(isPending)) {
+  for (const old of pendingServices(facts)) {
     const doomed = old.containers.find(({ HostConfig, State }) => HostConfig.AutoRemove && State.Running);
     if (doomed !== undefined)
       throw refusal(
@@ -126,7 +134,8 @@ export function refuseTakeOver(facts: TakeOverFacts, plan: ApplicationPlan): voi
     // A project in a system directory such as /etc or /usr/local has data too.
     const hasData = (mount: OldMount): boolean =>
       holdsData(mount) ||
-      (hosted !== undefined && !mount.isReadOnly && mountAt(spec, old, mount)?.kind === 'volume');
+      (!mount.isReadOnly &&
+        (isInProject(old, mount) || (hosted !== undefined && mountAt(spec, old, mount)?.kind === 'volume')));
     for (const mount of old.mounts.filter(hasData)) {
       if (copied.some(({ key, target }) => key === old.key && target === mount.target)) continue;
       if (mount.isVolume) refuseVolume(facts, plan, old, mount);
@@ -177,7 +186,10 @@ function bypassOf(facts: TakeOverFacts) {
 
 function refuseVolume(facts: TakeOverFacts, plan: ApplicationPlan, old: Old, mount: OldMount): void {
   const entry = entryOf(facts.spec, mount);
-  if (entry === undefined) return refuseLeftData(facts, old, mount);
+  const isMounted = memberFor(facts.spec, old)?.mounts?.some(
+    (one) => one.kind === 'volume' && one.volume === entry?.name,
+  );
+  if (entry === undefined || !isMounted) return refuseLeftData(facts, old, mount);
   if (entry.driver !== undefined || facts.empty.includes(entry.name)) return;
   const adopts = plan.volumes.find(({ name }) => name === entry.name)?.adopts ?? [];
   const records = facts.volumes.filter(
@@ -196,15 +208,23 @@ function refuseVolume(facts: TakeOverFacts, plan: ApplicationPlan, old: Old, mou
   );
 }
 
+const isInProject = ({ containers }: Old, { source }: OldMount): boolean =>
+  containers.some(({ Config }) => {
+    const directory = Config.Labels?.['com.docker.compose.project.working_dir'];
+    return directory !== undefined && directory !== '/' && isWithin(source, directory);
+  });
+
 const mountAt = (spec: ApplicationSpec, old: Old, { target }: OldMount) =>
   memberFor(spec, old)?.mounts?.find(({ path }) => path === target);
 
 function refuseFolder(facts: TakeOverFacts, plan: ApplicationPlan, old: Old, mount: OldMount): void {
   const { lrp } = serviceFor(facts.spec, old) ?? {};
-  const { files = [], secrets = [] } = memberFor(facts.spec, old) ?? {};
+  const { files, secrets } = memberFor(facts.spec, old) ?? {};
   const next = mountAt(facts.spec, old, mount);
-  const isCarried = [...files, ...secrets].some(({ path }) => path === mount.target);
-  if (next === undefined) return isCarried ? undefined : refuseLeftData(facts, old, mount);
+  // `refuseUploadedData` checks these.
+  if (usesOf({ files, secrets }).some((use) => pathOf(use) === mount.target)) return;
+  if (next === undefined || (next.kind === 'host' && next.source !== cleanPath(mount.source)))
+    return refuseLeftData(facts, old, mount);
   const cells = old.places.map((place) => cellAt(facts, place));
   if (next.kind === 'volume') {
     const isFilled = facts.spec.volumes.some(({ name, fill }) => name === next.volume && fill);
@@ -231,7 +251,7 @@ function refuseLeftData(
   const where =
     source === ''
       ? 'an anonymous volume that Swarm deletes when it stops'
-      : `the ${isVolume ? 'Docker volume' : 'directory'} ${source}`;
+      : `${isVolume ? 'the Docker volume ' : ''}${source}`;
   throw refusal(
     `${titleOf(old)} stores ${target} in ${where}, but the new ${old.key} would start without that data`,
     `${source === '' ? 'copy the data into a named volume' : "add the mount to the Compose file, as 'skep import' does"}. To continue without the data, add --delete-data`,

@@ -1,8 +1,10 @@
 /** Lets `skep up --take-over` work on a Compose project through its host's agent. */
 
-import { containerStopMs } from '../../api/applications/compose-projects.ts';
+import { containerStopMs, projectInspectionMs } from '../../api/applications/compose-projects.ts';
 import { SkepError } from '../../base/core/errors.ts';
+import { capabilities } from '../../model/capabilities.ts';
 import { imageToRun, repositoryOf } from '../../model/image-name.ts';
+import { refuseOlderHosts } from '../../store/core/older-hosts.ts';
 import { admitProjectAccess } from '../access/compose-projects.ts';
 import { askCell } from '../ask-cell.ts';
 import type { ApiContext, Handler } from '../context.ts';
@@ -18,7 +20,15 @@ const inspectDeadlineMs = 60_000;
 const inspectComposeProject: Handler<'inspectComposeProject'> = async (context, { params }, call) => {
   const { id, project } = params;
   await admitProjectAccess(context, call, params, 'its configuration and environment');
-  return await askCell(context, id, 'inspectProject', { project }, call.signal, inspectDeadlineMs);
+  refuseOlderHosts(context.replica.state, capabilities.format7, 'this migration');
+  return await askCell(
+    context,
+    id,
+    'inspectProject',
+    { project, findsData: true },
+    call.signal,
+    projectInspectionMs,
+  );
 };
 
 const setComposeContainers: Handler<'setComposeContainers'> = async (context, { params, body }, call) => {

@@ -39,6 +39,14 @@ test('an image VOLUME gets a volume that survives an update, even if the new ima
   expect((await world.plan(shopOf({ image: 'db:2' }))).hasChanges).toBe(false);
 });
 
+test('an update keeps a volume that the file never listed, even if the image does not declare it', async () => {
+  const world = await worldWith([]);
+  await world.up(shopOf({ mounts: [own] }));
+  world.imageVolumes.set('db:2', []);
+  await world.up(shopOf({ image: 'db:2' }));
+  expect(world.lrp('db')).toMatchObject({ image: 'db:2', mounts: [own] });
+});
+
 test('warns if no cell has the image, and adds the volume only at the next update', async () => {
   const world = await worldWith(undefined);
   expect((await world.plan(shopOf())).warnings.join()).toContain(

@@ -142,7 +142,9 @@ function assignVolumes({ volumes }: Revision, all: readonly ServiceNeeds[]): Ser
   return all.map((needs) => {
     const { service, separate, mounts, getsNewInstances } = needs;
     if (separate === undefined || !getsNewInstances) return needs;
-    return { ...needs, mounts: chooseMounts(service, separate, mounts, taken) };
+    // A volume stays mounted even if the image does not declare its path, as when a migration added it.
+    const paths = [...separate, ...mounts.map(({ path }) => path)];
+    return { ...needs, mounts: chooseMounts(service, paths, mounts, taken) };
   });
 }
 

@@ -23,8 +23,11 @@ const clientDeadlineMs = 12 * 3_600_000;
 export async function importFromProject(
   work: Work,
   socket: Socket,
-  { set, project, source }: AskOf<'importProject'>,
+  ask: AskOf<'importProject'>,
 ): Promise<void> {
+  if (ask.container !== undefined) return await importFromContainer(work, socket, ask);
+
+  const { set, project, source } = ask;
   const { cell, files, signal } = work;
   const {
     hostPaths,
@@ -39,12 +42,10 @@ export async function importFromProject(
 
   await fillSet(work, set, async (directory) => {
     const copy = await folders.importInPasses(path, set.id);
-    let requests = 0;
-    for await (const _request of dataOf(incoming(socket, 'the client', cell.clock, clientDeadlineMs))) {
+    await untilStopped(work, socket, async () => {
       work.report(`copying ${source}`);
       await whileThereIsRoom(work, 'the copy', (inner) => copy.catchUp(inner));
-      work.report(caughtUpText(++requests));
-    }
+    });
 
     await refuseWriters(hostPaths, await foreign.containers(undefined, signal), path);
     await whileThereIsRoom(work, 'the copy', (inner) => copy.finish(inner));
@@ -52,6 +53,47 @@ export async function importFromProject(
       throw new SkepError('ResourceConflict', `${source} was replaced during the copy`, {
         hint: 'run the command again',
       });
+    await files.flush(directory, signal);
+  });
+}
+
+/** Makes a live pass for each request, until the client has stopped the containers. */
+async function untilStopped(work: Work, socket: Socket, pass?: () => Promise<void>): Promise<void> {
+  let requests = 0;
+  for await (const _request of dataOf(incoming(socket, 'the client', work.cell.clock, clientDeadlineMs))) {
+    await pass?.();
+    work.report(caughtUpText(++requests));
+  }
+}
+
+/** The engine offers a container's own files only as an archive, so there are no live passes. */
+async function importFromContainer(
+  work: Work,
+  socket: Socket,
+  { set, project, source, container: id = '' }: AskOf<'importProject'>,
+): Promise<void> {
+  const { cell, files, signal } = work;
+  const { foreign, members } = await openProject(cell, project, signal);
+  const name = members.find((member) => member.id === id)?.name;
+  if (name === undefined)
+    throw new SkepError('ResourceNotFound', `Compose project ${project} has no container ${id.slice(0, 12)}`);
+
+  await fillSet(work, set, async (directory) => {
+    await untilStopped(work, socket);
+    const before = (await foreign.inspect(id, signal))?.State;
+
+    work.report(`copying ${source}`);
+    await whileThereIsRoom(work, 'the copy', async (inner) =>
+      files.unpack(directory, await foreign.readDirectory(id, source, inner), inner),
+    );
+    const after = (await foreign.inspect(id, signal))?.State;
+    if (after?.Running !== false || after.FinishedAt !== before?.FinishedAt)
+      throw new SkepError('ResourceConflict', `container ${name} was running while ${source} was copied`, {
+        hint: 'disable whatever restarts it, and run the command again',
+      });
+
+    const { remappedTo } = cell.engine.status;
+    if (remappedTo !== undefined) await files.shiftOwners(directory, remappedTo, signal);
     await files.flush(directory, signal);
   });
 }

@@ -10,9 +10,11 @@ import { errorBodyOf, SkepError } from '../../../base/core/errors.ts';
 import { randomName } from '../../../base/core/rng.ts';
 import { incoming } from '../../../base/incoming.ts';
 import type { Socket } from '../../../base/socket.ts';
+import { capabilities } from '../../../model/capabilities.ts';
 import type { CellId } from '../../../model/ids.ts';
 import { backupDefaults } from '../../../model/volume-backup.ts';
 import { volumeText } from '../../../model/volume-use.ts';
+import { refuseOlderHosts } from '../../../store/core/older-hosts.ts';
 import { admitProjectAccess } from '../../access/compose-projects.ts';
 import { askCells } from '../../ask-cell.ts';
 import { connectSockets } from '../../connect-sockets.ts';
@@ -93,7 +95,7 @@ export async function prepareImport(
   authorizeLimited(caller, 'change');
   const query = validate(importQuerySchema, asked, 'query');
   const { actor, requestId } = caller;
-  const { ifNew, hostPath, project, source } = query;
+  const { ifNew, hostPath, project, source, container } = query;
   if (hostPath !== undefined && !may(caller, 'admin'))
     throw new SkepError('Unauthorized', 'importing a host directory requires the admin role');
 
@@ -113,6 +115,8 @@ export async function prepareImport(
     await refuseEmptyPath(context, to, hostPath, opening);
   }
 
+  if (container !== undefined)
+    refuseOlderHosts(context.replica.state, capabilities.format7, 'copies from containers');
   if (project !== undefined)
     await admitProjectAccess(
       context,
@@ -124,7 +128,7 @@ export async function prepareImport(
   const set = randomName(context.rng);
   const ask =
     project && source
-      ? ({ action: 'importProject', project, source } as const)
+      ? ({ action: 'importProject', project, source, container } as const)
       : ({ action: 'import', hostPath } as const);
   return serving(async (client, signal) => {
     await upload(

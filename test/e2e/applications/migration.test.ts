@@ -1,0 +1,92 @@
+/** Migrates Compose projects that run on h2. The CLI runs on h1, in a copy of the project without its data. */
+
+import { afterAll, beforeAll, describe, expect, test } from 'vitest';
+import { type ComposeFile, composeUp, writeCompose } from '../../kit/applications/compose-on-host.ts';
+import { type NetworkHosts, networkHosts } from '../../kit/networking/network-hosts.ts';
+import { whyNoHosts } from '../../kit/rig.ts';
+import { because } from '../../kit/skips.ts';
+
+const image = 'skep-test/busybox:1';
+const box = (script: string) => ({
+  image,
+  command: ['sh', '-c', `trap exit TERM; ${script}; sleep 9999 & wait`],
+  pull_policy: 'never',
+  'x-skep': { update: { steadyMs: 0, watchMs: 0 } },
+});
+const caseMs = 900_000;
+
+describe.skipIf(because(await whyNoHosts()))('migrations from Compose', { timeout: caseMs }, () => {
+  let cluster: NetworkHosts;
+  beforeAll(async () => {
+    cluster = await networkHosts({ servers: 1, count: 2 });
+    await on(
+      'h2',
+      `sed -i 's|"cell":{|&"allowFolders":["/srv"],|' /etc/skep/agent.yaml; kill -HUP $(cat /run/agent.pid)`,
+    );
+  }, caseMs);
+  afterAll(() => cluster?.remove(), caseMs);
+
+  const on = (host: string, script: string) => cluster.rig.must(host, script);
+  const exec = (service: string, script: string) =>
+    cluster.insist(['exec', service, '--', 'sh', '-c', script]);
+  const edit = (name: string, file: object) => writeCompose(cluster.rig, 'h1', `/root/${name}`, file);
+  const upWords = (name: string) => ['up', '-f', `/root/${name}/compose.yaml`, '--yes'];
+  const up = (name: string, ...flags: string[]) => cluster.insist([...upWords(name), ...flags]);
+  const plan = async (name: string) =>
+    (await cluster.skep([...upWords(name), '--take-over', '--plan'])).stdout;
+  async function start(name: string, file: ComposeFile): Promise<void> {
+    await composeUp(cluster.rig, 'h2', `/srv/${name}`, file);
+    await edit(name, file);
+  }
+
+  test('a writable file is refused until it stays a bind mount, and then keeps its last write', async () => {
+    await on('h2', 'mkdir -p /srv/rows; touch /srv/rows/app.db');
+    await on('h1', 'mkdir -p /root/rows; touch /root/rows/app.db');
+    const app = box("trap 'echo last >>/app.db; exit' TERM; echo started >>/app.db");
+    const file = (mount: string) => ({ services: { app: { ...app, volumes: [mount] } } });
+    await start('rows', file('./app.db:/app.db'));
+    await expect(up('rows', '--take-over')).rejects.toThrow('use its absolute path, as in /srv/rows/app.db');
+
+    await edit('rows', file('./app.db:/app.db:ro'));
+    await expect(up('rows', '--take-over')).rejects.toThrow('app may have written to /srv/rows/app.db');
+
+    await edit('rows', file('/srv/rows/app.db:/app.db'));
+    await up('rows', '--take-over');
+    expect(await exec('rows_app', 'echo new >>/app.db; cat /app.db')).toBe('started\nlast\nstarted\nnew\n');
+  });
+
+  test('files that exist only in a container move into volumes, which later deployments keep', async () => {
+    await on(
+      'h2',
+      `printf 'FROM ${image}\\nRUN mkdir /site && echo code >/site/index\\nWORKDIR /data' | docker build -q -t skep-test/redis:8 -`,
+    );
+    const services = {
+      app: box(':'),
+      cache: { ...box("trap 'echo key >dump.rdb; exit' TERM"), image: 'skep-test/redis:8' },
+    };
+    await start('notes', { services });
+    await on(
+      'h2',
+      `docker exec notes-app-1 sh -c 'mkdir -p /app/data; head -c 3000000 /dev/urandom | tee /tmp/x >/app/data/notes; chown -R 7 /app'
+       docker exec notes-cache-1 sh -c 'echo row >/site/site.db'`,
+    );
+    const describeFiles = "sha256sum /app/data/notes; stat -c '%u %a' /app /app/data/notes";
+    const before = await on('h2', `docker exec notes-app-1 sh -c "${describeFiles}"`);
+
+    await expect(up('notes', '--take-over')).rejects.toThrow('/site/site.db) exists only in container');
+    const cache = { ...services.cache, volumes: ['site:/site'] };
+    await edit('notes', { services: { ...services, cache }, volumes: { site: {} } });
+    expect(await plan('notes')).toMatch(
+      /\/app \(.+, including \/app\/data\/notes\) in container notes-app-1/,
+    );
+
+    await up('notes', '--take-over');
+    expect(await exec('notes_cache', 'cat /data/dump.rdb /site/site.db')).toBe('key\nrow\n');
+    expect(await up('notes', '--plan')).toContain('is up to date');
+
+    const app = { ...services.app, environment: { VERSION: '2' } };
+    await edit('notes', { services: { app, cache }, volumes: { site: {} } });
+    await up('notes');
+    expect(await exec('notes_app', describeFiles)).toBe(before);
+  });
+});
