@@ -143,6 +143,8 @@ export const applicationShape = {
   middlewares: middlewaresSchema.default({}),
   /** Networks that the services use and that must already exist. */
   externalNetworks: z.array(networkNameSchema).max(256).default([]),
+  /** Makes `local` the default mode of published ports, in later deployments too. Set by a migration from Compose. */
+  localPorts: z.literal(true).optional(),
 };
 
 /** The spec that a client sends. `specProblem` checks it for consistency. */

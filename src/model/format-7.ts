@@ -11,6 +11,9 @@ const guardedFields: readonly Field[] = [
   // Migrated volumes
   //
   // Migration plans
+  ['desired', 'service.publish.mode'],
+  ['revision', 'services.lrp.service.publish.mode'],
+  ['revision', 'localPorts'],
   //
   // Hosts
 ];

@@ -41,6 +41,11 @@ export const publishedPortSchema = z.strictObject({
   protocol: protocolSchema.default('tcp'),
   /** Publishes the port only on 127.0.0.1. */
   hostOnly: z.boolean().optional(),
+  /**
+   * `ingress`, the default, accepts outside connections on every host. `local` accepts them only on hosts that have a
+   * ready instance.
+   */
+  mode: z.enum(['ingress', 'local']).optional(),
   /** Allowed client addresses. Unrestricted by default. */
   allowFrom: z.array(networkRangeSchema).min(1).max(64).optional(),
 });

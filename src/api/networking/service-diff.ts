@@ -29,9 +29,17 @@ function factsOf(service: ServiceSettings = {}): Readonly<Record<string, string>
 const listText = (items: readonly string[]): string => (items.length === 0 ? 'none' : items.join(', '));
 
 /** Formats a published port in the syntax of `skep run -p`. */
-function publishedText({ hostPort, containerPort, protocol, hostOnly, allowFrom }: PublishedPort): string {
+function publishedText({
+  hostPort,
+  containerPort,
+  protocol,
+  hostOnly,
+  allowFrom,
+  mode,
+}: PublishedPort): string {
   const port = `${hostOnly === true ? '127.0.0.1:' : ''}${hostPort}:${containerPort}${protocol === 'udp' ? '/udp' : ''}`;
-  return allowFrom === undefined ? port : `${port} from ${allowFrom.join(' and ')}`;
+  const hosts = mode === 'local' ? " on the service's hosts" : mode === 'ingress' ? ' on every host' : '';
+  return `${port}${hosts}${allowFrom === undefined ? '' : ` from ${allowFrom.join(' and ')}`}`;
 }
 
 /** Formats an egress rule in the syntax of `skep run --egress`. */

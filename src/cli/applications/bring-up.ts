@@ -10,6 +10,7 @@ import { type ApplicationSpec, withoutDependencyRestarts } from '../../model/app
 import { heldBackText, withoutDockerDefaults } from '../../model/docker-defaults.ts';
 import type { CellId } from '../../model/ids.ts';
 import { fullImageName } from '../../model/image-name.ts';
+import { withoutIngressMode } from '../../model/local-ports.ts';
 import { volumeMounts } from '../../model/volume-use.ts';
 import type { Cli } from '../cli.ts';
 import { exitCodes } from '../core/exit-codes.ts';
@@ -157,6 +158,8 @@ async function deploy(cli: Cli, deployment: Move): Promise<number> {
       cli.warn('Warning: depends_on.restart is ignored until the server is upgraded');
       return await send(withoutDependencyRestarts(request.spec));
     }
+    if (error instanceof SkepError && /\.publish\.\d+\.mode$/.test(error.field ?? ''))
+      return await send(withoutIngressMode(request.spec));
     const isConflict = error instanceof SkepError && error.code === 'ResourceExists';
     if (isConflict && !flags.takeOver) throw await withMigrationHint(cli, request.spec.name, error);
     if (!isFromOlderServer(error)) throw error;

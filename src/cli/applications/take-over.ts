@@ -81,7 +81,15 @@ export async function takeOver(cli: Cli, asked: Move): Promise<number> {
       ? scene.own.filter((old) => memberFor(scene.spec, old)?.completes === 'must')
       : [];
   const pinned = await keepRunningImages(cli, move, [...new Set([...pending, ...jobs])]);
-  const run = new TakeOver(cli, pinned, { ...scene, spec: pinned.request.spec }, olds);
+  // A Swarm stack already has its ports on every host.
+  const isStack = scene.own.some(({ service }) => service);
+  const spec: ApplicationSpec = { ...pinned.request.spec, ...(!isStack && { localPorts: true }) };
+  const run = new TakeOver(
+    cli,
+    { ...pinned, request: { ...pinned.request, spec } },
+    { ...scene, spec },
+    olds,
+  );
   const mayGoBack = (!hasWorked || scene.own.some(({ isUp }) => isUp)) && outgrown(scene).length === 0;
   let code: number;
   try {

@@ -136,9 +136,10 @@ function networkKeys(name: string, lrp: DesiredLrpSpec): Record<string, unknown>
   return {
     ports: [
       ...lrp.ports.map(String),
-      ...publish.map(
-        (one) =>
-          `${one.hostOnly ? '127.0.0.1:' : ''}${one.hostPort}:${one.containerPort}${suffix(one.protocol)}`,
+      ...publish.map((one) =>
+        one.mode === 'ingress' && !one.hostOnly
+          ? { target: one.containerPort, published: one.hostPort, protocol: one.protocol, mode: one.mode }
+          : `${one.hostOnly ? '127.0.0.1:' : ''}${one.hostPort}:${one.containerPort}${suffix(one.protocol)}`,
       ),
       ...(isOnHost ? [] : fixedPorts).map((one) => ({
         target: one.containerPort,

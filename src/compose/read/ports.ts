@@ -27,6 +27,9 @@ const isAddress = (text: string): boolean => ipAddress(text) !== undefined;
 
 const isProtocol = (text: string): boolean => /^(tcp|udp|sctp)$/i.test(text);
 
+/** Has no source text, which distinguishes it from a mode that the file sets. */
+const defaultMode = ({ place }: Node): Text => ({ kind: 'text', value: 'ingress', parts: [], place });
+
 function shortPort(node: Text, context: Context): Node | undefined {
   const wrong = (why: string) => refuse(node, context, `${shown(node)} ${why}`);
   const [ports = '', protocol = 'tcp', ...more] = node.value.split('/');
@@ -49,7 +52,7 @@ function shortPort(node: Text, context: Context): Node | undefined {
   const items = Array.from({ length: targets.size }, (_, index) =>
     mappingOf(
       {
-        mode: 'ingress',
+        mode: defaultMode(node),
         host_ip: address || undefined,
         target: { kind: 'simple', value: targets.first + index, place: node.place, parts: node.parts },
         published: published && (published.size === targets.size ? String(published.first + index) : outer),
@@ -78,7 +81,7 @@ const longPort: Shape = (node, context) => {
   const port = portFields(node, context);
   if (!port) return undefined;
   const protocol = textAt(port, 'protocol')?.toLowerCase() ?? 'tcp';
-  const full = withFields(withDefaults(port, { mode: 'ingress' }), { protocol });
+  const full = withFields(withDefaults(port, { mode: defaultMode(port) }), { protocol });
   return textAt(port, 'published') === '' ? without(full, 'published') : full;
 };
 

@@ -6,6 +6,15 @@ const lrpOf = (keys: string) => specOf(read(keys)).services[0]?.lrp;
 const said = (keys: string): string[] =>
   read(keys).findings.flatMap((one) => (/ports|expose/.test(one.key) ? [lineOf(one)] : []));
 
+test('passes on only a mode that the file sets', () => {
+  const ports = '["80:80", {target: 81, published: 81, mode: ingress}, {target: 82, published: 82}]';
+  expect(lrpOf(`ports: ${ports}`)?.service?.publish?.map(({ mode }) => mode)).toEqual([
+    undefined,
+    'ingress',
+    undefined,
+  ]);
+});
+
 test('allows publishing port 27017 on 127.0.0.1', () => {
   const keys = 'ports: ["127.0.0.1:27017:27017"]';
   expect(lrpOf(keys)?.service?.publish).toEqual([

@@ -54,11 +54,15 @@ export function portsOf(member: Member, isInternal: boolean, taken: Taken): Port
   });
 }
 
+type FilePort = Omit<Port, 'mode'> & { readonly mode?: Port['mode'] | undefined };
+
 /** The reader expands a range into one entry per port. This regroups them. */
-function rangesOf({ service, location }: Member): { readonly place: Location; readonly ports: Port[] }[] {
-  const ranges: { readonly place: Location; readonly ports: Port[] }[] = [];
-  for (const [at, port] of (service.ports ?? []).entries()) {
+function rangesOf({ service, location }: Member): { readonly place: Location; readonly ports: FilePort[] }[] {
+  const ranges: { readonly place: Location; readonly ports: FilePort[] }[] = [];
+  for (const [at, { mode, ...rest }] of (service.ports ?? []).entries()) {
     const place = location.at('ports', at);
+    // The default mode depends on the application, so keep only one that the file sets.
+    const port = place.at('mode').parts.length > 0 ? { ...rest, mode } : rest;
     const range = ranges.at(-1);
     const last = range?.ports.at(-1);
     const isNext =
@@ -113,7 +117,7 @@ function exposedBy(text: string, location: Location): ExposedPort[] {
 
 /** Returns whether the port is published. */
 function addPort(
-  port: Port & Pick<ExposedPort, 'protocol'>,
+  port: FilePort & Pick<ExposedPort, 'protocol'>,
   location: Location,
   { name, service }: Member,
   all: Ports,
@@ -168,7 +172,8 @@ function addPort(
     location.note(
       'On hosts without systemd, the agent proxies this port, so it is unavailable while the agent restarts.',
     );
-  if (isEverywhere) all.publish.push({ hostPort, containerPort, protocol, hostOnly });
+  if (isEverywhere)
+    all.publish.push({ hostPort, containerPort, protocol, hostOnly, ...(mode === 'ingress' && { mode }) });
   else all.fixedPorts.push({ containerPort, hostPort, protocol: protocol === 'udp' ? protocol : undefined });
   return true;
 }

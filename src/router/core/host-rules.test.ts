@@ -218,6 +218,19 @@ describe('published ports', () => {
     expect([table.of('host-services'), table.of('published')]).toEqual([{}, {}]);
   });
 
+  test('in local mode refuse outside connections unless this host has a ready instance', () => {
+    const local = [{ ...(publish[0] as object), mode: 'local' } as never];
+    const closed = (...instances: Parameters<typeof db>[0]) =>
+      Object.keys(
+        tableOf(
+          facts([db(instances, { publish: local })], { containers: [container('db-0', '198.19.128.2')] }),
+        ).of('inside-only'),
+      );
+    expect(closed(instance(1, 'there'))).toEqual(['tcp . 8080']);
+    expect(closed(instance(0, 'here', { ready: false }), instance(1, 'there'))).toEqual(['tcp . 8080']);
+    expect(closed(instance(0, 'here'), instance(1, 'there'))).toEqual([]);
+  });
+
   test('merge overlapping --allow-from ranges', () => {
     const allowFrom = ['10.0.0.0/8', '10.1.0.0/16', '192.168.1.7', 'nonsense'];
     const table = tableOf(facts([db([], { publish: [{ ...(publish[0] as object), allowFrom } as never] })]));

@@ -72,6 +72,7 @@ ${sets}
     meta l4proto . th dport { ${notedPorts} } ip saddr @cells update @tries { ip saddr . meta l4proto . th dport }
     ip saddr @cells tcp dport ${alivePort} reject with tcp reset
     ip daddr ${range} goto refuse
+    meta l4proto . th dport @inside-only fib daddr type local goto refuse
     jump host-ports
   }
   chain from-container {
@@ -158,6 +159,7 @@ const sets = `  set cells { type ipv4_addr; }
   map name-ports { type ifname . ipv4_addr : inet_service; }
   set exposed { type inet_proto . inet_service; }
   set published { type inet_proto . inet_service; }
+  set inside-only { type inet_proto . inet_service; }
   set guarded { type inet_proto . inet_service; }
   set tcp-guests { type inet_service . ipv4_addr; flags interval; }
   set udp-guests { type inet_service . ipv4_addr; flags interval; }

@@ -163,6 +163,8 @@ export function publishedElements(port: PublishedPort, service: ListedService, v
   // Prefer local instances, because only they can see the client's address.
   const here = targetsOf(ready.filter(({ cell }) => cell === view.cellId));
   const targets = here.length > 0 ? here : targetsOf(ready);
+  // The host and its own containers can still use the port, wherever the instances run.
+  if (port.mode === 'local' && here.length === 0) all.set(`inside-only ${publishedKey(port)}`, '');
   if (targets.length > 0)
     all.set(`host-services ${publishedKey(port)}`, `goto ${port.protocol}-host-${targets.length}`);
   for (const [slot, target] of targets.entries()) {

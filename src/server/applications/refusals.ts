@@ -28,6 +28,7 @@ export function refuseForm(state: ClusterState, name: string, spec: ApplicationS
   refuseOlderHosts(state, capabilities.volumes, 'applications');
   if (spec.routes.some(({ targets }) => targets.some(({ port }) => port === imagePort)))
     refuseOlderHosts(state, capabilities.imagePorts);
+  if (spec.localPorts) refuseOlderHosts(state, capabilities.format7, 'migrations from Compose');
   if (spec.services.some(({ lrp }) => logLimitOf(lrp))) refuseOlderHosts(state, capabilities.logLimits);
   if (spec.services.some(({ lrp }) => hasHttpOptions(lrp)))
     refuseOlderHosts(state, capabilities.httpCheckOptions);

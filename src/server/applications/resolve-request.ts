@@ -7,6 +7,7 @@ import type { Defined } from '../../model/definition.ts';
 import type { DesiredLrp, DesiredLrpSpec } from '../../model/desired-lrp.ts';
 import type { CellId } from '../../model/ids.ts';
 import { isExact } from '../../model/image-name.ts';
+import { withLocalPorts, withoutIngressMode } from '../../model/local-ports.ts';
 import { secretKey } from '../../store/core/keys.ts';
 import type { ClusterState } from '../../store/core/state.ts';
 import type { ApiContext, HandlerInput } from '../context.ts';
@@ -68,7 +69,9 @@ export async function resolveRequest(
     noDeps: request.noDeps,
     keep: request.keep,
   };
-  const { spec, kept } = withKept(fullSpec, selection);
+  const { spec: selected, kept } = withKept(fullSpec, selection);
+  const hasLocalPorts = fullSpec.localPorts ?? current?.localPorts;
+  const spec = hasLocalPorts ? withLocalPorts(selected, kept.lrps) : withoutIngressMode(selected);
 
   const guids = guidsOf(application, spec);
   refuseOwned(state, spec, guids);

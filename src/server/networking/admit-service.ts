@@ -2,9 +2,11 @@
 
 import { dnsLimits, isInDns } from '../../api/volumes/name-clashes.ts';
 import { SkepError } from '../../base/core/errors.ts';
+import { capabilities } from '../../model/capabilities.ts';
 import { serviceAddresses } from '../../model/cell.ts';
 import { hasPorts, serviceNames } from '../../model/service.ts';
 import { takenNames } from '../../store/core/networks.ts';
+import { refuseOlderHosts } from '../../store/core/older-hosts.ts';
 import { type ApiContext, currentState } from '../context.ts';
 import { refuseRoutedPorts } from '../routes/ports.ts';
 import { refuseListeners } from './listeners.ts';
@@ -30,6 +32,8 @@ export async function admitService(
     return isNameless ? { notes: ofName } : {};
   const state = await currentState(context, signal);
   refuseReached(state, lrp);
+  if (lrp.service?.publish?.some(({ mode }) => mode))
+    refuseOlderHosts(state, capabilities.format7, 'port modes');
   const known = (before?.service?.publish ?? []).map(({ hostPort, protocol }) => `${hostPort}/${protocol}`);
   const fresh = (lrp.service?.publish ?? []).filter(
     ({ hostPort, protocol }) => !known.includes(`${hostPort}/${protocol}`),

@@ -89,4 +89,25 @@ describe.skipIf(because(await whyNoHosts()))('migrations from Compose', { timeou
     await up('notes');
     expect(await exec('notes_app', describeFiles)).toBe(before);
   });
+
+  test("a port accepts outside connections only on the service's host, until the file says ingress", async () => {
+    const web = { ...box('echo ok >/tmp/index.html; httpd -h /tmp'), ports: ['8080:80'] };
+    const reaches = async (from: string, host: string) =>
+      (await cluster.at(from, `curl -sm 5 ${cluster.rig.addressOf(host)}:8080`)).stdout === 'ok\n';
+    const openOn = async () => ({ h1: await reaches('client', 'h1'), h2: await reaches('client', 'h2') });
+    const pinned = { ...web, deploy: { placement: { constraints: ['node.hostname == h2'] } } };
+    await start('site', { services: { web } });
+    await up('site', '--take-over');
+    expect(await openOn()).toEqual({ h1: false, h2: true });
+    expect(await reaches('h1', 'h1')).toBe(true);
+
+    await edit('site', { services: { web: { ...pinned, environment: { VERSION: '2' } } } });
+    await up('site');
+    expect(await openOn()).toEqual({ h1: false, h2: true });
+
+    const ports = [{ target: 80, published: 8080, mode: 'ingress' }];
+    await edit('site', { services: { web: { ...pinned, ports } } });
+    await up('site');
+    expect(await openOn()).toEqual({ h1: true, h2: true });
+  });
 });

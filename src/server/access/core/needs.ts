@@ -260,5 +260,6 @@ export function needsOfSpec(spec: ApplicationSpec, volumes: ReadonlySet<string>)
     // Other applications can reference middlewares by name.
     middlewares: (all) => Object.keys(all).flatMap((name) => right(`middleware=${name}`)),
     externalNetworks: each(need('networks')),
+    localPorts: 'own',
   })(spec);
 }
