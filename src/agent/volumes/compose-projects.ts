@@ -50,7 +50,7 @@ export async function openProject({ foreign, config }: ProjectHost, project: str
   return {
     foreign,
     members: all.filter(({ composeProject }) => composeProject === project),
-    others: all.filter(({ composeProject, isRunning }) => composeProject !== project && isRunning),
+    others: all.filter(({ composeProject }) => composeProject !== project),
   };
 }
 
@@ -71,11 +71,19 @@ async function inspectProject(
 ): Promise<InspectedProject> {
   const { foreign, members, others } = await openProject(host, project, signal);
   const containers = await inspectAll(foreign, members, signal);
-  const neighbours = await inspectAll(
-    foreign,
-    others.filter(({ isManaged }) => !isManaged),
-    signal,
-  );
+  const neighbours: InspectedContainer[] = [];
+  for (const { id, isManaged, isRunning, composeProject } of others) {
+    const found = isManaged || !(isRunning || composeProject) ? undefined : await foreign.inspect(id, signal);
+    if (found === undefined) continue;
+    const labels = Object.entries(found.Config.Labels ?? {}).filter(
+      ([name]) => composeProject && name.startsWith('com.docker.compose.'),
+    );
+    neighbours.push({
+      ...found,
+      Config: { Image: found.Config.Image, Labels: Object.fromEntries(labels) },
+      Mounts: [],
+    });
+  }
 
   const images: InspectedProject['images'] = {};
   for (const id of new Set(containers.map(({ Image }) => Image))) {
@@ -93,7 +101,7 @@ async function inspectProject(
     images,
     sources,
     data: findsData ? await findContainerData(containers, (id) => foreign.layer(id, signal)) : undefined,
-    neighbours: neighbours.map((one) => ({ ...one, Config: {}, Mounts: [] })),
+    neighbours,
   };
 }
 

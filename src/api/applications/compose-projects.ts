@@ -28,6 +28,7 @@ const configSchema = z.object({
   Entrypoint: strings.catch(undefined),
   Labels: z.record(z.string(), z.string()).nullish(),
   Volumes: z.record(z.string(), z.object({})).nullish(),
+  ExposedPorts: z.record(z.string(), z.object({})).nullish(),
   Healthcheck: z.object({ Test: strings }).optional(),
 });
 
@@ -91,7 +92,7 @@ export type ContainerData = z.infer<typeof containerDataSchema>;
 
 export const inspectedProjectSchema = z.object({
   containers: z.array(inspectedContainerSchema),
-  /** The host's other running containers, with only their names, ports and networks. */
+  /** The host's other containers, with only their names, images, ports, networks and Compose labels. */
   neighbours: z.array(inspectedContainerSchema),
   /** The containers' images, by ID. */
   images: z.record(z.string(), inspectedImageSchema),

@@ -24,6 +24,7 @@ export interface ApplyFlags extends UntilFlag {
   readonly message?: string;
   readonly deleteData?: boolean;
   readonly takeOver?: boolean;
+  readonly alone?: boolean;
   readonly detach?: boolean;
   readonly timeout?: number;
 }

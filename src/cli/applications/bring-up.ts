@@ -29,21 +29,27 @@ import { defaultLines, missingSettings } from './plan-end.ts';
 import { findRenewals, renewVolumes, withRenewals } from './renew.ts';
 import { takeOver } from './take-over.ts';
 import { type HostedProject, type Move, warnOfOld } from './take-over-facts.ts';
-import { findHostedProject } from './take-over-source.ts';
 
 export interface UpFlags extends ApplyFlags, RehearseFlags, SnapshotFlag {
   readonly rehearse?: boolean;
   readonly from?: string;
+  readonly with?: readonly string[];
   readonly pull?: boolean;
   readonly deps?: boolean | undefined;
   readonly renewAnonVolumes?: boolean;
-  readonly adopt?: readonly string[];
-  readonly empty?: readonly string[];
-  readonly refill?: readonly string[];
+  readonly adopt?: readonly string[] | undefined;
+  readonly empty?: readonly string[] | undefined;
+  readonly refill?: readonly string[] | undefined;
 }
 
 /** Returns the exit status. */
-export async function bringUp(cli: Cli, project: Loaded, flags: UpFlags): Promise<number> {
+export async function bringUp(
+  cli: Cli,
+  project: Loaded,
+  flags: UpFlags,
+  migration: Pick<Move, 'hosted' | 'together' | 'group'> = {},
+): Promise<number> {
+  const { hosted } = migration;
   const selected = selectServices(project);
   // A migration's plan says where each volume's data comes from.
   printFindings(
@@ -67,10 +73,6 @@ export async function bringUp(cli: Cli, project: Loaded, flags: UpFlags): Promis
   const adopt = parseAdoptFlags(flags.adopt);
 
   if (project.remark !== undefined) await confirmSurprise(cli, project.remark, flags);
-
-  const hosted = flags.takeOver
-    ? await findHostedProject(cli, reading.project, selected.spec, flags.from)
-    : undefined;
 
   // Build the images, and assemble the request.
   const keep = only === undefined ? await keptByProfile(cli, reading) : undefined;
@@ -109,7 +111,7 @@ export async function bringUp(cli: Cli, project: Loaded, flags: UpFlags): Promis
 
   const code = await deploy(cli, {
     project: reading.project,
-    hosted,
+    ...migration,
     request,
     fills: selected.fills,
     flags,

@@ -21,6 +21,7 @@ import { escapeData } from '../core/escape.ts';
 import { exitCodes } from '../core/exit-codes.ts';
 import { type EngineInfo, type LocalEngine, noManager, readContainers, readSwarm } from '../local-engine.ts';
 import { confirm } from '../prompt.ts';
+import { declareNetworks } from './networks.ts';
 
 export interface ImportFlags {
   readonly to: string;
@@ -118,9 +119,14 @@ async function finish(
   }));
   if (isData(cli)) await printData(cli, results);
   else for (const { path } of results.filter(({ isWritten }) => isWritten)) cli.print(path);
-  const networks = await declareNetworks(
-    cli,
-    files.flatMap(({ externalNetworks }) => externalNetworks),
+  const names = [...new Set(files.flatMap(({ externalNetworks }) => externalNetworks))];
+  const networks = await declareNetworks(cli, names).then(
+    () => true,
+    (error: unknown) => {
+      cli.signal.throwIfAborted();
+      cli.warn(`Could not declare networks ${names.join(', ')}: ${messageOf(error)}`);
+      return false;
+    },
   );
   const hasSecrets = await takeSecrets(cli, secrets);
   cli.note(
@@ -155,25 +161,6 @@ function write(cli: Cli, { application, text, others, notes }: ImportedFile, fol
   }
   for (const note of notes) cli.warn(`${path}: ${note}`);
   return { path, isWritten: true };
-}
-
-/** Returns whether the cluster now has all the networks. */
-async function declareNetworks(
-  { client, signal, note, warn }: Cli,
-  names: readonly string[],
-): Promise<boolean> {
-  const { networks = [] } = names.length === 0 ? {} : await client.call('getSettings', {}, { signal });
-  const fresh = [...new Set(names)].filter((name) => !networks.includes(name));
-  if (fresh.length === 0) return true;
-  try {
-    await client.call('updateSettings', { body: { networks: [...networks, ...fresh] } }, { signal });
-    note(`Declared these external networks in Skep: ${fresh.join(', ')}.`);
-    return true;
-  } catch (error) {
-    signal.throwIfAborted();
-    warn(`Could not declare networks ${fresh.join(', ')}: ${messageOf(error)}`);
-    return false;
-  }
 }
 
 /** Returns whether the cluster now has all the secrets. */

@@ -13,6 +13,7 @@ import type { ApplyFlags, ApplyRequest, DeployHooks } from './apply.ts';
 import { applicationIfAny } from './find.ts';
 import type { Loaded } from './load.ts';
 import { OldServices } from './old-services.ts';
+import type { GroupMember } from './take-over-group.ts';
 
 /** A short timeout for checks that `skep up` can do without. */
 export const glanceMs = 3_000;
@@ -25,6 +26,10 @@ export interface HostedProject extends InspectedProject {
 
 export interface Move {
   readonly hosted?: HostedProject | undefined;
+  /** All projects of a joint migration, including this one. */
+  readonly together?: readonly string[] | undefined;
+  /** Set while a joint migration is carried out. */
+  readonly group?: GroupMember | undefined;
   readonly project: Project;
   readonly request: ApplyRequest & { readonly spec: ApplicationSpec };
   readonly fills: Loaded['fills'];

@@ -5,7 +5,7 @@ import type { ApplicationPlan } from '../../api/applications/application-shapes.
 import { type ContainerState, containerStopMs } from '../../api/applications/compose-projects.ts';
 import { messageOf } from '../../base/core/errors.ts';
 import { originalProject } from '../../compose/hand-back/record.ts';
-import type { Container } from '../../compose/import/engine.ts';
+import { applicationOf, type Container, projectOf } from '../../compose/import/engine.ts';
 import { carryContainerData } from '../../compose/take-over/container-data.ts';
 import {
   type DataCopy,
@@ -46,10 +46,10 @@ export async function planOnHost(cli: Cli, move: Move, hosted: HostedProject) {
     containers: containers as Container[],
   };
   const found = findOld(engine, project, request.spec.services.flatMap(serviceNamesOf));
-  const others = [
-    ...found.others,
-    ...findOld({ ...engine, containers: neighbours as Container[] }, project, []).others,
-  ];
+  const staying = (neighbours as Container[]).filter(
+    (one) => !move.together?.includes(applicationOf(projectOf(one))),
+  );
+  const others = [...found.others, ...findOld({ ...engine, containers: staying }, project, []).others];
 
   const mounted = withImageVolumes(request.spec, found.own, hosted.images);
   refuseMissingFiles(mounted, found.own, hosted.sources, host);
@@ -64,7 +64,9 @@ export async function planOnHost(cli: Cli, move: Move, hosted: HostedProject) {
   const copies = [...onHost.copies, ...carried];
   // Without its data the project cannot serve anyway, and one stop is quicker than handing over each service.
   const stopsFirst =
-    copies.length > 0 || found.own.some((old) => ['first', 'volume'].includes(turnOf(spec, old)));
+    copies.length > 0 ||
+    move.together !== undefined ||
+    found.own.some((old) => ['first', 'volume'].includes(turnOf(spec, old)));
   const own = facts.scene.own.map((old) => ({ ...old, stopsFirst }));
 
   const waived = [...(request.empty ?? []), ...(request.refill ?? [])];
@@ -141,10 +143,14 @@ export class HostMigration {
     );
   }
 
-  /** A second plan would add to the downtime. It can differ only for running services, or in which volumes are mirrored. */
+  /** A second plan would add to the downtime. It can differ only for running services, in a joint migration, or in which volumes are mirrored. */
   get needsSecondPlan(): boolean {
     const { spec, hosted } = this.#facts;
-    return hosted.deployed.length > 0 || [spec, ...spec.volumes].some(({ failover }) => failover);
+    return (
+      this.#move.group !== undefined ||
+      hosted.deployed.length > 0 ||
+      [spec, ...spec.volumes].some(({ failover }) => failover)
+    );
   }
 
   amend(plan: ApplicationPlan): ApplicationPlan {
@@ -174,9 +180,10 @@ export class HostMigration {
 
     let hasStopped = false;
     try {
-      await copyData(cli, { host, project: spec.name }, this.#due, (onProgress) => {
+      await copyData(cli, { host, project: spec.name }, this.#due, async (onProgress) => {
+        await this.#move.group?.beforeStop();
         hasStopped = true;
-        return this.stop(
+        await this.stop(
           own.filter(({ stopsFirst, isUp }) => stopsFirst || !isUp),
           onProgress,
         );

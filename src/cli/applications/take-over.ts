@@ -8,6 +8,7 @@ import { findContainerData } from '../../api/applications/container-data.ts';
 import { pause } from '../../base/clock.ts';
 import { messageOf, SkepError } from '../../base/core/errors.ts';
 import { refuseContainerData } from '../../compose/take-over/container-data.ts';
+import { adoptedNetworks, refuseCutOff } from '../../compose/take-over/links.ts';
 import { hasRunSince, type Old } from '../../compose/take-over/old.ts';
 import {
   inOneStep,
@@ -41,6 +42,7 @@ import { followApply } from './follow.ts';
 import { applyTimeoutMs } from './follow-flags.ts';
 import { handBack } from './hand-back/command.ts';
 import { applicationInForce } from './in-force.ts';
+import { declareNetworks } from './networks.ts';
 import { OldServices } from './old-services.ts';
 import { gatherTakeOverFacts, type Move, surveyDeadlineMs, surveyOf } from './take-over-facts.ts';
 import { HostMigration, hashOf, planOnHost } from './take-over-host.ts';
@@ -52,6 +54,16 @@ const lookEveryMs = 300;
 const drainMs = 3_000;
 /** Swarm nodes release a port several seconds after its service does. */
 const portMs = 45_000;
+
+/** Running the command again would not help with these. */
+const finalErrors = [
+  'InvalidRequest',
+  'InvalidStateTransition',
+  'ResourceExists',
+  'ResourceNotFound',
+  'InsufficientResources',
+  'TooLarge',
+];
 
 /** Returns the exit status. */
 export async function takeOver(cli: Cli, asked: Move): Promise<number> {
@@ -70,6 +82,7 @@ export async function takeOver(cli: Cli, asked: Move): Promise<number> {
     move.project,
     (path, base64) => hashOf(base64) === move.hosted?.sources[path]?.hash,
   );
+  if (!move.flags.alone) refuseCutOff(scene);
 
   // Once a service has been migrated, it may have been updated since.
   const pending = scene.own.filter(({ isUp, containers }) =>
@@ -91,26 +104,21 @@ export async function takeOver(cli: Cli, asked: Move): Promise<number> {
     olds,
   );
   const mayGoBack = (!hasWorked || scene.own.some(({ isUp }) => isUp)) && outgrown(scene).length === 0;
+  const settle = async (hasFailed: boolean, isDone = false): Promise<void> => {
+    const outcome = { hasFailed, mayGoBack: (mayGoBack || !run.hasBegun) && !cli.signal.aborted };
+    const goesBack = (await asked.group?.finish(outcome)) ?? (hasFailed && outcome.mayGoBack);
+    if (run.hasBegun && goesBack) await run.goBack();
+    else if (run.hasBegun && !isDone) run.tellOpen();
+  };
+
   let code: number;
   try {
     code = await run.all();
   } catch (error) {
-    const isFinal =
-      error instanceof SkepError &&
-      [
-        'InvalidRequest',
-        'InvalidStateTransition',
-        'ResourceExists',
-        'ResourceNotFound',
-        'InsufficientResources',
-        'TooLarge',
-      ].includes(error.code);
-    if (run.hasBegun && isFinal && mayGoBack && !cli.signal.aborted) await run.goBack();
-    else if (run.hasBegun) run.tellOpen();
+    await settle(!run.hasBegun || (error instanceof SkepError && finalErrors.includes(error.code)));
     throw error;
   }
-  if (code === exitCodes.failed && run.hasBegun && mayGoBack && !cli.signal.aborted) await run.goBack();
-  else if (code !== exitCodes.done && run.hasBegun) run.tellOpen();
+  await settle(code === exitCodes.failed, code === exitCodes.done);
   return code;
 }
 
@@ -195,8 +203,12 @@ class TakeOver {
 
   /** Omits ports still held by the old services, because the cluster would reject them. */
   async #startNew(): Promise<number> {
-    const { request, flags, hooks } = this.#move;
+    const { request, flags, hooks, group } = this.#move;
     const [cli, scene, spec] = [this.#cli, this.#scene, this.#spec];
+    const adopted = adoptedNetworks(
+      spec,
+      scene.own.flatMap(({ containers }) => containers),
+    );
     // If the old service is still running, its directory has the latest data.
     const mounted = this.#up('first').flatMap((old) => allMounts(serviceFor(spec, old)?.lrp ?? {}));
     const refill =
@@ -223,17 +235,28 @@ class TakeOver {
       return { ...amended, hasChanges: amended.hasChanges || scene.own.some(({ isUp }) => isUp) };
     };
     const onConfirmed = async (plan: ApplicationPlan): Promise<void> => {
+      group?.begin();
+      await declareNetworks(cli, adopted);
       await this.#onHost?.cutOver(plan, planned());
       this.hasBegun = true;
-      if (this.#onHost) return;
+      if (this.#onHost) return await group?.beforeStart();
 
       await this.#olds.stop(this.#up('first'));
       await hooks.onConfirmed(plan);
       await this.#untilFree(applied(plan), this.#up('first'));
       watching = this.#stopAwaited(AbortSignal.any([cli.signal, ended.signal]));
     };
-    const shown = { ...planned(), spec: withoutPorts(spec, this.#up('first', 'port')) };
-    const lines = [...takeOverLines(scene), ...(hooks.lines ?? [])];
+    // The adopted networks are declared only once the plan is confirmed.
+    const externalNetworks = spec.externalNetworks.filter((name) => !adopted.includes(name));
+    const shown = {
+      ...planned(),
+      spec: { ...withoutPorts(spec, this.#up('first', 'port')), externalNetworks },
+    };
+    const lines = [
+      ...takeOverLines(scene),
+      ...adopted.map((name) => `Skep adopts network ${name}.`),
+      ...(hooks.lines ?? []),
+    ];
     try {
       return await planAndApply(cli, spec.name, shown, flags, {
         ...hooks,
@@ -358,7 +381,7 @@ class TakeOver {
       )
         return this.tellOpen();
       cli.warn(
-        `Docker is restarting the original deployment of ${name}. Fix the Compose file and run the command again.`,
+        `Docker is restarting the original deployment of ${name}. Fix the error and run the command again.`,
       );
     } catch (error) {
       this.tellOpen();

@@ -49,6 +49,20 @@ Examples:
   $ skep up -f docker-stack.yml shop --take-over
   $ skep up --check -f compose.yml -o json`;
 
+const withMigrationOptions = (command: Command): Command =>
+  command
+    .option('--take-over', 'migrate the running application from Swarm or Compose, with its images and data')
+    .option('--from <host>', 'with --take-over, the host to migrate from if several have the Compose project')
+    .option(
+      '--with <project=path>',
+      'with --take-over, your copy of a project that shares a network with this one (repeatable)',
+      collect,
+    )
+    .option(
+      '--alone',
+      'with --take-over, leave behind the containers that share a network with this project',
+    );
+
 export function upCommand(host: Host): Command {
   const command = new Command('up')
     .description('Deploys an application from Compose files, or updates it to match them.')
@@ -90,9 +104,8 @@ export function upCommand(host: Host): Command {
       '--refill <volume>',
       "replace this volume's data with the contents of its source directory (repeatable)",
       collect,
-    )
-    .option('--take-over', 'migrate the running application from Swarm or Compose, with its images and data')
-    .option('--from <host>', 'with --take-over, the host to migrate from if several have the Compose project')
+    );
+  withMigrationOptions(command)
     .option(
       '--adopt <volume=host>',
       "choose which host's existing Docker volume to reuse, if several hosts have a matching volume (repeatable)",
@@ -129,13 +142,22 @@ function refuseMix({
   pauseLimit,
   takeOver,
   from,
+  alone,
+  with: others,
   adopt,
   refill,
   check,
   noSnapshot,
   renewAnonVolumes,
 }: Flags): void {
-  if (from !== undefined && !takeOver) throw new SkepError('InvalidRequest', '--from requires --take-over');
+  for (const [flag, value] of Object.entries({ '--from': from, '--with': others, '--alone': alone }))
+    if (value !== undefined && !takeOver)
+      throw new SkepError('InvalidRequest', `${flag} requires --take-over`);
+  if (others?.some((pair) => !/^[^=]+=./.test(pair)))
+    throw new SkepError('InvalidRequest', '--with expects PROJECT=PATH', {
+      field: '--with',
+      hint: 'for example --with proxy=../proxy',
+    });
   if (renewAnonVolumes && (rehearse || takeOver))
     throw new SkepError('InvalidRequest', '-V cannot be used with --rehearse or --take-over');
   if (rehearse === true && noSnapshot === true)
@@ -167,6 +189,8 @@ async function up(cli: Cli, flags: Flags): Promise<number> {
       "--remove-orphans has no effect when you specify services. Run 'skep up' without service names.",
     );
   // Imported lazily, so that --check starts faster.
-  const { bringUp } = await import('./bring-up.ts');
-  return await bringUp(cli, loaded, flags.wait ? { ...flags, detach: false } : flags);
+  const deploy = flags.takeOver
+    ? (await import('./take-over-linked.ts')).migrateWithLinked
+    : (await import('./bring-up.ts')).bringUp;
+  return await deploy(cli, loaded, flags.wait ? { ...flags, detach: false } : flags);
 }

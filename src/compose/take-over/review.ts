@@ -329,13 +329,14 @@ function warningsOf(facts: TakeOverFacts, up: readonly Old[]): string[] {
     const names = others
       .filter(
         ({ networks, text }) =>
-          networks.some((one) => old.networks.includes(one)) &&
+          networks.some((one) => one !== 'bridge' && old.networks.includes(one)) &&
           (hosted !== undefined || mentions(text, [old.key, ...old.names])),
       )
       .map(titleOf);
-    return names.length === 0
-      ? []
-      : `${names.join(', ')} ${hosted ? 'shares a network with' : 'refers to'} ${titleOf(old)}, whose name will no longer resolve after the migration. Migrate the dependent service next, or connect it through a route or published port.`;
+    if (names.length === 0) return [];
+    return hosted
+      ? `${titleOf(old)} will lose its network connection to ${names.join(', ')}.`
+      : `${names.join(', ')} refers to ${titleOf(old)}, whose name will no longer resolve after the migration. Migrate the dependent service next, or connect it through a route or published port.`;
   });
   const scattered = up.flatMap((old) =>
     old.service?.Spec.Mode?.Replicated &&

@@ -45,6 +45,8 @@ export interface Translation {
   readonly builds: readonly Build[];
   /** Applied by the client after the deployment, because it has to display a new repository's password. */
   readonly backups?: Volumes['backups'];
+  /** The values, commands and file contents in which the project may refer to other applications. */
+  readonly texts?: readonly string[];
 }
 
 /** The parts of a service that can be translated without looking at other services. */
@@ -100,12 +102,9 @@ export function translate(
     const text = textFields(job, passwords, member);
     const mounted = mountsOf(job, volumes, member, mountLinesOf(member));
     const carried = withSignals([...namedFilesOf(job, passwords, member), ...mounted.carried], member);
-    const jobCommands = Object.values(member.extension.schedules).map(({ command = [] }) =>
-      command.join(' '),
-    );
     const texts = [
       ...textsOf(member.service),
-      ...jobCommands,
+      ...jobCommandsOf(member),
       ...carried.map((file) => file.text),
       ...mounted.texts,
     ];
@@ -135,9 +134,13 @@ export function translate(
     findings: redacted,
     builds,
     backups: volumes.backups,
+    texts: [...new Set(drafts.flatMap(({ texts }) => texts))],
     ...(spec !== undefined && !isRefused(redacted) && { spec }),
   };
 }
+
+const jobCommandsOf = ({ extension }: Member): string[] =>
+  Object.values(extension.schedules).map(({ command = [] }) => command.join(' '));
 
 /** Drops unset-variable warnings for `x-skep.stored` variables, whose values come from the cluster. */
 export function withoutStored(findings: readonly Finding[], { project }: Reading): Finding[] {

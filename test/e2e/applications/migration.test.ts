@@ -5,6 +5,7 @@ import { type ComposeFile, composeUp, writeCompose } from '../../kit/application
 import { type NetworkHosts, networkHosts } from '../../kit/networking/network-hosts.ts';
 import { whyNoHosts } from '../../kit/rig.ts';
 import { because } from '../../kit/skips.ts';
+import { eventually } from '../../kit/wait.ts';
 
 const image = 'skep-test/busybox:1';
 const box = (script: string) => ({
@@ -109,5 +110,48 @@ describe.skipIf(because(await whyNoHosts()))('migrations from Compose', { timeou
     await edit('site', { services: { web: { ...pinned, ports } } });
     await up('site');
     expect(await openOn()).toEqual({ h1: true, h2: true });
+  });
+
+  test('projects on a shared network migrate together, and roll back together', async () => {
+    await on('h2', 'docker network create backbone');
+    const common = { networks: { backbone: { external: true } } };
+    const serve = (text: string) => ({
+      ...box(`${text} >/tmp/index.html; httpd -h /tmp`),
+      networks: ['backbone'],
+    });
+    // Like nginx, these two exit if they cannot reach their upstream.
+    const relay = (host: string) => serve(`set -e; wget -qO- http://${host}`);
+    const db = { ...serve('cat /d/row'), container_name: 'commonsql', volumes: ['db:/d'] };
+    const proxy = { ...relay('shop-web-1'), ports: ['8090:80'] };
+    await on('h2', `docker run --rm --pull=never -v sql_db:/d ${image} sh -c 'echo row >/d/row'`);
+    await start('sql', { ...common, services: { db }, volumes: { db: {} } });
+    await start('shop', { ...common, services: { web: { ...relay('commonsql'), expose: [80] } } });
+    await start('front', { ...common, services: { proxy } });
+    const answers = () =>
+      eventually('the site answers', async () =>
+        expect(await on('client', `curl -sm 5 ${cluster.rig.addressOf('h2')}:8090`)).toBe('row\n'),
+      );
+    await answers();
+
+    await on('h1', 'mv /root/sql /root/elsewhere');
+    await expect(up('shop', '--take-over')).rejects.toThrow('--with sql=DIRECTORY');
+    await expect(up('shop', '--take-over', '--with', 'sql=/root/elsewhere')).rejects.toThrow(
+      'add "expose: [80]" to service db of sql',
+    );
+
+    await edit('sql', { ...common, services: { db: { ...db, expose: [80] } }, volumes: { db: {} } });
+    await edit('front', { ...common, services: { proxy: { ...proxy, command: ['false'], restart: 'no' } } });
+    await expect(up('shop', '--take-over')).rejects.toThrow('Rolling back');
+    await answers();
+    expect(await on('h2', "docker ps --format '{{.Names}}' -f network=backbone | sort")).toBe(
+      'commonsql\nfront-proxy-1\nshop-web-1\n',
+    );
+
+    await edit('front', { ...common, services: { proxy } });
+    await up('shop', '--take-over');
+    await answers();
+    expect(await on('h2', 'docker ps -qf network=backbone')).toBe('');
+    expect(await exec('shop_web', 'wget -qO- http://commonsql')).toBe('row\n');
+    expect(await up('shop', '--plan')).toContain('is up to date');
   });
 });

@@ -37,7 +37,11 @@ export async function importFromProject(
 
   const { foreign, members, others } = await openProject(cell, project, signal);
   const { path, inode } = await resolveSource(hostPaths, members, source);
-  await refuseWriters(hostPaths, others, path);
+  await refuseWriters(
+    hostPaths,
+    others.filter(({ isRunning }) => isRunning),
+    path,
+  );
   await requireRoom(work, await folders.sizeAt(path, { signal }));
 
   await fillSet(work, set, async (directory) => {
