@@ -3,6 +3,7 @@
 import { constants } from 'node:fs';
 import { open, readFile } from 'node:fs/promises';
 import type Docker from 'dockerode';
+import { resolveBoundVolumes } from '../../api/applications/bound-volumes.ts';
 import {
   containerStopMs,
   hasInheritedComposeLabels,
@@ -50,21 +51,26 @@ function containerOf({ Names, Id, State, Labels, Mounts }: Docker.ContainerInfo)
   };
 }
 
+const listVolumes = (engine: Engine, signal: AbortSignal) =>
+  engine.getJson<{ Volumes?: Docker.VolumeInspectInfo[] | null }>(
+    { what: 'list volumes', signal },
+    '/volumes',
+  );
+
 /** Docker's container list omits the paths of anonymous volumes, so an unmanaged container may need inspecting. */
-async function describeContainer(
+async function withMountPaths(
   engine: Engine,
   info: Docker.ContainerInfo,
   signal: AbortSignal,
-): Promise<EngineContainer> {
+): Promise<Docker.ContainerInfo> {
   const listed = containerOf(info);
-  if (listed.isManaged || [...listed.mounts, ...listed.readOnlyMounts].every(({ source }) => source))
-    return listed;
+  if ([...listed.mounts, ...listed.readOnlyMounts].every(({ source }) => source)) return info;
 
   const inspected = await engine.call(
     { what: `inspect container ${listed.name}`, signal },
     (docker, abortSignal) => docker.getContainer(info.Id).inspect({ abortSignal }).catch(unlessMissing),
   );
-  return inspected === undefined ? listed : containerOf({ ...info, Mounts: inspected.Mounts });
+  return inspected === undefined ? info : { ...info, Mounts: inspected.Mounts };
 }
 
 function containerCalls(
@@ -75,9 +81,14 @@ function containerCalls(
       docker.listContainers({ ...query, abortSignal }),
     );
 
-    const containers: EngineContainer[] = [];
-    for (const info of listed) containers.push(await describeContainer(engine, info, signal));
-    return containers;
+    const { managed = [], others = [] } = Object.groupBy(listed, (info) =>
+      containerOf(info).isManaged ? 'managed' : 'others',
+    );
+    const complete: Docker.ContainerInfo[] = [];
+    for (const info of others) complete.push(await withMountPaths(engine, info, signal));
+    return [...managed, ...(await resolveBoundVolumes(complete, () => listVolumes(engine, signal)))].map(
+      containerOf,
+    );
   };
 
   return {
@@ -94,7 +105,8 @@ function containerCalls(
         { what: `inspect container ${id.slice(0, 12)}`, signal },
         (docker, abortSignal) => docker.getContainer(id).inspect({ abortSignal }).catch(unlessMissing),
       );
-      return inspectedContainerSchema.optional().parse(found);
+      const [resolved] = await resolveBoundVolumes(found ? [found] : [], () => listVolumes(engine, signal));
+      return inspectedContainerSchema.optional().parse(resolved);
     },
     inspectImage: async (id, signal) =>
       inspectedImageSchema.optional().parse(await findImage(engine, id, signal)),
@@ -128,11 +140,10 @@ export function foreignEngine({ dockerHost, clock, log }: DockerRuntimeOptions):
       return { hostname: info.Name ?? '', nodeId: info.Swarm?.NodeID || undefined };
     },
     async volumes(signal) {
-      type Listed = { Volumes?: Docker.VolumeInspectInfo[] | null };
-      const { Volumes } = await engine.getJson<Listed>({ what: 'list volumes', signal }, '/volumes');
+      const { Volumes } = await listVolumes(engine, signal);
       return (Volumes ?? []).map(({ Name, Driver, Options, Mountpoint }) => ({
         name: Name,
-        path: Driver === 'local' && Object.keys(Options ?? {}).length === 0 ? Mountpoint : undefined,
+        path: Driver === 'local' && !Object.values(Options ?? {}).some(Boolean) ? Mountpoint : undefined,
       }));
     },
     async users(volume, signal) {

@@ -1,5 +1,6 @@
 /** Lists, inspects, stops and starts the Docker Compose projects on this host. */
 
+import { networkInterfaces } from 'node:os';
 import { matchesGlob } from 'node:path';
 import type {
   ComposeAsk,
@@ -100,10 +101,17 @@ async function inspectProject(
     containers,
     images,
     sources,
+    hasIpv6: hasIpv6(),
     data: findsData ? await findContainerData(containers, (id) => foreign.layer(id, signal)) : undefined,
     neighbours,
   };
 }
+
+/** Ignores loopback and link-local addresses. */
+const hasIpv6 = (): boolean =>
+  Object.values(networkInterfaces())
+    .flat()
+    .some((one) => one?.family === 'IPv6' && !one.internal && one.scopeid === 0);
 
 async function inspectAll(
   foreign: Foreign,

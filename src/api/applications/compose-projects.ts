@@ -39,7 +39,11 @@ export const inspectedContainerSchema = z.object({
   Id: z.string(),
   Name: z.string(),
   Image: z.string(),
-  State: z.object({ Running: z.boolean(), FinishedAt: z.string().optional() }),
+  State: z.object({
+    Running: z.boolean(),
+    FinishedAt: z.string().optional(),
+    Health: z.object({ Status: z.string() }).nullish(),
+  }),
   Config: configSchema,
   HostConfig: z.object({
     NetworkMode: z.string().optional(),
@@ -62,7 +66,12 @@ export const inspectedContainerSchema = z.object({
       }),
     )
     .nullish(),
-  NetworkSettings: z.object({ Networks: z.record(z.string(), z.object({})).nullish() }).optional(),
+  NetworkSettings: z
+    .object({
+      Networks: z.record(z.string(), z.object({})).nullish(),
+      Ports: z.record(z.string(), z.array(bindingSchema).nullable()).nullish(),
+    })
+    .optional(),
 });
 export type InspectedContainer = z.infer<typeof inspectedContainerSchema>;
 
@@ -98,6 +107,8 @@ export const inspectedProjectSchema = z.object({
   images: z.record(z.string(), inspectedImageSchema),
   /** The sources of the containers' bind mounts, by path. */
   sources: z.record(z.string(), mountSourceSchema),
+  /** Whether the host has an IPv6 address that other machines could connect to. */
+  hasIpv6: z.boolean().optional(),
   /** Each container's data outside its mounts, or the reason it could not be checked, by container ID. */
   data: z
     .record(

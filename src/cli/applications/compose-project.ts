@@ -8,6 +8,7 @@ import { SkepError } from '../../base/core/errors.ts';
 import { someOf } from '../../base/core/text.ts';
 import {
   type HostedContainer,
+  isSuperseded,
   type ReplacedDirectory,
   refuseReplaced,
   replacedDirectories,
@@ -15,8 +16,10 @@ import {
 } from '../../compose/take-over/directories.ts';
 import { holdsData } from '../../compose/take-over/order.ts';
 import { type TakeOverFacts, titleOf } from '../../compose/take-over/review.ts';
+import type { ApplicationSpec } from '../../model/application.ts';
 import type { Cli } from '../cli.ts';
 import { ifAllowed } from '../lookup.ts';
+import { applicationIfAny } from './find.ts';
 import { glanceMs, type Move, surveyDeadlineMs } from './take-over-facts.ts';
 
 /** Finds nothing for a user who may not inspect the hosts, or through an older server. */
@@ -67,14 +70,23 @@ export async function checkDirectories(
   const { containers, silent } = migration
     ? { containers: migratedContainers(migration), silent: [] }
     : await (volumes.length > 0 ? findProject : glanceAtHosts)(cli, spec.name);
-  for (const one of replacedDirectories(spec, move.flags.deleteData ? [] : volumes, containers))
-    refuseReplaced(one, await isCopied(move, one));
+  const replaced = replacedDirectories(spec, move.flags.deleteData ? [] : volumes, containers);
+  const deployed = replaced.length === 0 || migration ? undefined : await deployedSpec(cli, spec.name);
+  for (const one of replaced)
+    if (!isSuperseded(one, deployed)) refuseReplaced(one, await isCopied(move, one));
 
   const duplicated = migration ? [] : containers.filter(({ service }) => created.includes(service));
   const warnings = secondCopyWarnings(spec.name, duplicated, plan.revision === undefined);
   if (silent.length > 0 && volumes.length > 0)
     warnings.push(`could not check whether Docker Compose has data for ${spec.name} on ${someOf(silent, 5)}`);
   return { ...plan, warnings: [...plan.warnings, ...warnings] };
+}
+
+/** Returns undefined unless a deployment of the application has succeeded. */
+async function deployedSpec(cli: Cli, name: string): Promise<ApplicationSpec | undefined> {
+  const view = await applicationIfAny(cli, name);
+  if (!view?.history.some(({ outcome }) => outcome === 'done')) return undefined;
+  return (await cli.client.call('getApplicationSpec', { params: { name }, query: {} }, cli)).spec;
 }
 
 async function isCopied(

@@ -64,29 +64,39 @@ async function folderAt(folder: string, signal: AbortSignal): Promise<DiskItem> 
   const names: string[] = [];
   const stats = [await stat(folder)];
   let [read, text] = [0, ''];
-  const visit = async (below: string): Promise<void> => {
-    for (const name of (await readdir(join(folder, below))).sort()) {
-      signal.throwIfAborted();
-      names.push(name);
-      const path = join(folder, below, name);
-      const found = await lstat(path);
-      // The owner only matters for directories small enough to upload with the application.
-      if (stats.length <= ownersMax) stats.push(found);
-      hash.update(`${JSON.stringify(join(below, name))}\n`);
-      if (found.isDirectory()) await visit(join(below, name));
-      else if (found.isSymbolicLink()) hash.update(await readlink(path));
-      else if (!found.isFile()) continue;
-      else if (found.size > secretMaxBytes || read > readMaxBytes)
-        hash.update(`${found.size} ${found.mtimeMs}`);
-      else {
-        const bytes = await readFile(path);
-        read += bytes.length;
-        hash.update(`${bytes.length}\n`).update(bytes);
-        if (text.length < textMaxChars) text += `${name}\n${textOf(bytes)}\n`;
-      }
+  // Paths are bytes, because a file name need not be valid UTF-8.
+  const add = async (path: Buffer, below: string, name: string): Promise<void> => {
+    const found = await lstat(path);
+    names.push(name);
+    // The owner only matters for directories small enough to upload with the application.
+    if (stats.length <= ownersMax) stats.push(found);
+    hash.update(`${JSON.stringify(join(below, name))}\n`);
+    if (found.isDirectory()) await visit(path, join(below, name));
+    else if (found.isSymbolicLink()) hash.update(await readlink(path, 'buffer'));
+    else if (!found.isFile()) return;
+    else if (found.size > secretMaxBytes || read > readMaxBytes)
+      hash.update(`${found.size} ${found.mtimeMs}`);
+    else {
+      const bytes = await readFile(path);
+      read += bytes.length;
+      hash.update(`${bytes.length}\n`).update(bytes);
+      if (text.length < textMaxChars) text += `${name}\n${textOf(bytes)}\n`;
     }
   };
-  await visit('');
+  const visit = async (directory: Buffer, below: string): Promise<void> => {
+    const entries = (await readdir(directory, 'buffer')).map((bytes) => ({
+      bytes,
+      name: bytes.toString(isUtf8(bytes) ? 'utf8' : 'latin1'),
+    }));
+    for (const { bytes, name } of entries.sort((a, b) => (a.name < b.name ? -1 : 1))) {
+      signal.throwIfAborted();
+      // A running container may delete files meanwhile.
+      await add(Buffer.concat([directory, Buffer.from('/'), bytes]), below, name).catch((error: unknown) => {
+        if (errnoOf(error) !== 'ENOENT') throw error;
+      });
+    }
+  };
+  await visit(Buffer.from(folder), '');
   // Import lazily: most projects mount no directory, and load faster without tar.
   const { packDirectory: packFolder } = await import('../../base/directory-archive.ts');
   const packed = await packFolder(folder).then(

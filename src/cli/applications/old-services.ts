@@ -1,5 +1,6 @@
 /** Inspects, stops and starts the services of an application that Swarm or Compose still runs. */
 
+import { resolveBoundVolumes } from '../../api/applications/bound-volumes.ts';
 import { SkepError } from '../../base/core/errors.ts';
 import { applicationOf, stackLabel } from '../../compose/import/engine.ts';
 import type { Project } from '../../compose/read/project.ts';
@@ -43,7 +44,8 @@ export class OldServices {
     const info = await local.get<EngineInfo>('/info');
     const isManager = info.Swarm?.ControlAvailable === true;
     const swarm = isManager ? await readSwarm(local) : { services: [], tasks: [], nodes: [] };
-    const engine = { ...swarm, hostname: info.Name ?? '', containers: await readContainers(local) };
+    const containers = await resolveBoundVolumes(await readContainers(local), () => local.get('/volumes'));
+    const engine = { ...swarm, hostname: info.Name ?? '', containers };
     const tasks = isManager || info.Swarm?.LocalNodeState !== 'active' ? [] : await listContainers(local);
     const isHere = tasks.some(
       ({ Labels, State }) =>

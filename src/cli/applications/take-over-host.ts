@@ -15,7 +15,7 @@ import {
   withCopies,
   withImageVolumes,
 } from '../../compose/take-over/copies.ts';
-import { listDifferences } from '../../compose/take-over/differences.ts';
+import { ipv6Warnings, listDifferences, refuseUnhealthy } from '../../compose/take-over/differences.ts';
 import { findOld, type Old, withJoiners } from '../../compose/take-over/old.ts';
 import { entryOf, inStopOrder, turnOf } from '../../compose/take-over/order.ts';
 import { refuseMovedVolumes, type TakeOverFacts, titleOf } from '../../compose/take-over/review.ts';
@@ -77,12 +77,17 @@ export async function planOnHost(cli: Cli, move: Move, hosted: HostedProject) {
   );
   const scene = { ...facts.scene, spec, own, hosted: { ...onHost, copies } };
   refuseMovedVolumes(scene, due);
+  refuseUnhealthy({ project, spec, running: hosted });
 
   const differences = listDifferences({ project, spec: mounted, running: hosted, hashOf }).map(
     (text) => `  ${text}`,
   );
   const heading = `Your files differ from the containers on ${host}. Skep will use your files:`;
-  const lines = [...(differences.length > 0 ? [heading, ...differences] : []), ...(move.hooks.lines ?? [])];
+  const lines = [
+    ...(differences.length > 0 ? [heading, ...differences] : []),
+    ...ipv6Warnings(hosted),
+    ...(move.hooks.lines ?? []),
+  ];
 
   const amended = {
     ...move,

@@ -2,7 +2,7 @@
 import { partOf } from './interpolate.ts';
 import { isBindOption } from './paths.ts';
 import { service, shortFor } from './service-shape.ts';
-import { either, fields, listOf, named, oneOrList, refuse, type Shape } from './shape.ts';
+import { anything, either, fields, listOf, named, oneOrList, refuse, type Shape } from './shape.ts';
 import { at, mappingAt, textAt, textOfParts, withFields } from './tree.ts';
 import { count, flag, labels, localPath, options, rebased, text, texts } from './values.ts';
 
@@ -84,6 +84,7 @@ export const composeFile = fields(
     name: text,
     include: listOf(shortFor('path', include)),
     services: named(service),
+    jobs: anything,
     networks: named(network),
     volumes: named(volume),
     secrets: named(withContent(driven)),

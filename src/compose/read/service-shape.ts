@@ -211,6 +211,7 @@ const networkUse = fields({
   link_local_ips: texts,
   mac_address: text,
   priority: number,
+  use_service_name_alias: flag,
 });
 
 const envFile = fields({ path: localPath, format: oneOf('raw'), required: flag }, { required: ['path'] });
@@ -353,6 +354,7 @@ export const service = fields(
     use_api_socket: flag,
     user: text,
     userns_mode: text,
+    umask: anything,
     uts: text,
     volumes: mounts,
     volumes_from: texts,

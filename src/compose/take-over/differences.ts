@@ -8,6 +8,8 @@ import type {
   InspectedImage,
   InspectedProject,
 } from '../../api/applications/compose-projects.ts';
+import { SkepError } from '../../base/core/errors.ts';
+import { someOf } from '../../base/core/text.ts';
 import type { ApplicationSpec } from '../../model/application.ts';
 import { serviceNamesOf } from '../../model/application-names.ts';
 import { pathOf, usesOf } from '../../model/secret-use.ts';
@@ -54,6 +56,41 @@ export function listDifferences(comparison: Comparison): string[] {
   });
 }
 
+/** Compose keeps an unhealthy container running, but the same check would fail the deployment. */
+export function refuseUnhealthy({ project, spec, running }: Omit<Comparison, 'hashOf'>): void {
+  for (const { Config, State, Image } of running.containers) {
+    const key = Config.Labels?.[serviceLabel] ?? '';
+    const service = project.services[key];
+    if (!State.Running || State.Health?.Status !== 'unhealthy' || !service || !memberFor(spec, { key }))
+      continue;
+
+    const test = healthTestOf(service, running.images[Image]?.Config ?? {});
+    if (JSON.stringify(test) !== JSON.stringify(Config.Healthcheck?.Test)) continue;
+    throw new SkepError(
+      'InvalidStateTransition',
+      `${key} is failing its healthcheck under Compose, so it would fail to deploy`,
+      {
+        hint: `fix the check or the service, or set "healthcheck: {disable: true}" for ${key}. 'docker inspect' shows the check's output`,
+      },
+    );
+  }
+}
+
+const healthTestOf = ({ healthcheck }: Service, image: ImageConfig) =>
+  healthcheck?.disable ? ['NONE'] : (healthcheck?.test ?? image.Healthcheck?.Test);
+
+/** Docker also publishes a port without an address on IPv6. */
+export function ipv6Warnings({ containers, hasIpv6 }: InspectedProject): string[] {
+  const ports = containers
+    .flatMap(({ NetworkSettings }) => Object.values(NetworkSettings?.Ports ?? {}))
+    .flatMap((bindings) => bindings ?? [])
+    .flatMap(({ HostIp, HostPort }) => (HostIp === '::' && HostPort ? HostPort : []));
+  if (!hasIpv6 || ports.length === 0) return [];
+  return [
+    `Warning: port ${someOf([...new Set(ports)], 5)} will no longer be reachable over IPv6, because Skep publishes ports only on IPv4. For IPv6, use a route: skep route add --help`,
+  ];
+}
+
 type Value = string | number | boolean | undefined;
 
 function changed(setting: string, before: Value, after: Value): string[] {
@@ -96,10 +133,7 @@ function confidentialDifferences(
   const commands = {
     entrypoint: [Config.Entrypoint, service.entrypoint ?? image.Entrypoint],
     command: [Config.Cmd, service.command ?? (service.entrypoint?.length ? [] : image.Cmd)],
-    healthcheck: [
-      Config.Healthcheck?.Test,
-      service.healthcheck?.disable ? ['NONE'] : (service.healthcheck?.test ?? image.Healthcheck?.Test),
-    ],
+    healthcheck: [Config.Healthcheck?.Test, healthTestOf(service, image)],
   };
   const variables = (list: ImageConfig['Env']) => (list ?? []).map((entry) => cut(entry, '='));
   const labels = (all: ImageConfig['Labels']) =>

@@ -4,6 +4,7 @@ import type { ComposeContainer } from '../../api/applications/foreign-shapes.ts'
 import { SkepError } from '../../base/core/errors.ts';
 import { someOf } from '../../base/core/text.ts';
 import type { ApplicationSpec } from '../../model/application.ts';
+import { memberFor } from './order.ts';
 
 export interface HostedContainer extends ComposeContainer {
   /** The host's name for messages. */
@@ -17,6 +18,7 @@ export interface HostedContainer extends ComposeContainer {
 export interface ReplacedDirectory {
   readonly container: HostedContainer;
   readonly source: string;
+  readonly target: string;
   readonly volume: string;
   readonly subpath: string;
 }
@@ -37,10 +39,20 @@ export function replacedDirectories(
         .find(({ name }) => name === container.service)
         ?.mounts?.find(({ path }) => path === target);
       if (mount?.kind !== 'volume' || !volumes.includes(mount.volume)) return [];
-      return { container, source, volume: mount.volume, subpath: mount.subpath ?? '' };
+      return { container, source, target, volume: mount.volume, subpath: mount.subpath ?? '' };
     }),
   );
 }
+
+/** Whether Skep already keeps this data in a volume, so that the stopped container's directory is only an old copy. */
+export const isSuperseded = (
+  { container, target }: ReplacedDirectory,
+  deployed: ApplicationSpec | undefined,
+): boolean =>
+  deployed !== undefined &&
+  !container.isRunning &&
+  memberFor(deployed, { key: container.service })?.mounts?.find(({ path }) => path === target)?.kind ===
+    'volume';
 
 /** @param isCopied the volume is populated from this very directory */
 export function refuseReplaced({ container, source, volume }: ReplacedDirectory, isCopied: boolean): void {

@@ -8,7 +8,7 @@ import { restorableWarning } from '../../api/volumes/backup-text.ts';
 import { newVolume } from '../../model/volume.ts';
 import type { Container } from '../import/engine.ts';
 import { dueCopies, findCopies, refuseMissingFiles, withCopies, withImageVolumes } from './copies.ts';
-import { listDifferences } from './differences.ts';
+import { ipv6Warnings, listDifferences, refuseUnhealthy } from './differences.ts';
 import { secondCopyWarnings } from './directories.ts';
 import { findOld } from './old.ts';
 import { inStopOrder } from './order.ts';
@@ -134,6 +134,29 @@ describe('differences', () => {
     sources: {},
   });
   const compare = (services: string) => listDifferences({ ...load(services, []), running, hashOf: String });
+
+  test('refuses an unhealthy container, unless the file changes its check', () => {
+    const Config = { ...container.Config, Healthcheck: { Test: ['CMD', 'curl'] } };
+    const containers = [{ ...container, Config, State: { Running: true, Health: { Status: 'unhealthy' } } }];
+    const check = (healthcheck: string) => () =>
+      refuseUnhealthy({
+        ...load(`web: {image: web, healthcheck: ${healthcheck}}`, []),
+        running: inspectedProjectSchema.parse({ ...running, containers }),
+      });
+    expect(check('{test: [CMD, curl]}')).toThrow('web is failing its healthcheck');
+    expect(check('{test: [CMD, wget]}')).not.toThrow();
+    expect(check('{disable: true}')).not.toThrow();
+  });
+
+  test('warns about a port that Docker has also published on IPv6', () => {
+    const containers = [
+      { ...container, NetworkSettings: { Ports: { '80/tcp': [{ HostIp: '::', HostPort: '8080' }] } } },
+    ];
+    const warn = (hasIpv6: boolean) =>
+      ipv6Warnings(inspectedProjectSchema.parse({ ...running, containers, hasIpv6 })).join();
+    expect(warn(true)).toContain('port 8080 will no longer be reachable over IPv6');
+    expect(warn(false)).toBe('');
+  });
 
   test("ignores the image's defaults", () => {
     expect(

@@ -33,15 +33,17 @@ export function markedName(root: string): string {
   return `${stemOf(root).slice(0, 47)}-${(hash >>> 0).toString(16).padStart(8, '0')}.folder`;
 }
 
-/** Returns undefined if a volume has the default name and it is unclear which twin owns it. */
+/**
+ * Returns undefined if a volume has the default name and it is unclear which twin owns it.
+ * @param twins the directories with the same default name, including this one
+ */
 export function directoryName(
   root: string,
-  all: readonly Directory[],
+  twins: readonly Directory[],
   { volumes, spec }: Earlier,
 ): string | undefined {
   const [usual, marked] = [usualName(root), markedName(root)];
   if (volumes.includes(marked)) return marked;
-  const twins = all.filter((one) => usualName(one.root) === usual);
   if (twins.length === 1) return usual;
   if (!volumes.includes(usual)) return marked;
   const filledFrom = spec?.volumes.find(({ name }) => name === usual)?.fill?.folder;

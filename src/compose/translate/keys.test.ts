@@ -44,7 +44,13 @@ test.skipIf(because(noSharedCompose))(
     expect(leaves.length).toBeGreaterThan(250);
     expect(leaves.filter((key) => !rows.some((row) => isBelow(key, row)))).toEqual([]);
     // These keys are newer than the local copy of the Compose specification.
-    const newer = ['services.*.pre_start', 'services.*.build.no_cache_filter'];
+    const newer = [
+      'services.*.pre_start',
+      'services.*.build.no_cache_filter',
+      'services.*.umask',
+      'services.*.networks.*.use_service_name_alias',
+      'jobs',
+    ];
     expect(rows.filter((row) => ![...keys, ...newer].includes(row))).toEqual([]);
   },
 );
@@ -261,4 +267,16 @@ test.each([
 ])('%s', (line, expected) => {
   const [first] = translated(`services:\n  a:\n    ${line}\n    image: a`).findings.map(lineOf);
   expect(first?.slice(0, expected?.length)).toBe(expected);
+});
+
+test('warns about the keys of recent Compose releases', () => {
+  const { spec, findings } = translated(
+    'services: {a: {image: a, umask: "0077", networks: {default: {use_service_name_alias: false}}}}\njobs: {b: {image: b}}',
+  );
+  expect(spec).toBeDefined();
+  expect(findings.map(({ severity, key }) => `${severity} ${key}`).sort()).toEqual([
+    'warning jobs',
+    'warning services.a.networks.default.use_service_name_alias',
+    'warning services.a.umask',
+  ]);
 });

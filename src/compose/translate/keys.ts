@@ -115,6 +115,22 @@ const rows: readonly Row[] = [
     ofServices('pre_start'),
     'pre_start hooks are not run. Make each one a service, and depend on it with `condition: service_completed_successfully`.',
   ),
+  row(
+    'warning',
+    spelled('jobs'),
+    "Jobs are not run. Define each one as a service with a profile, and run it with 'skep task run --like' or x-skep.schedules.",
+  ),
+  row(
+    'warning',
+    ofServices('umask'),
+    "This option is ignored, so the container has the engine's default umask. Run umask in the entrypoint instead.",
+  ),
+  row(
+    'warning',
+    ofServices('networks.*.use_service_name_alias'),
+    'The service name always resolves on its networks. If another application has a service of that name, rename one of them.',
+    true,
+  ),
   row('warning', ofServices('annotations'), 'Annotations are ignored. Use labels instead.'),
   row(
     'warning',

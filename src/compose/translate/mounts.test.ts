@@ -119,3 +119,9 @@ test("says that a directory's volume starts empty only if it does not exist yet"
   expect(notes([])).toContain('It starts empty');
   expect(notes(['data.folder'])).not.toContain('It starts empty');
 });
+
+test('a volume with only empty driver options is an ordinary volume', () => {
+  const file =
+    'services: {a: {image: a, volumes: [data:/d]}}\nvolumes: {data: {driver_opts: {type: "", o: "", device: ""}}}';
+  expect(specOf(translated(file)).volumes).toEqual([{ name: 'data', adopt: 'shop_data' }]);
+});

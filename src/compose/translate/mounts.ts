@@ -102,7 +102,10 @@ function addLocal(
   const item = job.disk.get(local) ?? { kind: 'missing' };
   if (item.kind === 'unreadable') return location.refuse(`Cannot read ${local}: ${item.why}.`);
   if (item.kind === 'missing') {
-    if (!createsPath(mount)) return location.refuse(`${local} does not exist. Create it, or fix the path.`);
+    // The data of a volume with `o: bind` may exist only in the cluster, or on the host that it is migrated from.
+    const isDataVolume = mount.type === 'volume' && !mount.read_only;
+    if (!createsPath(mount) && !isDataVolume)
+      return location.refuse(`${local} does not exist. Create it, or fix the path.`);
     if (mount.read_only || /[^./]\.(?!d$)\w{1,6}$/.test(local))
       location.warn(
         `${local} does not exist, so an empty directory is mounted at ${path}, as in Docker. Create it, or fix the path.`,

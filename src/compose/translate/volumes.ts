@@ -32,8 +32,9 @@ export class Volumes {
   readonly #job: Job;
   readonly #all = new Map<string, { readonly volume: ApplicationVolume; readonly location: Location }>();
   readonly #declared = new Map<string, Declared>();
-  /** The directories that become volumes. They are never nested. */
-  readonly #directories: readonly Directory[];
+  /** The directories that become volumes, by default volume name. They are never nested. */
+  readonly #directories: ReadonlyMap<string, readonly Directory[]>;
+  readonly #roots: ReadonlySet<string>;
   readonly #earlier: Earlier;
   readonly backups: { readonly volume: string; readonly settings: BackupExtension }[] = [];
 
@@ -43,7 +44,9 @@ export class Volumes {
     for (const [key, volume] of Object.entries(job.project.volumes ?? {}))
       if (volume.name.search(perService) < 0)
         this.#declared.set(key, this.#declare(volume, job.top.at('volumes', key)));
-    this.#directories = directoriesOf(job);
+    const directories = directoriesOf(job);
+    this.#directories = Map.groupBy(directories, ({ root }) => usualName(root));
+    this.#roots = new Set(directories.map(({ root }) => root));
   }
 
   /** A templated name needs no declaration. A service name template creates one volume per service. */
@@ -68,7 +71,8 @@ export class Volumes {
     if (device !== undefined) return { host: device };
     const dockerName = this.#withoutTemplates(volume.name, location);
     const isNumbered = volume.name.search(perInstance) >= 0;
-    const isLocal = driver === 'local' && Object.keys(options).length === 0;
+    // Unset variables leave empty options, which Docker ignores.
+    const isLocal = driver === 'local' && !Object.values(options).some(Boolean);
     const name = this.#ownName(dockerName);
     const adopt = isNumbered
       ? dockerVolumePatternSchema.safeParse(this.#withStack(volume.name)).data
@@ -142,11 +146,12 @@ export class Volumes {
     path: string,
     location: Location,
   ): { readonly volume: string; readonly subpath?: string } | undefined {
-    const root = this.#directories.find((one) => isInside(path, one.root))?.root;
+    const root = enclosing(path).find((one) => this.#roots.has(one));
     if (root === undefined) return undefined;
     const item = this.#job.disk.get(root);
     const digest = item?.kind === 'folder' ? item.digest : undefined;
-    const name = directoryName(root, this.#directories, this.#earlier) ?? this.#refuseTwin(root, location);
+    const twins = this.#directories.get(usualName(root)) ?? [];
+    const name = directoryName(root, twins, this.#earlier) ?? this.#refuseTwin(root, location);
     // The note would be wrong for an existing volume, such as one that a migration has populated.
     if (!this.#all.has(name) && !this.#earlier.volumes.includes(name))
       location.note(
@@ -214,10 +219,11 @@ export class Volumes {
   }
 }
 
-function isInside(path: string, folder: string): boolean {
-  if (path === folder) return true;
-  const rest = folder === '.' ? path : path.startsWith(`${folder}/`) ? path.slice(folder.length + 1) : '..';
-  return !/^\.\.(\/|$)/.test(rest);
+/** The path and the directories above it, outermost first. `../a` is not below `.`, nor `../../a` below `..`. */
+function enclosing(path: string): string[] {
+  const steps = path === '.' ? [] : path.split('/');
+  const all = ['.', ...steps.map((_step, at) => steps.slice(0, at + 1).join('/'))];
+  return all.slice(steps.lastIndexOf('..') + 1);
 }
 
 /**
@@ -234,13 +240,15 @@ function directoriesOf({ project, members, disk }: Job): Directory[] {
   const folders = mounted.filter(({ path }) =>
     ['folder', 'missing'].includes(disk.get(path)?.kind ?? 'missing'),
   );
-  const written = folders.filter(({ isWritable }) => isWritable);
   const paths = new Set(folders.map(({ path }) => path));
-  const shared = [...paths].filter((path) => written.some((one) => isInside(one.path, path)));
-  return shared
-    .filter((path) => !shared.some((other) => other !== path && isInside(path, other)))
-    .map((root) => ({
-      root,
-      uses: mounted.filter(({ path }) => isInside(path, root)).map(({ use }) => use),
-    }));
+  const shared = new Set(
+    folders.flatMap(({ path, isWritable }) =>
+      isWritable ? enclosing(path).filter((one) => paths.has(one)) : [],
+    ),
+  );
+  const byRoot = Map.groupBy(mounted, ({ path }) => enclosing(path).find((one) => shared.has(one)));
+  return [...paths].flatMap((root) => {
+    const uses = byRoot.get(root)?.map(({ use }) => use);
+    return uses === undefined ? [] : { root, uses };
+  });
 }

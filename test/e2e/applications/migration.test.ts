@@ -154,4 +154,25 @@ describe.skipIf(because(await whyNoHosts()))('migrations from Compose', { timeou
     expect(await exec('shop_web', 'wget -qO- http://commonsql')).toBe('row\n');
     expect(await up('shop', '--plan')).toContain('is up to date');
   });
+
+  test('volumes with driver options keep their data, and a directory can be replaced afterwards', async () => {
+    const bound = (device: string) => ({ driver_opts: { type: 'none', o: 'bind', device } });
+    const volumes = {
+      abs: bound('/srv/bound'),
+      rel: bound('./rel'),
+      plain: { driver_opts: { type: '', o: '', device: '' } },
+    };
+    const app = { ...box(':'), volumes: ['abs:/abs', 'rel:/rel', 'plain:/plain'] };
+    await on('h2', 'mkdir -p /srv/bound /srv/opts/rel');
+    await start('opts', { services: { app }, volumes });
+    await on('h2', "docker exec opts-app-1 sh -c 'for d in abs rel plain; do echo $d >/$d/f; done'");
+    await expect(up('opts')).rejects.toThrow('stores its data in /srv/opts/rel');
+
+    await up('opts', '--take-over');
+    expect(await exec('opts_app', 'cat /abs/f /rel/f /plain/f')).toBe('abs\nrel\nplain\n');
+
+    const upgraded = { ...app, volumes: ['abs:/abs', 'next:/rel', 'plain:/plain'] };
+    await edit('opts', { services: { app: upgraded }, volumes: { ...volumes, next: {} } });
+    expect((await cluster.skep([...upWords('opts'), '--plan'])).stdout).toContain('+ volume next');
+  });
 });

@@ -16,6 +16,7 @@ interface Service {
 
 export interface ComposeFile {
   readonly services: Readonly<Record<string, Service>>;
+  readonly volumes?: Readonly<Record<string, { readonly driver_opts?: Readonly<Record<string, string>> }>>;
   readonly [key: string]: unknown;
 }
 
@@ -31,6 +32,13 @@ export async function composeUp(rig: Rig, host: string, directory: string, file:
   const project = posix.basename(directory);
   const mountOf = (line: string) =>
     line.startsWith('.') ? posix.join(directory, line) : line.replace(/^\w/, `${project}_$&`);
+
+  for (const [name, { driver_opts: options = {} }] of Object.entries(file.volumes ?? {})) {
+    const flags = Object.entries(options).map(
+      ([key, value]) => `-o ${key}=${value.replace(/^\./, directory)}`,
+    );
+    await rig.must(host, `docker volume create ${flags.join(' ')} ${project}_${name}`);
+  }
 
   for (const [name, service] of Object.entries(file.services)) {
     const { image, command, volumes = [], ports = [], networks = [] } = service;

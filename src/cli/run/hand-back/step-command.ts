@@ -3,6 +3,7 @@
 import { engineStatus } from '../../../agent/docker/docker-errors.ts';
 import { connectEngine, findEngine } from '../../../agent/docker/engine.ts';
 import { foreignEngine } from '../../../agent/docker/foreign-engine.ts';
+import { resolveBoundVolumes } from '../../../api/applications/bound-volumes.ts';
 import { messageOf, SkepError } from '../../../base/core/errors.ts';
 import { readJson } from '../../../base/core/read-json.ts';
 import { silentLog } from '../../../base/log.ts';
@@ -84,13 +85,11 @@ function hostEngine({ io: { env, clock }, signal }: Cli): HostEngine {
   const foreign = foreignEngine({ dockerHost, clock, log: silentLog });
 
   return {
-    inspect: (name) =>
-      ifAny(
-        engine.getJson<InspectedContainer>(
-          { what: `inspect container ${name}`, signal },
-          `/containers/${name}/json`,
-        ),
-      ),
+    async inspect(name) {
+      const call = { what: `inspect container ${name}`, signal };
+      const found = await ifAny(engine.getJson<InspectedContainer>(call, `/containers/${name}/json`));
+      return (await resolveBoundVolumes(found ? [found] : [], () => engine.getJson(call, '/volumes')))[0];
+    },
     running: () => foreign.containers(undefined, signal),
     volumes: () => foreign.volumes(signal),
     setRestartPolicy: (id, Name, MaximumRetryCount) =>
