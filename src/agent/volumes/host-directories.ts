@@ -1,12 +1,12 @@
 /** Host directories that volumes replace: whether they hold data, and whether they may be imported. */
 
 import { isAnonymousVolume } from '../../api/applications/compose-projects.ts';
-import type { ComposeContainer, ImportedPath } from '../../api/applications/foreign-shapes.ts';
+import type { ComposeContainer, ForeignAsk, ImportedPath } from '../../api/applications/foreign-shapes.ts';
 import { SkepError } from '../../base/core/errors.ts';
 import { shellWord } from '../../base/core/text.ts';
 import { hostMountRefusal, isDataDirectory, isWithin, timeFiles } from '../../model/host-mounts.ts';
 import type { CellParts } from '../cell-parts.ts';
-import type { Foreign } from '../foreign.ts';
+import type { EngineContainer, Foreign } from '../foreign.ts';
 import type { HostPaths } from './host-paths.ts';
 
 /** Returns the paths that contain data. A file or an unreadable path counts as data. */
@@ -44,6 +44,20 @@ async function writersOf(
   return writers;
 }
 
+/** Lists the containers that mount the resolved directory, or a path in it, read-only. */
+export async function readersOf(
+  host: HostPaths,
+  containers: readonly EngineContainer[],
+  path: string,
+): Promise<string[]> {
+  const readers = new Set<string>();
+  for (const { name, readOnlyMounts } of containers)
+    for (const { source } of readOnlyMounts)
+      if (isWithin((await host.resolve(source).catch(() => ({ path: source }))).path, path))
+        readers.add(name);
+  return [...readers];
+}
+
 /** Checks that a directory can be imported. Call `confirm` after copying it: it throws if the directory has changed. */
 export async function beginImport(
   { hostPaths, foreign, volumes, clock }: Host,
@@ -76,7 +90,7 @@ export async function beginImport(
 
 export async function compareWithImport(
   { hostPaths, foreign, volumes, clock }: Host,
-  { path: given, set }: { readonly path: string; readonly set: string },
+  { path: given, set, mounted = [] }: Omit<Extract<ForeignAsk, { action: 'importedPath' }>, 'action'>,
   signal: AbortSignal,
 ): Promise<ImportedPath> {
   if (hostPaths === undefined || (await usedPaths(hostPaths, [given])).length === 0)
@@ -84,11 +98,20 @@ export async function compareWithImport(
 
   const writers = await writersOf(hostPaths, foreign, given, signal);
   const { path } = await hostPaths.resolve(given);
+  const unmanaged = ((await foreign?.containers(undefined, signal)) ?? []).filter(
+    ({ isManaged }) => !isManaged,
+  );
+  const users = { writers, readers: await readersOf(hostPaths, unmanaged, path) };
+  for (const source of mounted.filter((one) => isWithin(one, given))) {
+    const { path: target } = await hostPaths.resolve(source);
+    if (!isWithin(target, path)) return { state: 'unknown', ...users, link: { source, target } };
+  }
+
   const { importedFrom } = (await volumes.folders.read(set)) ?? {};
-  if (writers.length > 0 || importedFrom?.path !== path) return { state: 'unknown', writers };
+  if (writers.length > 0 || importedFrom?.path !== path) return { state: 'unknown', ...users };
 
   const isSame = (await hostPaths.fingerprint(path, { clock, signal })) === importedFrom.fingerprint;
-  return { state: isSame ? 'unchanged' : 'changed', writers };
+  return { state: isSame ? 'unchanged' : 'changed', ...users };
 }
 
 /** The containers of a Compose project on this host, with the directories in which they have data. */

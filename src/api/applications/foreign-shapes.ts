@@ -58,6 +58,10 @@ export const importedPathSchema = z.object({
   state: z.enum(['empty', 'unchanged', 'changed', 'unknown']),
   /** The running containers that can write to the directory. */
   writers: z.array(z.string()),
+  /** The running containers outside Skep that mount it, or a path in it, read-only. */
+  readers: z.array(z.string()).optional(),
+  /** One of the mounted paths that a symbolic link leads out of the directory. */
+  link: z.object({ source: z.string(), target: z.string() }).optional(),
 });
 export type ImportedPath = z.infer<typeof importedPathSchema>;
 
@@ -102,7 +106,13 @@ export const foreignAskSchema = z.discriminatedUnion('action', [
     paths: z.array(dataDirectorySchema).max(applicationLimits.volumes),
   }),
   /** Compares a host directory with its state when it was imported into the set. */
-  z.object({ action: z.literal('importedPath'), path: dataDirectorySchema, set: drawnIdSchema }),
+  z.object({
+    action: z.literal('importedPath'),
+    path: dataDirectorySchema,
+    set: drawnIdSchema,
+    /** The paths in the directory that services mount. */
+    mounted: z.array(z.string()).optional(),
+  }),
   z.object({ action: z.literal('secret'), ...swarmSecretShape }),
 ]);
 export type ForeignAsk = z.infer<typeof foreignAskSchema>;

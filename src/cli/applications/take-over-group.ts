@@ -6,7 +6,7 @@ import { applicationIfAny } from './find.ts';
 
 const lookEveryMs = 200;
 
-export interface Outcome {
+interface Outcome {
   /** The migration failed, and either changed nothing or should be undone. */
   readonly hasFailed: boolean;
   readonly mayGoBack: boolean;

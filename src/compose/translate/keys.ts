@@ -118,12 +118,12 @@ const rows: readonly Row[] = [
   row(
     'warning',
     spelled('jobs'),
-    "Jobs are not run. Define each one as a service with a profile, and run it with 'skep task run --like' or x-skep.schedules.",
+    "Jobs are not run. Make each one a service with a profile, and use 'skep task run --like' or x-skep.schedules.",
   ),
   row(
     'warning',
     ofServices('umask'),
-    "This option is ignored, so the container has the engine's default umask. Run umask in the entrypoint instead.",
+    "This option is ignored, so the container has the engine's default umask. Set the umask in the entrypoint instead.",
   ),
   row(
     'warning',

@@ -8,13 +8,15 @@ import { capabilities, cellKnows } from '../../model/capabilities.ts';
 import { isWithin } from '../../model/host-mounts.ts';
 import type { CellId } from '../../model/ids.ts';
 import type { Volume } from '../../model/volume.ts';
-import { allMounts, volumeText } from '../../model/volume-use.ts';
+import { allMounts, volumeMounts, volumeText } from '../../model/volume-use.ts';
 import type { ClusterState } from '../../store/core/state.ts';
 import { volumeOf } from '../../store/core/volumes.ts';
 import { askCells, toEach } from '../ask-cell.ts';
 import type { ApiContext } from '../context.ts';
+import { linkFinding } from '../volumes/linked-binds.ts';
 import type { ServiceChange } from './compare-services.ts';
 import type { PlanRequest } from './resolve-request.ts';
+import { checkSharedBinds } from './shared-binds.ts';
 
 /** The host lists every file in the directory. */
 const askDeadlineMs = 40_000;
@@ -63,11 +65,12 @@ export async function checkConvertedBinds(
     )
     .filter(({ volume }) => request.restored === undefined && !request.empty?.includes(volume.name));
 
-  const findings = (await Promise.all(switched.map((one) => inspect(context, one, signal)))).flat();
+  const shared = await checkSharedBinds(context, { current, target }, request, signal);
+  const findings = (await Promise.all(switched.map((one) => inspect(context, one, target, signal)))).flat();
   // A rollback has no flag to override a refusal.
   const blocking = request.to === undefined ? findings.find(({ hint }) => hint !== undefined) : undefined;
   if (blocking) throw new SkepError('InvalidStateTransition', blocking.text, { hint: blocking.hint });
-  return [...reverted.map(revertWarning), ...findings.map(({ text }) => text)];
+  return [...shared, ...reverted.map(revertWarning), ...findings.map(({ text }) => text)];
 }
 
 const revertWarning = ({ volume, path }: Conversion): string =>
@@ -79,13 +82,21 @@ interface Finding {
   readonly hint?: string;
 }
 
-async function inspect(context: ApiContext, conversion: Conversion, signal: AbortSignal): Promise<Finding[]> {
+async function inspect(
+  context: ApiContext,
+  conversion: Conversion,
+  target: Revision,
+  signal: AbortSignal,
+): Promise<Finding[]> {
   const { volume, path } = conversion;
   const { cells } = context.replica.state;
   const hosts = [...cells].flatMap(([id, { value }]) =>
     cellKnows(value, capabilities.outsideWriters) ? id : [],
   );
-  const questions = toEach(hosts, { path, set: volume.data });
+  const mounted = target.services
+    .flatMap(({ lrp }) => volumeMounts(lrp))
+    .flatMap((mount) => (mount.volume === volume.name && mount.subpath ? `${path}/${mount.subpath}` : []));
+  const questions = toEach(hosts, { path, set: volume.data, mounted });
   const { answers } = await askCells(context, 'importedPath', questions, signal, askDeadlineMs);
 
   const findings = answers.flatMap(({ cellId, answer }) => judge(conversion, cellId, answer) ?? []);
@@ -106,14 +117,20 @@ const override = ({ name }: Volume): string =>
 function judge(
   { volume, path }: Conversion,
   host: CellId,
-  { state, writers }: ImportedPath,
+  { state, writers, readers = [], link }: ImportedPath,
 ): Finding | undefined {
   const name = volumeText(volume);
   const again = `'skep volume import ${name} --host ${host} --host-path ${shellWord(path)}'. ${override(volume)}`;
+  if (link !== undefined) return linkFinding(link, path, host);
   if (writers.length > 0)
     return {
       text: `${someOf(writers, 3)} can still write to ${path} on ${host}, and volume ${name} would miss those writes`,
       hint: `stop the writer, then run ${again}`,
+    };
+  if (readers.length > 0)
+    return {
+      text: `${someOf(readers, 3)} mounts ${path} on ${host}, and would not see what is written to volume ${name}`,
+      hint: `stop that container, or remove the path from bindsAsVolumes. ${override(volume)}`,
     };
   if (state === 'changed')
     return {

@@ -175,4 +175,38 @@ describe.skipIf(because(await whyNoHosts()))('migrations from Compose', { timeou
     await edit('opts', { services: { app: upgraded }, volumes: { ...volumes, next: {} } });
     expect((await cluster.skep([...upWords('opts'), '--plan'])).stdout).toContain('+ volume next');
   });
+
+  test('a directory becomes a volume only if no mount is left with outdated or missing files', async () => {
+    const deploy = { placement: { constraints: ['node.hostname == h2'] } };
+    const mounting = (...volumes: string[]) => ({ services: { app: { ...box(':'), deploy, volumes } } });
+    const converting = (...volumes: string[]) => ({
+      ...mounting(...volumes),
+      'x-skep': { bindsAsVolumes: ['/srv/album'] },
+    });
+    const importAlbum = () =>
+      cluster.insist('volume import album/srv-album.host --host h2 --host-path /srv/album --yes'.split(' '));
+    await on('h2', 'mkdir -p /srv/album /srv/disk; echo 1 >/srv/album/f; ln -s /srv/disk /srv/album/up');
+
+    await edit('album', mounting('/srv/album:/a', '/srv/album/up:/up'));
+    await up('album');
+    await cluster.insist(['stop', 'album', '--yes']);
+    await expect(importAlbum()).rejects.toThrow('which is a link to /srv/disk');
+    await cluster.insist(['down', 'album', '--yes']);
+    await importAlbum();
+    await edit('album', converting('/srv/album:/a', '/srv/album/up:/up'));
+    await expect(up('album')).rejects.toThrow('which is a link to /srv/disk');
+
+    await edit('album', converting('/srv/album:/a', '/srv/disk:/up'));
+    await on('h2', `docker run -d --pull=never --name outsider -v /srv/album:/a:ro ${image} sleep 9999`);
+    await expect(up('album')).rejects.toThrow('outsider mounts /srv/album');
+    await on('h2', 'docker rm -f outsider');
+
+    const outdated = 'viewer_app mounts /srv/album from the host, and would see outdated files';
+    await edit('viewer', mounting('/srv/album:/a:ro'));
+    await up('viewer');
+    await expect(up('album')).rejects.toThrow(outdated);
+    await cluster.insist(['down', 'viewer', '--yes']);
+    await up('album');
+    await expect(up('viewer')).rejects.toThrow(outdated);
+  });
 });

@@ -12,7 +12,7 @@ import type { Socket } from '../../../base/socket.ts';
 import { isWithin } from '../../../model/host-mounts.ts';
 import type { EngineContainer } from '../../foreign.ts';
 import { openProject } from '../compose-projects.ts';
-import { resolveImport } from '../host-directories.ts';
+import { readersOf, resolveImport } from '../host-directories.ts';
 import type { HostPaths } from '../host-paths.ts';
 import { requireRoom, whileThereIsRoom } from './room.ts';
 import { fillSet, type Work } from './work.ts';
@@ -37,11 +37,17 @@ export async function importFromProject(
 
   const { foreign, members, others } = await openProject(cell, project, signal);
   const { path, inode } = await resolveSource(hostPaths, members, source);
-  await refuseWriters(
-    hostPaths,
-    others.filter(({ isRunning }) => isRunning),
-    path,
-  );
+  const running = others.filter(({ isRunning }) => isRunning);
+  await refuseWriters(hostPaths, running, path);
+  const [reader] = await readersOf(hostPaths, running, path);
+  if (reader !== undefined)
+    throw new SkepError(
+      'InvalidStateTransition',
+      `container ${reader} reads ${path}, and would see outdated files once it becomes a volume`,
+      {
+        hint: `stop that container, or keep the bind mount: use the absolute path ${source}, without bindsAsVolumes`,
+      },
+    );
   await requireRoom(work, await folders.sizeAt(path, { signal }));
 
   await fillSet(work, set, async (directory) => {

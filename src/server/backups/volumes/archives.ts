@@ -19,6 +19,7 @@ import { admitProjectAccess } from '../../access/compose-projects.ts';
 import { askCells } from '../../ask-cell.ts';
 import { connectSockets } from '../../connect-sockets.ts';
 import { type ApiContext, currentState } from '../../context.ts';
+import { refuseLinkedBinds } from '../../volumes/linked-binds.ts';
 import { existingVolume } from '../../volumes/lookup.ts';
 import { refuseOutsideWriters } from '../../volumes/outside-writers.ts';
 import { refuseHostImport } from '../../volumes/replaced-binds.ts';
@@ -110,9 +111,11 @@ export async function prepareImport(
   refuseLimits(context.replica.state, volume);
   const to = receivingCell(context.replica.state, volume, query.cell as CellId | undefined);
   refuseApart(context.replica.state, volume, to);
+  const set = randomName(context.rng);
   if (hostPath !== undefined) {
     refuseHostImport(context.replica.state, to, hostPath);
     await refuseEmptyPath(context, to, hostPath, opening);
+    await refuseLinkedBinds(context, { domain: volume.domain, host: to, path: hostPath, set }, opening);
   }
 
   if (container !== undefined)
@@ -125,7 +128,6 @@ export async function prepareImport(
       `a copy of ${source}`,
     );
 
-  const set = randomName(context.rng);
   const ask =
     project && source
       ? ({ action: 'importProject', project, source, container } as const)
