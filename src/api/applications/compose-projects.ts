@@ -88,7 +88,7 @@ export type MountSource = z.infer<typeof mountSourceSchema>;
 /** A directory in which a container has written data outside its mounts. */
 const containerDataSchema = z.object({
   path: z.string(),
-  /** The size of the new and changed files. */
+  /** The size of the files that the container has written. */
   bytes: z.number(),
   /** True if only some of the files were measured. */
   isPartial: z.boolean(),

@@ -15,9 +15,10 @@ async function find(
   const paths = new Set([...Object.keys(written), ...mounts].flatMap(withParents).filter(Boolean));
   const layer: Layer = {
     changes: async () =>
-      [...paths].map((path) => ({ path, isAdded: !image.some((one) => one.startsWith(`${path}/`)) })),
+      [...paths].map((path) => ({ path, isAdded: !image.some((one) => `${one}/`.startsWith(`${path}/`)) })),
     stat: async (path) => ({ kind: path in written ? 'file' : 'directory', size: written[path] ?? 0 }),
-    hasOtherFiles: async (directory) => image.some((one) => one.startsWith(directory) && !one.endsWith('/')),
+    hasOtherFiles: async (directory, known) =>
+      image.some((one) => one.startsWith(directory) && !one.endsWith('/') && !known.has(one)),
   };
   const container = { Id: 'a', Config, Mounts: mounts.map((Destination) => ({ Destination })) };
   const { a } = await findContainerData([container], () => layer);
@@ -28,6 +29,19 @@ test('finds the outermost directory that has no files from the image', async () 
   expect(await find({ '/app/media/2027/a.jpg': large }, ['/app/main.js'])).toEqual(['/app/media']);
   expect(await find({ '/store/a': large, '/store/b/c': large }, ['/store/'])).toEqual(['/store']);
   expect(await find({ '/app/media/a.jpg': large }, [], ['/app/config'])).toEqual(['/app/media']);
+});
+
+test('counts small files in many subdirectories together', async () => {
+  const photos = Object.fromEntries(
+    Array.from({ length: 20 }, (_, at) => [`/app/media/${at}/a.jpg`, 100_000]),
+  );
+  expect(await find(photos, ['/app/main.js', '/app/media/'])).toEqual(['/app/media']);
+  expect(await find(photos, ['/app/media/logo.png'])).toEqual(['/app/media (mixed)']);
+});
+
+test("of the image's own files, only a changed database counts", async () => {
+  expect(await find({ '/app/main.js': large }, ['/app/main.js'])).toEqual([]);
+  expect(await find({ '/store/seed.db': 8 }, ['/store/seed.db'])).toEqual(['/store']);
 });
 
 test('marks a directory that a volume cannot replace', async () => {

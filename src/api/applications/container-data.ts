@@ -30,20 +30,23 @@ interface Container {
 const substantialBytes = 2 ** 20;
 /** The number of files measured in each directory. Each takes a request to the engine. */
 const measuredMax = 50;
+/** A directory with more new subdirectories than this is reported as a whole. */
+const subdirectoriesMax = 10;
 
 /** Files that a new container recreates or does not need. */
 const disposable = [
   /^\/(tmp|run|dev|proc|sys|var\/(tmp|run|log|lib\/(apt|dpkg|rpm|dnf)))(\/|$)/,
-  /\/(\.?cache|logs?|te?mp|__pycache__|node_modules|(site|dist)-packages|vendor|\.npm|\.next|\.?venv|\.m2|\.gradle)(\/|$)/i,
+  /\/(\.?cache|logs?|te?mp|__pycache__|node_modules|(site|dist)-packages|vendor|dist|\.npm|\.next|\.?venv|\.m2|\.gradle)(\/|$)/i,
   /\.(log(\.\d+)?|pid|lock|pyc)$/,
 ];
 /** Where packages install their files. */
 const software = /^\/(etc|s?bin|lib\d*|usr\/(?!src\/))/;
 /** Files that count as data wherever they are, and whatever their size. */
-const database = /\.(db|sqlite3?|rdb|aof)$|\/(\.?data|db|uploads?)\//i;
+const databaseFile = /\.(db|sqlite3?|rdb|aof)$/i;
+const isData = (path: string): boolean => databaseFile.test(path) || /\/(\.?data|db|uploads?)\//i.test(path);
 
 const isDisposable = (path: string): boolean =>
-  disposable.some((pattern) => pattern.test(path)) || (software.test(path) && !database.test(path));
+  disposable.some((pattern) => pattern.test(path)) || (software.test(path) && !isData(path));
 
 const parentOf = (path: string): string => path.slice(0, path.lastIndexOf('/')) || '/';
 
@@ -57,8 +60,11 @@ function dumpDirectoryOf({ Config }: Container): string | undefined {
   return isServer && directory && /^\/[\w.-]/.test(directory) ? directory.replace(/\/+$/, '') : undefined;
 }
 
-/** Groups the changed files by the outermost directory that the container created, or else by their parent. */
-function groupChanges(changes: Awaited<ReturnType<Layer['changes']>>, mounts: readonly string[]) {
+/**
+ * Returns the files that the container has written, each with the nearest directory that it did not create, and the
+ * outermost one that it did.
+ */
+function writtenFiles(changes: Awaited<ReturnType<Layer['changes']>>, mounts: readonly string[]) {
   const parents = new Set(changes.map(({ path }) => parentOf(path)));
   // The engine also creates the parents of mount points.
   const created = new Set(
@@ -66,23 +72,22 @@ function groupChanges(changes: Awaited<ReturnType<Layer['changes']>>, mounts: re
       isAdded && !mounts.some((one) => isWithin(one, path)) ? path : [],
     ),
   );
-  const files = changes
-    .map(({ path }) => path)
-    .filter(
-      (path) => !parents.has(path) && !isDisposable(path) && !mounts.some((one) => isWithin(path, one)),
-    );
 
-  return Map.groupBy(files, (file) => {
-    let directory = parentOf(file);
-    while (created.has(directory) && created.has(parentOf(directory))) directory = parentOf(directory);
-    return directory;
-  });
+  // Entrypoints often change the owner of the image's files, so of those only databases count.
+  return changes
+    .filter(({ path, isAdded }) => !parents.has(path) && (isAdded || databaseFile.test(path)))
+    .filter(({ path }) => !mounts.some((one) => isWithin(path, one)))
+    .map(({ path }) => {
+      let outermost = path;
+      while (created.has(parentOf(outermost))) outermost = parentOf(outermost);
+      const parent = parentOf(outermost);
+      return { path, parent, directory: outermost === path ? parent : outermost };
+    });
 }
 
-async function measure(layer: Layer, paths: readonly string[]) {
-  const sample = paths
-    .toSorted((a, b) => Number(database.test(b)) - Number(database.test(a)))
-    .slice(0, measuredMax);
+async function measure(layer: Layer, written: readonly { readonly path: string }[]) {
+  const paths = written.map(({ path }) => path);
+  const sample = paths.toSorted((a, b) => Number(isData(b)) - Number(isData(a))).slice(0, measuredMax);
   const files: { path: string; bytes: number }[] = [];
   for (const path of sample) {
     const found = await layer.stat(path);
@@ -93,41 +98,56 @@ async function measure(layer: Layer, paths: readonly string[]) {
   const isPartial = paths.length > sample.length;
   return {
     size: { bytes, isPartial, largest: files.toSorted((a, b) => b.bytes - a.bytes)[0]?.path },
-    isSubstantial: isPartial || bytes >= substantialBytes || files.some(({ path }) => database.test(path)),
+    isSubstantial: isPartial || bytes >= substantialBytes || files.some(({ path }) => isData(path)),
   };
 }
 
 /** The directories are never nested, unless the outer one is not separate. */
 async function findDirectories(container: Container, layer: Layer): Promise<ContainerData[]> {
   const mounts = (container.Mounts ?? []).map(({ Destination }) => Destination);
-  const changes = await layer.changes();
-  const groups = groupChanges(changes, mounts);
-  const changed = new Set([...changes.map(({ path }) => path), ...mounts]);
+  const written = writtenFiles(await layer.changes(), mounts);
+  const files = written.filter(({ path }) => !isDisposable(path));
+  const notFromImage = new Set([...written.map(({ path }) => path), ...mounts]);
 
-  const dumps = dumpDirectoryOf(container);
-  if (dumps !== undefined && !groups.has(dumps) && !mounts.some((mount) => isWithin(dumps, mount)))
-    groups.set(dumps, []);
-
+  const found: ContainerData[] = [];
+  const isCovered = (path: string) => found.some((outer) => outer.isSeparate && isWithin(path, outer.path));
   const isSeparate = async (directory: string): Promise<boolean> => {
     if (directory === '/') return false;
     for (const mount of mounts)
       if (isWithin(mount, directory) && (await layer.stat(mount))?.kind === 'directory') return false;
-    return !(await layer.hasOtherFiles(directory, changed));
+    return !(await layer.hasOtherFiles(directory, notFromImage));
+  };
+  const addWhole = async (path: string, isSeparate: boolean): Promise<void> => {
+    const { size } = await measure(
+      layer,
+      files.filter((file) => isWithin(file.path, path)),
+    );
+    found.push({ path, ...size, isSeparate });
   };
 
-  const found: ContainerData[] = [];
-  for (const path of [...groups.keys()].sort()) {
-    if (found.some((outer) => outer.isSeparate && isWithin(path, outer.path))) continue;
-    const own = await measure(layer, groups.get(path) ?? []);
-    if (!own.isSubstantial && path !== dumps) continue;
+  const dumps = dumpDirectoryOf(container);
+  if (dumps !== undefined && !mounts.some((mount) => isWithin(dumps, mount)))
+    await addWhole(dumps, await isSeparate(dumps));
 
-    const separate = await isSeparate(path);
-    const all = [...groups].flatMap(([inner, files]) => (isWithin(inner, path) ? files : []));
-    const { size } =
-      separate && all.length > (groups.get(path)?.length ?? 0) ? await measure(layer, all) : own;
-    found.push({ path, ...size, isSeparate: separate });
+  for (const [parent, group] of [...Map.groupBy(files, (file) => file.parent)].sort(([a], [b]) =>
+    a < b ? -1 : 1,
+  )) {
+    if (parent === dumps || isCovered(parent) || !(await measure(layer, group)).isSubstantial) continue;
+
+    const parts = Map.groupBy(group, ({ directory }) => directory);
+    const separate = await isSeparate(parent);
+    if (separate || parts.size > subdirectoriesMax) {
+      await addWhole(parent, separate);
+      continue;
+    }
+    for (const [path, part] of parts) {
+      const { size, isSubstantial } = await measure(layer, part);
+      if (isSubstantial && path !== dumps) found.push({ path, ...size, isSeparate: path !== parent });
+    }
   }
-  return found;
+  return found.filter(
+    (one) => !found.some((outer) => outer !== one && outer.isSeparate && isWithin(one.path, outer.path)),
+  );
 }
 
 export async function findContainerData(

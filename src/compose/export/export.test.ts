@@ -2,6 +2,7 @@ import { expect, test } from 'vitest';
 import { specOf, translated, whatRuns } from '../../../test/kit/applications/compose-apps.ts';
 import { applicationSpecSchema } from '../../model/application.ts';
 import { type DesiredLrpInput, desiredLrpSpecSchema, desireLrp } from '../../model/desired-lrp.ts';
+import { withLocalPorts } from '../../model/local-ports.ts';
 import { exportApplication, exportLrps } from './export.ts';
 
 const file = `
@@ -138,4 +139,14 @@ services:
   expect(withLogin('service: sso').findings).toMatchObject([
     { severity: 'refused', key: 'services.web.x-skep.routes[0].forwardAuth.service' },
   ]);
+});
+
+test('preserves the port modes of a migrated application', () => {
+  const ports = '["80:80", {target: 81, published: 81, mode: ingress}]';
+  const migrated = withLocalPorts(
+    specOf(translated(`services: {web: {image: web, ports: ${ports}}}`)),
+    new Map(),
+  );
+  const { lrp } = specOf(translated(exportApplication(migrated))).services[0] ?? {};
+  expect(lrp?.service?.publish?.map(({ mode }) => mode)).toEqual(['local', 'ingress']);
 });

@@ -156,7 +156,7 @@ describe.skipIf(because(await whyNoHosts()))('migrations from Compose', { timeou
   });
 
   test('volumes with driver options keep their data, and a directory can be replaced afterwards', async () => {
-    const bound = (device: string) => ({ driver_opts: { type: 'none', o: 'bind', device } });
+    const bound = (device: string) => ({ driver: 'local', driver_opts: { type: 'none', o: 'bind', device } });
     const volumes = {
       abs: bound('/srv/bound'),
       rel: bound('./rel'),

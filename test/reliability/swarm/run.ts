@@ -74,7 +74,7 @@ async function moveContainer(): Promise<void> {
   );
   await type('skep import docker && cat notes.yml');
   const output = await type('skep up -f notes.yml --take-over --yes');
-  assert.equal(await rig.must('client', `curl -fsS ${rig.addressOf('h3')}:8081/words`), 'a$b\na$b\n');
+  assert.equal(await rig.must('client', `curl -fsS ${rig.addressOf('h1')}:8081/words`), 'a$b\na$b\n');
   await goBack(output);
   await type('docker exec notes cat /data/words');
 }
