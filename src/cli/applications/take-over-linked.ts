@@ -20,7 +20,7 @@ import { exitCodes } from '../core/exit-codes.ts';
 import { confirm } from '../prompt.ts';
 import { bringUp, type UpFlags } from './bring-up.ts';
 import { printFindings } from './check.ts';
-import { applicationIfAny, ifAny } from './find.ts';
+import { ifAny } from './find.ts';
 import { type Loaded, loadApplication } from './load.ts';
 import { declareNetworks } from './networks.ts';
 import type { HostedProject } from './take-over-facts.ts';
@@ -104,8 +104,7 @@ async function findLinked(cli: Cli, first: Linked, flags: UpFlags): Promise<Link
 /** An earlier run stopped the project's containers, and Skep has not taken over yet. */
 async function wasInterrupted(cli: Cli, name: string): Promise<boolean> {
   const { migration } = (await ifAny(cli.client.call('getMigration', { params: { name } }, cli))) ?? {};
-  if (migration === undefined || isHandedBack(migration)) return false;
-  return (await applicationIfAny(cli, name))?.history.some(({ outcome }) => outcome === 'done') !== true;
+  return migration !== undefined && migration.deployed === undefined && !isHandedBack(migration);
 }
 
 /** Without `--with`, expects the projects' directories to be arranged as they are on the host. */

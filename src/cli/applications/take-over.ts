@@ -105,7 +105,7 @@ export async function takeOver(cli: Cli, asked: Move): Promise<number> {
   );
   const mayGoBack = (!hasWorked || scene.own.some(({ isUp }) => isUp)) && outgrown(scene).length === 0;
   const settle = async (hasFailed: boolean, isDone = false): Promise<void> => {
-    const outcome = { hasFailed, mayGoBack: (mayGoBack || !run.hasBegun) && !cli.signal.aborted };
+    const outcome = { hasFailed, mayGoBack: mayGoBack && !cli.signal.aborted };
     const goesBack = (await asked.group?.finish(outcome)) ?? (hasFailed && outcome.mayGoBack);
     if (run.hasBegun && goesBack) await run.goBack();
     else if (run.hasBegun && !isDone) run.tellOpen();

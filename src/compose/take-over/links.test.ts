@@ -59,7 +59,7 @@ test('a port that another project connects to must be declared by the file or th
       ]);
   expect(check(5432)).not.toThrow();
   expect(check(6432, 'expose: [6432]')).not.toThrow();
-  expect(check(6432)).toThrow('shop connects to db:6432');
+  expect(check(6432)).toThrow('shop connects to port 6432 of db');
 });
 
 test('refuses to leave behind a database that the file no longer has', () => {

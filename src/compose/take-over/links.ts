@@ -123,7 +123,7 @@ export function refuseClosedPorts(all: readonly LinkedProject[]): void {
         if (closed === undefined) continue;
         throw new SkepError(
           'InvalidStateTransition',
-          `${client.spec.name} connects to ${closed.host}:${closed.port}, but ${provider.spec.name} does not declare that port, so Skep would block it`,
+          `${client.spec.name} connects to port ${closed.port} of ${closed.host}, but ${provider.spec.name} does not declare that port, so Skep would block it`,
           { hint: `add "expose: [${closed.port}]" to service ${key} of ${provider.spec.name}` },
         );
       }

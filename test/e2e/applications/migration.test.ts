@@ -1,8 +1,10 @@
 /** Migrates Compose projects that run on h2. The CLI runs on h1, in a copy of the project without its data. */
 
+import { basename } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { type ComposeFile, composeUp, writeCompose } from '../../kit/applications/compose-on-host.ts';
 import { type NetworkHosts, networkHosts } from '../../kit/networking/network-hosts.ts';
+import { skepProgram } from '../../kit/program.ts';
 import { whyNoHosts } from '../../kit/rig.ts';
 import { because } from '../../kit/skips.ts';
 import { eventually } from '../../kit/wait.ts';
@@ -148,6 +150,13 @@ describe.skipIf(because(await whyNoHosts()))('migrations from Compose', { timeou
     );
 
     await edit('front', { ...common, services: { proxy } });
+    // The command is killed once the projects have stopped. Running it again must still find all of them.
+    const skep = `/opt/skep/${basename(skepProgram.at(-1) ?? '')}`;
+    await on(
+      'h1',
+      `: >/root/log; ${process.execPath} ${skep} ${upWords('shop').join(' ')} --take-over >/root/log 2>&1 &
+       until grep -q 'Stopping the old commonsql' /root/log || ! kill -0 $!; do sleep 0.05; done; kill -KILL $!`,
+    );
     await up('shop', '--take-over');
     await answers();
     expect(await on('h2', 'docker ps -qf network=backbone')).toBe('');
