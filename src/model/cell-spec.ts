@@ -36,6 +36,27 @@ export const drainSchema = z.object({
 });
 export type Drain = Readonly<z.infer<typeof drainSchema>>;
 
+/** Volumes that move together before a drain. `job` is the ID that their move job gets. */
+const drainMoveSchema = z.object({ job: z.string(), to: cellIdSchema, volumes: z.array(z.string()) });
+export type DrainMove = Readonly<z.infer<typeof drainMoveSchema>>;
+
+const pendingDrainSchema = z.object({
+  ...who,
+  /** The time from the start of the drain until its deadline, in ms. If omitted, there is no deadline. */
+  deadlineMs: z.number().optional(),
+  maxParallel: drainSchema.shape.maxParallel,
+  upkeep: upkeepSchema.optional(),
+  /** Drain without waiting for updates or new standby copies, even if some instances cannot be rescheduled. */
+  anyway: z.boolean(),
+  /** Other hosts being drained. */
+  alongside: z.array(cellIdSchema),
+  moves: z.array(drainMoveSchema),
+  /** Why the drain will not start. */
+  failure: z.string().optional(),
+});
+export type PendingDrain = Readonly<z.infer<typeof pendingDrainSchema>>;
+export type DrainOrder = Omit<PendingDrain, 'moves' | 'failure'>;
+
 export const cellLabelsSchema = z.record(
   labelNameSchema,
   z
@@ -51,10 +72,16 @@ export const cellSpecSchema = z.object({
   cordon: z.object(who).optional(),
   /** Moves all workloads to other hosts, starting replacements first. A drained host is also cordoned. */
   drain: drainSchema.optional(),
+  /** A drain that starts once the leader has moved the host's volumes. */
+  pendingDrain: pendingDrainSchema.optional(),
   /** Labels set by operators. They override labels in the host's settings. */
   labels: cellLabelsSchema.optional(),
 });
 export type CellSpec = Readonly<z.infer<typeof cellSpecSchema>>;
+
+/** Whether the host's volumes are being moved for a drain. */
+export const isPreparingDrain = (spec: CellSpec | undefined): boolean =>
+  spec?.pendingDrain !== undefined && spec.pendingDrain.failure === undefined;
 
 /** Cluster-wide settings for scheduling and servers. */
 export const brainSettingsSchema = z.object({

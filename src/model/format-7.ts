@@ -16,6 +16,7 @@ const guardedFields: readonly Field[] = [
   ['revision', 'localPorts'],
   //
   // Hosts
+  ['cellSpec', 'pendingDrain'],
 ];
 
 /** Fields that 0.5.0 can safely drop, such as those that a host reports again. */

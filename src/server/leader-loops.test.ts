@@ -21,6 +21,7 @@ import { createPlanner } from '../scheduler/planner.ts';
 import type { Bbs } from '../store/bbs.ts';
 import { encode } from '../store/core/codec.ts';
 import {
+  cellSpecKey,
   clusterBackupKey,
   desiredKey,
   leaderKey,
@@ -129,6 +130,12 @@ const work: Record<string, (context: ApiContext, call: Call) => Promise<unknown>
   callbacks: (context, call) => {
     const task = buildTask({ state: 'COMPLETED', completionCallbackUrl: 'http://a.test' });
     return seed(context, call, taskKey(task.guid), task);
+  },
+  // The loop starts the drain, because there is nothing left to move.
+  drains: (context, call) => {
+    const cellId = 'a' as CellId;
+    const pendingDrain = { by: 'ann', at: 0, reason: '', anyway: true, alongside: [], moves: [] };
+    return seed(context, call, cellSpecKey(cellId), { v: 1, cellId, pendingDrain });
   },
   async 'secret-updates'(context, call) {
     const secret = { params: { name: 'db' }, query: { kind: 'secret' } } as const;

@@ -8,6 +8,7 @@ import { clusterBackups } from './backups/loop.ts';
 import { callbackSender } from './callbacks/loop.ts';
 import { failoverLoop } from './failover/loop.ts';
 import { follower } from './gitops/loop.ts';
+import { drainLoop } from './hosts/drain-loop.ts';
 import { jobKinds } from './job-kinds.ts';
 import type { LeaderLoop } from './leader-loop.ts';
 import { rehearser } from './rehearsals/loop.ts';
@@ -33,4 +34,5 @@ export const leaderLoops: readonly LeaderLoop<Issuing>[] = [
   callbackSender,
   follower,
   clusterBackups,
+  drainLoop,
 ];

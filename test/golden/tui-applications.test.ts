@@ -271,39 +271,20 @@ describe('the edited file', () => {
 
 describe('draining a host', () => {
   const volumes = [{ volume: 'shop/db', from: 'host-a', to: 'host-b', instances: ['shop_db/0'] }];
-  const answers = { plan: { ...planThatFits, volumes }, moveVolume: { job: 'j7' } };
+  const answers = { plan: { ...planThatFits, volumes } };
 
-  function moved(outcome: string) {
+  test('asks the server to move the volumes first', () => {
     const ui = open('drain host-a', {}, answers);
     expect(ui.screen()).toContain('volume shop/db moves to host-b first');
     ui.press('enter enter enter enter enter');
-    for (const id of ['an earlier move', 'j7']) {
-      expect(ui.changes()).toEqual([['moveVolume', { params: db, body: { cell: 'host-b' } }]]);
-      const value = { rows: [{ text: 'shop/db', ended: { move: { id, outcome, text: 'host-b is full' } } }] };
-      ui.app.send({
-        kind: 'data',
-        page: ui.app.model.dialogs.at(-1)?.key ?? '',
-        want: 'volumes',
-        data: { kind: 'answer', value },
-      });
-    }
-    return ui;
-  }
-
-  test('starts after the volumes have moved', () => {
-    expect(moved('done').changes()[1]).toMatchObject(['drainCell', { params: { id: 'host-a' } }]);
-  });
-
-  test('does not start after a failed move', () => {
-    const ui = moved('failed');
-    expect([ui.changes().length, ui.screen()]).toEqual([
-      1,
-      expect.stringContaining('The drain was not started'),
+    expect(ui.changes()).toMatchObject([
+      ['drainCell', { params: { id: 'host-a' }, body: { moveVolumes: true } }],
     ]);
   });
 
   test('can leave the volumes where they are', () => {
     const ui = open(`drain host-a|enter enter enter ${typed('stay')} enter`, {}, answers);
     expect(ui.changes().map(([route]) => route)).toEqual(['drainCell']);
+    expect(JSON.stringify(ui.changes())).not.toContain('moveVolumes');
   });
 });

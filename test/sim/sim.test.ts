@@ -45,7 +45,11 @@ describe('the simulation', () => {
     const [first, second] = [await simulate(options), await simulate(options)];
     expect([first.failure, second.digest]).toEqual([undefined, first.digest]);
     const volumes = await simulate({ seed: firstVolumeSeed + 20, minutes: 1 });
-    const { stage } = await Shop.open(1, { hasFailover: true });
+    const shop = await Shop.open(1, { hasFailover: true });
+    const { stage } = shop;
+    const params = { id: shop.volume('shop/data')?.home };
+    await shop.ask('drainCell', { params, body: { moveVolumes: true, anyway: true } });
+    await stage.advance(60_000);
     const told = [...first.lines, ...volumes.lines, ...stage.log.lines].join('\n').replace(/ +/g, ' ');
     expect(leaderLoops.map(({ name }) => name).filter((name) => !told.includes(`.${name} writes`))).toEqual(
       [],

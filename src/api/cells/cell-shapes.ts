@@ -43,6 +43,8 @@ export const drainRequestSchema = z.strictObject({
   maxParallel: z.number().int().min(1).max(10_000).optional(),
   /** Drains even if some instances cannot be rescheduled. They keep running until the deadline. */
   anyway: z.boolean().default(false),
+  /** Moves the host's volumes first, keeping each application's together. `force` overrides this. */
+  moveVolumes: z.boolean().optional(),
   /** Other hosts being drained, which are excluded as destinations. */
   alongside: z.array(cellIdSchema).max(10_000).default([]),
 });
@@ -75,6 +77,8 @@ export const drainViewSchema = z.object({
   }),
   /** At most 1,000 instances, by name. */
   rows: z.array(drainRowSchema),
+  /** The volume moves that `spec.pendingDrain` is waiting for, and their progress. */
+  moves: z.array(z.object({ volumes: z.array(z.string()), to: cellIdSchema, text: z.string() })).optional(),
   /** How many instances there were when the drain began, if that is known. */
   instances: z.number().int().optional(),
   /** Estimated time remaining in ms. Omitted until an instance has moved, and when no more can move. */

@@ -199,6 +199,12 @@ const kinds = {
     warning: 'hosts are draining',
     means: 'the host is draining and still has workloads',
   },
+  'host.drain-failed': {
+    subject: 'host',
+    list: 'cells',
+    warning: 'drains did not start',
+    means: 'a drain or removal did not start, because a volume could not be moved first',
+  },
   'host.upkeep': {
     subject: 'host',
     list: 'cells',

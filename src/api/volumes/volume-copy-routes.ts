@@ -101,6 +101,8 @@ export const volumeCopyRoutes = {
     body: z.strictObject({
       /** Destination host. */
       cell: cellIdSchema,
+      /** Leaves the rest of the volume's recovery group where it is. */
+      alone: z.boolean().optional(),
     }),
     response: z.object({ job: z.string(), from: cellIdSchema, volumes }),
   },
@@ -111,6 +113,10 @@ export const volumeCopyRoutes = {
   listDataBeside: {
     ...paths.listDataBeside,
     params: volumeParams,
+    query: z.object({
+      /** For a move that leaves the rest of the volume's recovery group where it is. */
+      alone: z.stringbool().optional(),
+    }),
     response: z.object({
       home: cellIdSchema.optional(),
       rows: z.array(z.object({ text: z.string(), expires: z.boolean() })),

@@ -30,6 +30,9 @@ export function rowLine(row: DrainRow): string {
   }
 }
 
+export const moveLine = ({ volumes, to, text }: NonNullable<DrainView['moves']>[number]): string =>
+  `${volumes.join(', ')} to ${to}: ${text}`;
+
 const barWidth = 20;
 
 /** `[######--------------] 6 of 20 drained`, counted from the start of the drain. */
@@ -43,6 +46,7 @@ function barOf(instances: number | undefined, left: number): string[] {
 /** `host-4: [#####-----] 5 of 10 drained, 5 instances and 1 task left, 2 starting, about 40s to go, 59m58s until the deadline`. */
 export function drainSummary(view: DrainView, now: number): string {
   const { cellId, left, rows, spec, present, remainingMs } = view;
+  if (view.moves !== undefined) return `${cellId}: moving volumes before the drain`;
   const instances = left.ordinary + left.evacuating + left.suspect;
   const parts = [
     ...barOf(view.instances, instances),
@@ -68,19 +72,22 @@ export interface DrainOutcome {
 
 /** Tracks one cell's drain and reports only changes. */
 export class DrainReporter {
-  readonly #cellId: string;
+  readonly cellId: string;
   readonly #rows = new Map<string, DrainRow>();
   #told = new Map<string, string>();
+  #moveSteps: readonly string[] = [];
   #tasks: number | undefined;
   #moved = 0;
   readonly #cut: string[] = [];
 
   constructor(cellId: string) {
-    this.#cellId = cellId;
+    this.cellId = cellId;
   }
 
   /** A line for each instance that changed since the last call, and for each that has left. */
-  lines({ rows, left }: DrainView): string[] {
+  lines({ rows, left, moves }: DrainView): string[] {
+    if (moves !== undefined) return this.#changedMoves(moves.map(moveLine));
+
     const lines: string[] = [];
     const told = new Map<string, string>();
     for (const row of rows) {
@@ -93,10 +100,18 @@ export class DrainReporter {
     for (const name of this.#told.keys()) if (!told.has(name)) lines.push(this.#gone(name));
     this.#told = told;
     if (this.#tasks !== undefined && this.#tasks !== left.tasks) {
-      lines.push(`${this.#cellId} is still running ${plural(left.tasks, 'task')}`);
+      lines.push(`${this.cellId} is still running ${plural(left.tasks, 'task')}`);
     }
     this.#tasks = left.tasks;
     return lines;
+  }
+
+  /** Ignores figures in brackets, which change with every poll. */
+  #changedMoves(lines: readonly string[]): string[] {
+    const steps = lines.map((line) => line.replace(/ \(.* so far\)$/, ''));
+    const changed = steps.filter((step) => !this.#moveSteps.includes(step));
+    this.#moveSteps = steps;
+    return changed;
   }
 
   #gone(name: string): string {
@@ -113,15 +128,20 @@ export class DrainReporter {
 
   /** How the drain ended. */
   verdict({ done, spec }: DrainView): DrainOutcome {
+    const failure = spec?.pendingDrain?.failure;
+    if (failure !== undefined) {
+      const text = `${this.cellId} was not drained: ${failure}\nFix the cause, then try again: skep host drain ${this.cellId} --move-volumes`;
+      return { text, exit: exitCodes.failed };
+    }
     if (!done) {
-      const text = `The drain of ${this.#cellId} was cancelled. Remaining workloads stay on the host.`;
+      const text = `The drain of ${this.cellId} was cancelled. Remaining workloads stay on the host.`;
       return { text, exit: exitCodes.failed };
     }
     if (this.#cut.length > 0 && spec?.drain?.force !== true) {
-      const text = `${this.#cellId} is drained. These instances stopped before their replacements were running: ${this.#cut.join(', ')}`;
+      const text = `${this.cellId} is drained. These instances stopped before their replacements were running: ${this.#cut.join(', ')}`;
       return { text, exit: exitCodes.partial };
     }
     const moved = this.#moved === 0 ? '' : `: ${plural(this.#moved, 'instance')} moved`;
-    return { text: `${this.#cellId} is drained${moved}.`, exit: exitCodes.done };
+    return { text: `${this.cellId} is drained${moved}.`, exit: exitCodes.done };
   }
 }

@@ -4,6 +4,7 @@ import type { CellView } from '../../api/endpoints.ts';
 import { leavesText } from '../../api/volumes/kept-data.ts';
 import { SkepError } from '../../base/core/errors.ts';
 import { allPages } from '../../client/pages.ts';
+import { isPreparingDrain } from '../../model/cell-spec.ts';
 import { defaults } from '../../model/defaults.ts';
 import type { CellId } from '../../model/ids.ts';
 import { type Cli, runCli } from '../cli.ts';
@@ -45,10 +46,12 @@ If draining could cause a running update to fail, Skep waits for the update and 
 monitoring period to finish. --anyway and --force skip this wait.
 
 Instances must run on the host that stores their volumes, so the command lists those volumes
-and offers to move them first.
+and offers to move them first. An application's volumes move together, and the drain starts
+once they are protected again. --anyway skips that wait.
 
-The exit status is 0 if the host was drained, 1 if the drain was cancelled, 5 if something
-cannot be scheduled elsewhere, and 9 if something was stopped without a replacement.
+The exit status is 0 if the host was drained, 1 if the drain was cancelled or a move failed,
+5 if something cannot be scheduled elsewhere, and 9 if something was stopped without a
+replacement.
 
 Examples:
   $ skep host drain host-4 --reason "disk swap"
@@ -93,11 +96,11 @@ async function drain(cli: Cli, names: readonly string[], flags: Flags): Promise<
   const cells = await cellsMeant(cli, names, flags);
   if (flags.plan === true) return await previewDrain(cli, cells, flags.moveVolumes && !flags.force);
   if (flags.monitor === true) return await watchDrain(cli, cells);
-  if (flags.force !== true) await offerMoves(cli, cells, flags);
+  const moveVolumes = flags.force !== true && (await offerMoves(cli, cells, flags));
   for (const cell of cells) await tellImageData(cli, { cell }, { container: leavesText });
   for (const cell of cells) await warnOfJobsInside(cli, { cell });
   if (flags.force !== true && flags.anyway !== true) await awaitUpdates(cli, cells);
-  const refused = await begin(cli, cells, flags);
+  const refused = await begin(cli, cells, { ...flags, moveVolumes });
   if (cli.format === 'name') for (const cellId of cells) cli.print(cellId);
   if (flags.detach === true) {
     cli.note(
@@ -146,7 +149,7 @@ export async function cellsMeant(
     client.call('listCells', { query: after === undefined ? {} : { after } }, { signal }),
   );
   const isMeant = ({ presence, spec }: CellView): boolean =>
-    isEveryDrain ? spec?.drain !== undefined : presence.zone === zone;
+    isEveryDrain ? spec?.drain !== undefined || isPreparingDrain(spec) : presence.zone === zone;
   const found = views.filter(isMeant).map(({ presence }) => presence.cellId);
   if (found.length === 0) {
     const message = isEveryDrain ? 'no drain is in progress' : `zone "${zone}" has no connected hosts`;
@@ -161,11 +164,12 @@ export async function cellsMeant(
  */
 function begin(cli: Cli, cells: readonly CellId[], flags: Flags): Promise<number> {
   const { client, signal } = cli;
-  const { reason, force = false, anyway = false, deadline, maxParallel } = flags;
+  const { reason, force = false, anyway = false, deadline, maxParallel, moveVolumes } = flags;
   const body = {
     reason,
     force,
     anyway,
+    ...(moveVolumes === true && { moveVolumes }),
     ...(maxParallel === undefined ? {} : { maxParallel }),
     ...(typeof deadline === 'number' ? { deadlineMs: deadline } : {}),
     ...(deadline === false ? { deadlineMs: null } : {}),

@@ -12,6 +12,7 @@ import { formatMb } from '../../base/core/text.ts';
 import { pullingWords } from '../../base/core/words.ts';
 import type { ActualLrp } from '../../model/actual-lrp.ts';
 import { outerOf, withPort } from '../../model/address.ts';
+import { isPreparingDrain } from '../../model/cell-spec.ts';
 import { instanceName } from '../../model/instance-name.ts';
 import { isBound } from '../../model/instance-problem.ts';
 import { noNewContainers } from '../../model/new-containers.ts';
@@ -246,6 +247,7 @@ function awayReason({ lostAt, drained, isUnheard }: AwayCell, now: number): stri
 /** A short lowercase label for the cell's state. */
 function cellState({ presence, spec, instances, tasks }: CellView): string {
   if (!presence.engine.ok) return 'engine down';
+  if (isPreparingDrain(spec)) return 'draining';
   if (spec?.drain !== undefined) return instances + tasks === 0 ? 'drained' : 'draining';
   return spec?.cordon === undefined ? 'ready' : 'cordoned';
 }
@@ -253,7 +255,7 @@ function cellState({ presence, spec, instances, tasks }: CellView): string {
 /** Explains why placement on the cell is blocked or restricted. */
 function cellReason({ presence, spec }: CellView): string {
   if (!presence.engine.ok) return presence.engine.reason ?? 'the container engine is not responding';
-  const set = spec?.drain ?? spec?.cordon;
+  const set = spec?.drain ?? spec?.cordon ?? (isPreparingDrain(spec) ? spec?.pendingDrain : undefined);
   if (set !== undefined) return byWhom(set);
   return noNewContainers(presence.troubles) ?? (presence.rootless ? rootlessText(presence.rootless) : '');
 }

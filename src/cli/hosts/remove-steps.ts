@@ -2,12 +2,10 @@
 import type { RemovalPlan } from '../../api/hosts/upkeep-routes.ts';
 import { SkepError } from '../../base/core/errors.ts';
 import type { CellId } from '../../model/ids.ts';
-import { volumeIdOf } from '../../model/volume-use.ts';
+import { watchMoves } from '../cells/watch-drain.ts';
 import type { Cli } from '../cli.ts';
 import { askPlan } from '../prompt.ts';
 import { deadAfterMs, dueRestarts, silentBefore } from '../server/restarts.ts';
-import { findVolume } from '../volumes/find.ts';
-import { followJob } from '../volumes/follow-job.ts';
 import { serverLacks, untilNothingLeft } from './wait.ts';
 
 const drainLimitMs = 60 * 60_000;
@@ -29,46 +27,24 @@ export function refuseObstacles({ host, obstacles: [first] }: RemovalPlan): void
 /**
  * Moves volumes, drains the host and returns the updated plan. Throws if the host still has the only copy of any data.
  */
-export async function emptyHost(
-  cli: Cli,
-  { host, volumes }: RemovalPlan,
-  force: boolean,
-): Promise<RemovalPlan> {
+export async function emptyHost(cli: Cli, { host }: RemovalPlan, force: boolean): Promise<RemovalPlan> {
   const { client, signal } = cli;
-  for (const move of volumes) await moveAway(cli, host, move);
   const step = async (name: 'begin' | 'continue') =>
     (await client.call('drainForRemoval', { params: { id: host }, body: { step: name } }, { signal }))
       .waitsFor;
-  cli.note(`${host}: draining`);
-  let hasBegun = false;
   const hint = `follow the drain with 'skep host drain --watch ${host}'. To keep the host in the cluster: skep host undrain ${host}`;
-  await untilNothingLeft(cli, { host, late: 'is still draining', limitMs: drainLimitMs, hint }, async () => {
-    const waits = await step(hasBegun ? 'continue' : 'begin');
-    hasBegun = true;
-    return waits;
-  });
-  // A new volume may have been placed on the host before the drain began.
-  for (const move of (await removalPlan(cli, host, force)).volumes) await moveAway(cli, host, move);
+  const wait = { host, late: 'is still draining', limitMs: drainLimitMs, hint };
+
+  await untilNothingLeft(cli, wait, () => step('begin').then(() => []));
+  await watchMoves(cli, host);
+  cli.note(`${host}: draining`);
+  await untilNothingLeft(cli, wait, () => step('continue'));
+
   const plan = await removalPlan(cli, host, force);
   refuseObstacles(plan);
-  return plan;
-}
-
-async function moveAway(
-  cli: Cli,
-  host: CellId,
-  { volume, to }: RemovalPlan['volumes'][number],
-): Promise<void> {
-  const params = volumeIdOf(volume);
-  const { home, job } = await findVolume(cli, volume);
-  // The volume may already have moved together with another.
-  if (home !== host) return;
-  cli.note(`${host}: moving volume ${volume} to ${to}`);
-  const begin = () => cli.client.call('moveVolume', { params, body: { cell: to } }, { signal: cli.signal });
-  const end = await followJob(cli, params, job?.kind === 'move' ? job.id : (await begin()).job);
-  if (end.outcome === 'done') return cli.note(`${volume}: ${end.text}`);
-  throw new SkepError('InvalidStateTransition', `failed to move volume ${volume}: ${end.text}`, {
-    hint: `for details: skep volume show ${volume}`,
+  if (plan.volumes.length === 0) return plan;
+  throw new SkepError('ResourceConflict', `cannot remove ${host}: it has been given a new volume`, {
+    hint: 'run the command again to move it',
   });
 }
 

@@ -29,9 +29,9 @@ After showing a plan, the command moves the host's volumes, drains it, removes i
 role, revokes its certificates and uninstalls Skep over SSH. It finishes once the remaining
 servers are healthy. If it fails or is interrupted, run it again to resume.
 
-No data is deleted: configuration, logs and old volume copies remain on the host. The
-command stops if the host has the only copy of an image in use, or of data that cannot be
-moved.
+The host deletes the volumes that were moved and verified, and its copy of the cluster
+state. Its configuration, logs and all other data remain. The command stops if the host has
+the only copy of an image in use, or of data that cannot be moved.
 
 HOST is either the host's name in the cluster or an SSH destination such as root@10.0.0.3.
 Given a name, Skep connects to the destination used with 'skep host add', falling back to
@@ -117,12 +117,13 @@ function planLines(plan: RemovalPlan, reached: Reached | undefined): string[] {
       ({ volume, to, bytes }) =>
         `move volume ${volume}${bytes === undefined ? '' : ` (${sizeText(bytes)})`} to ${to}, with downtime during the final sync`,
     ),
+    volumes.length > 0 && 'delete the originals of those volumes, once their copies are verified',
     cell === 'present' &&
       `drain it: ${plural(moves, 'instance')} to move, ${plural(tasks, 'task')} to wait for`,
     edgeHosts !== undefined && 'remove it from the list of edge hosts',
     isServer && 'remove its server role',
     isTrusted && 'revoke its certificates',
-    reached && `uninstall Skep over SSH (${reached.remote.destination}), leaving its data in place`,
+    reached && `uninstall Skep over SSH (${reached.remote.destination}), leaving its other data in place`,
     cell !== 'absent' && 'remove it from the host list',
   ];
   return [
@@ -168,6 +169,6 @@ async function report(cli: Cli, host: CellId, reached: Reached | undefined): Pro
   cli.note(
     reached === undefined
       ? 'If the host is still running, uninstall Skep on it: sh /opt/skep/current/install.sh --uninstall --no-drain'
-      : "The host's configuration, logs and data were kept. To delete them, log in to that host and run: sh /var/lib/skep-install/install.sh --uninstall --purge",
+      : "The host's configuration, logs and other data were kept. To delete them, log in to that host and run: sh /var/lib/skep-install/install.sh --uninstall --purge",
   );
 }

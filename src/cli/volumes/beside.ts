@@ -8,9 +8,14 @@ import type { Cli } from '../cli.ts';
 type Beside = RouteOutput<'listDataBeside'>;
 
 /** Returns the entries it warned about. */
-export async function warnOfDataBeside(cli: Cli, params: VolumeId, to: string): Promise<Beside['rows']> {
+export async function warnOfDataBeside(
+  cli: Cli,
+  params: VolumeId,
+  to: string,
+  alone = false,
+): Promise<Beside['rows']> {
   const { home, rows } = await cli.client
-    .call('listDataBeside', { params }, { signal: cli.signal })
+    .call('listDataBeside', { params, query: alone ? { alone: 'true' } : {} }, { signal: cli.signal })
     .catch((error: unknown): Beside => {
       // The volume is new, or the server has an older release.
       if (error instanceof SkepError && error.code === 'ResourceNotFound') return { rows: [] };

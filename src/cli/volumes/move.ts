@@ -14,8 +14,11 @@ import { followJob } from './follow-job.ts';
 
 const manual = `
 Skep copies the volume while it is in use, then stops its instances, copies the final
-changes and starts them on the new host. It waits for any tasks that use the volume. Volumes
-that are mounted together move together. If a step fails, the volume stays on the old host.
+changes and starts them on the new host. It waits for any tasks that use the volume. If a
+step fails, the volume stays on the old host.
+
+Volumes that are mounted together move together. So do an application's volumes with
+failover on that host, so that they still recover from the same instant.
 
 The original data remains on the old host as VOLUME@EPOCH until you remove it. The move
 continues if you press Ctrl-C; use 'skep volume cancel' to stop it.
@@ -28,6 +31,7 @@ Example:
 interface Flags {
   readonly detach?: boolean;
   readonly deleteData?: boolean;
+  readonly alone?: boolean;
 }
 
 export function volumeMoveCommand(host: Host): Command {
@@ -40,14 +44,16 @@ export function volumeMoveCommand(host: Host): Command {
     .argument('<host>', 'destination host')
     .option('-d, --detach', 'return immediately without waiting')
     .option('--delete-data', 'allow the instances to lose data in anonymous volumes')
+    .option('--alone', "leave the application's other volumes with failover where they are")
     .details(manual)
     .plannable()
     .action((text: string, cell: string, flags: Flags) =>
       runCli(host, command, async (cli) => {
         const params = parseVolume(text);
-        await confirmLeftData(cli, volumeText(params), await warnOfDataBeside(cli, params, cell), flags);
+        const left = await warnOfDataBeside(cli, params, cell, flags.alone);
+        await confirmLeftData(cli, volumeText(params), left, flags);
         await askAboutMirror(cli, text);
-        return await moveVolume(cli, params, cell, flags.detach);
+        return await moveVolume(cli, params, cell, flags);
       }),
     );
   return withGlobals(command);
@@ -79,14 +85,15 @@ export async function moveVolume(
   cli: Cli,
   params: VolumeId,
   cell: string,
-  isDetached = false,
+  { detach = false, alone }: Flags = {},
 ): Promise<number> {
   const text = volumeText(params);
-  const begun = await cli.client.call('moveVolume', { params, body: { cell } }, { signal: cli.signal });
+  const body = { cell, ...(alone && { alone }) };
+  const begun = await cli.client.call('moveVolume', { params, body }, { signal: cli.signal });
   const { job, from, volumes } = begun;
-  const together = volumes.length > 1 ? ' These volumes are mounted together, so they move together.' : '';
+  const together = volumes.length > 1 ? ' These volumes belong together, so they move together.' : '';
   cli.note(`Moving ${volumes.join(', ')} from ${from} to ${cell}.${together}`);
-  return await followMove(cli, { subject: text, job, from, to: cell, volumes }, begun, isDetached);
+  return await followMove(cli, { subject: text, job, from, to: cell, volumes }, begun, detach);
 }
 
 interface StartedMove {

@@ -64,7 +64,7 @@ export function withKept(file: ApplicationSpec, narrowing: Narrowing): { spec: A
   const external = new Set([...file.externalNetworks, ...(current?.externalNetworks ?? [])]);
   return {
     spec: {
-      name: file.name,
+      ...file,
       services: all.map((service) => withoutLostNeeds(service, all)),
       routes: [...routes.changed, ...routes.kept],
       volumes: [...volumes.changed, ...volumes.kept],
@@ -75,7 +75,7 @@ export function withKept(file: ApplicationSpec, narrowing: Narrowing): { spec: A
     kept: {
       lrps,
       routes: new Set(routes.kept.map(routeName)),
-      volumes: new Set(volumes.kept.map(({ name }) => name)),
+      volumes: volumes.keptNames,
     },
   };
 }
@@ -173,7 +173,11 @@ function volumesOf({ current, only, file, chosen, staying }: Parts) {
   const kept = (current?.volumes ?? []).filter(
     ({ name }) => !changed.some((one) => one.name === name) && mounts(staying, name),
   );
-  return { changed, kept };
+  // This includes volumes without settings, which would otherwise get the application's failover.
+  const keptNames = staying
+    .flatMap(({ lrp }) => volumeMounts(lrp).map(({ volume }) => volume))
+    .filter((name) => !changed.some((one) => one.name === name) && !mounts(chosen, name));
+  return { changed, kept, keptNames: new Set([...kept.map(({ name }) => name), ...keptNames]) };
 }
 
 /** Secrets that only unselected services use carry no value, so they keep the stored one. */

@@ -69,7 +69,11 @@ const planFailover: Handler<'planFailover'> = async (context, { params, body }, 
   const { withSize, withCaveat } = await measureVolumes(context, state, group, call.signal);
   const measured = [withSize(group[0]), ...group.slice(1).map(withSize)] as const;
   const pause = pauseOutlook(pauseFacts(state, measured, standby.pauseLimitMs));
-  const { rows: leftBehind } = await besideHandlers.listDataBeside(context, { params }, call);
+  const { rows: leftBehind } = await besideHandlers.listDataBeside(
+    context,
+    { params, query: { alone: true } },
+    call,
+  );
 
   return {
     volumes,

@@ -1,13 +1,11 @@
-/** Lists cells, and cordons, drains and forgets them. */
+/** Lists cells, and cordons, labels and forgets them. */
 
 import type { CellView } from '../../api/endpoints.ts';
-import type { Plan } from '../../api/status/plan-shapes.ts';
 import { SkepError } from '../../base/core/errors.ts';
-import { andMore, plural } from '../../base/core/text.ts';
 import { capabilities } from '../../model/capabilities.ts';
 import type { CellSpec } from '../../model/cell-spec.ts';
 import type { EventType } from '../../model/event.ts';
-import { type CellId, instanceName, type ProcessGuid } from '../../model/ids.ts';
+import type { CellId } from '../../model/ids.ts';
 import { clipReason } from '../../model/workload.ts';
 import { movableWork } from '../../store/core/every-cell.ts';
 import { cellSpecKey, rosterKey } from '../../store/core/keys.ts';
@@ -19,7 +17,6 @@ import { awayCells } from '../away-cells.ts';
 import { type ApiContext, type Call, currentState, type Handler } from '../context.ts';
 import { usageField } from '../live-metrics.ts';
 import { noSuchCell } from '../lookup.ts';
-import { directoryAdvice, hasDirectoryOn } from '../mounts/data-places.ts';
 import { inOrder, pageOf } from '../paging.ts';
 import { cellView } from '../views/rows.ts';
 import { decodeRecord, put, putEvent, write } from '../write.ts';
@@ -107,33 +104,10 @@ const uncordonCell: Handler<'uncordonCell'> = async (context, { params }, call) 
     return { spec, type: 'cell.uncordoned', message: 'is schedulable again' };
   });
 
-/** If a drain is in progress already, this changes its reason, deadline, speed and force. */
-const drainCell: Handler<'drainCell'> = async (context, { params, body }, call) => {
-  const state = await currentState(context, call.signal);
-  const isDraining = state.cellSpecs.get(params.id)?.value.drain !== undefined;
-  if (!body.force && !body.anyway && !isDraining) {
-    await mustFit(context, state, [params.id, ...body.alongside], call);
-  }
-  return changeSpec(context, call, params.id, (spec) => {
-    const now = context.clock.now();
-    const drain = {
-      by: call.actor,
-      at: now,
-      reason: body.reason,
-      force: body.force,
-      instances: state.claimsByCell.get(params.id)?.size ?? 0,
-      ...(body.maxParallel === undefined ? {} : { maxParallel: body.maxParallel }),
-      ...(body.deadlineMs === null ? {} : { deadlineAt: now + body.deadlineMs }),
-    };
-    const how = body.force ? 'is being forcibly drained' : 'is being drained';
-    return { spec: { ...spec, drain }, type: 'cell.draining', message: how + because(body.reason) };
-  });
-};
-
-/** Changes nothing when the cell is not drained. */
+/** Also cancels a drain that is waiting for volume moves. A move that has started continues. */
 const undrainCell: Handler<'undrainCell'> = async (context, { params }, call) =>
-  changeSpec(context, call, params.id, ({ drain, ...spec }) =>
-    drain === undefined
+  changeSpec(context, call, params.id, ({ drain, pendingDrain, ...spec }) =>
+    (drain ?? pendingDrain) === undefined
       ? undefined
       : {
           spec,
@@ -180,9 +154,9 @@ function noSuchLabel({ cells }: ClusterState, id: CellId, name: string): SkepErr
   });
 }
 
-const because = (reason: string): string => (reason === '' ? '' : `: ${reason}`);
+export const because = (reason: string): string => (reason === '' ? '' : `: ${reason}`);
 
-interface Change {
+export interface SpecChange {
   readonly spec: CellSpec;
   readonly type: EventType;
   readonly message: string;
@@ -192,7 +166,7 @@ export async function changeSpec(
   context: ApiContext,
   call: Call,
   cellId: CellId,
-  decide: (spec: CellSpec) => Change | undefined,
+  decide: (spec: CellSpec) => SpecChange | undefined,
 ): Promise<{ revision: number }> {
   const state = await currentState(context, call.signal);
   if (!isKnown(state, cellId)) throw noSuchCell(state, cellId);
@@ -201,7 +175,7 @@ export async function changeSpec(
     const change = decide(decodeRecord('cellSpec', record) ?? { v: 1, cellId });
     if (change === undefined) return { result: undefined };
     const { spec, type, message } = change;
-    const isEmpty = (spec.cordon ?? spec.drain ?? spec.labels) === undefined;
+    const isEmpty = (spec.cordon ?? spec.drain ?? spec.pendingDrain ?? spec.labels) === undefined;
     return {
       puts: [
         ...(isEmpty ? [] : [put(key, spec)]),
@@ -221,60 +195,12 @@ export function isKnown(state: ClusterState, cellId: CellId): boolean {
   return roster?.value.cells[cellId] !== undefined;
 }
 
-const namedMax = 5;
-
-async function mustFit(
-  { planner, clock }: ApiContext,
-  state: ClusterState,
-  cells: readonly CellId[],
-  { signal }: Call,
-): Promise<void> {
-  // The work of an absent cell is already being replaced.
-  const asked = [...new Set(cells)].filter((cellId) => state.cells.has(cellId)).sort();
-  if (asked.length === 0) return;
-  const plan = await planner?.plan(state, { kind: 'drain', cells: asked }, clock, signal);
-  if (plan === undefined || plan.unplaced.length === 0) return;
-  const helped = new Set(plan.volumes?.flatMap(({ to, instances }) => (to === undefined ? [] : instances)));
-  // Only the first few are listed, so start with those that moving a volume would not help.
-  const isHelped = ({ guid, index }: Plan['unplaced'][number]): boolean =>
-    helped.has(instanceName(guid, index));
-  const unplaced = plan.unplaced.toSorted((a, b) => Number(isHelped(a)) - Number(isHelped(b)));
-  const named = unplacedTexts(unplaced.slice(0, namedMax));
-  const rest = unplaced.length > namedMax ? `;${andMore(unplaced.length - namedMax)}` : '';
-  const count = plural(unplaced.length, 'instance');
-  const message = `${count} on ${asked.join(', ')} cannot be scheduled elsewhere: ${named.join('; ')}${rest}`;
-  const stuck = unplaced.filter((one) => !isHelped(one));
-  const remedies = new Set(stuck.slice(0, namedMax).map(({ guid }) => remedyFor(state, guid, asked)));
-  if (stuck.length < unplaced.length)
-    remedies.add(
-      `${stuck.length > 0 ? 'for the others, ' : ''}use --move-volumes to move their volumes first`,
-    );
-  throw new SkepError('InsufficientResources', message, {
-    hint: `${[...remedies].join('; ')}; use --anyway to move the other workloads and leave these running until the drain times out, or --force to stop everything on the host`,
-  });
-}
-
-function remedyFor(state: ClusterState, guid: ProcessGuid, drained: readonly CellId[]): string {
-  const cellId = drained.find((id) => hasDirectoryOn(state, guid, id));
-  return cellId === undefined ? 'free up capacity or add a host' : directoryAdvice(state, guid, cellId);
-}
-
-/** Groups instances by reason, because reasons are long. */
-function unplacedTexts(unplaced: Plan['unplaced']): string[] {
-  const named = Map.groupBy(unplaced, ({ refusal }) => refusal.message);
-  return [...named].map(([message, group]) => {
-    const names = group.map(({ guid, index }) => instanceName(guid, index));
-    return `${names.join(', ')} (${message})`;
-  });
-}
-
 export const cellHandlers = {
   forgetCell,
   listCells,
   getCell,
   cordonCell,
   uncordonCell,
-  drainCell,
   undrainCell,
   labelCell,
 };

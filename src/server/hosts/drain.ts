@@ -11,6 +11,7 @@ import { currentState, type Handler } from '../context.ts';
 import { noSuchCell } from '../lookup.ts';
 import { updatesBeforeDrain } from '../updates/at-risk.ts';
 import { isKnown } from './cells.ts';
+import { moveProgress } from './core/drain-moves.ts';
 
 const rowsMax = 1_000;
 
@@ -33,6 +34,12 @@ const getDrain: Handler<'getDrain'> = async (context, { params }, call) => {
   );
   const now = context.clock.now();
   const updates = updatesBeforeDrain(state, cellId);
+  const moves = spec?.pendingDrain?.moves.map((move) => ({
+    volumes: move.volumes,
+    to: move.to,
+    text: moveProgress(state, cellId, move).text,
+  }));
+  const isEmpty = rows.length === 0 && claims.length === 0 && left.tasks === 0;
   return {
     cellId,
     present,
@@ -42,7 +49,8 @@ const getDrain: Handler<'getDrain'> = async (context, { params }, call) => {
     rows,
     ...(spec?.drain === undefined ? {} : paceOf(spec.drain, claims.length, rows, now)),
     ...(updates.length > 0 && { updates }),
-    done: spec?.drain !== undefined && rows.length === 0 && claims.length === 0 && left.tasks === 0,
+    ...(moves && { moves }),
+    done: spec?.drain !== undefined && moves === undefined && isEmpty,
   };
 };
 

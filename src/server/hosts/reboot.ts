@@ -7,7 +7,7 @@ import { rebootObstacles } from '../../api/hosts/reboot-question.ts';
 import type { Obstacle, RebootPlan } from '../../api/hosts/upkeep-routes.ts';
 import { messageOf, SkepError } from '../../base/core/errors.ts';
 import { capabilities, cellKnows } from '../../model/capabilities.ts';
-import type { Upkeep } from '../../model/cell-spec.ts';
+import { type DrainOrder, isPreparingDrain, type Upkeep } from '../../model/cell-spec.ts';
 import type { EventType } from '../../model/event.ts';
 import type { CellId } from '../../model/ids.ts';
 import { volumeText } from '../../model/volume-use.ts';
@@ -22,6 +22,7 @@ import { seenServers } from '../quorum/servers.ts';
 import { updatesBeforeDrain, updatesBeforePause } from '../updates/at-risk.ts';
 import { changeSpec, isKnown } from './cells.ts';
 import { survivalOf } from './core/survival.ts';
+import { withDrain } from './drain-order.ts';
 import { getHostHealth, votersOf } from './health.ts';
 import { clientWaits, edgeFactsOf, heldOn, unmovableLrps, upkeepState, workWaits } from './on-host.ts';
 import { planVolumeMoves } from './reboot-moves.ts';
@@ -50,7 +51,8 @@ async function planOf(
   const plan = await planner?.plan(state, { kind: 'drain', cells: [host] }, clock, call.signal);
   const held = heldOn(state, host, plan?.unplaced);
   const { notes, ...survival } = await survivalNow(context, state, host, held, call);
-  const drain = state.cellSpecs.get(host)?.value.drain;
+  const spec = state.cellSpecs.get(host)?.value;
+  const drain = isPreparingDrain(spec) ? spec?.pendingDrain : spec?.drain;
   const isOthers = drain !== undefined && drain.upkeep?.kind !== 'reboot';
   const busy: Obstacle = {
     text: `${drain?.by} is ${drain?.upkeep === undefined ? 'draining' : 'removing'} it`,
@@ -180,24 +182,20 @@ export async function drainFor(context: ApiContext, host: CellId, upkeep: Upkeep
       hint: 'try again later',
     });
   await changeSpec(context, call, host, (spec) => {
-    if (spec.drain !== undefined && (upkeep.kind === 'reboot' || spec.drain.upkeep?.kind === upkeep.kind))
-      return undefined;
-    const instances = context.replica.state.claimsByCell.get(host)?.size ?? 0;
-    const drain = {
-      by: call.actor,
-      at: context.clock.now(),
-      reason: upkeep.kind,
-      force: false,
-      instances,
-      upkeep,
-    };
-    return {
-      spec: { ...spec, drain },
-      type: 'cell.draining',
-      message: `is being drained for ${upkeep.kind}`,
-    };
+    const isSame = spec.drain?.upkeep?.kind === upkeep.kind && spec.pendingDrain === undefined;
+    if (spec.drain !== undefined && (upkeep.kind === 'reboot' || isSame)) return undefined;
+    return withDrain(context, spec, upkeepOrder(context, upkeep, call));
   });
 }
+
+export const upkeepOrder = ({ clock }: ApiContext, upkeep: Upkeep, { actor }: Call): DrainOrder => ({
+  by: actor,
+  at: clock.now(),
+  reason: upkeep.kind,
+  upkeep,
+  anyway: false,
+  alongside: [],
+});
 
 /** Stops unmovable instances last, to minimise their downtime. Returns what the reboot is still waiting for. */
 async function empty(

@@ -4,6 +4,7 @@ import type { Obstacle, RemovalPlan } from '../../api/hosts/upkeep-routes.ts';
 import type { Plan } from '../../api/status/plan-shapes.ts';
 import { messageOf, SkepError } from '../../base/core/errors.ts';
 import { shellWord } from '../../base/core/text.ts';
+import { isPreparingDrain } from '../../model/cell-spec.ts';
 import { type CellId, instanceName } from '../../model/ids.ts';
 import { imagesToRun } from '../../model/image-name.ts';
 import { volumeText } from '../../model/volume-use.ts';
@@ -18,10 +19,11 @@ import { refuseLastHolder } from '../secrets/keyring.ts';
 import { everyCellUser } from '../volumes/targets.ts';
 import { isKnown } from './cells.ts';
 import { edgeRisks } from './core/survival.ts';
+import { drainAfterMoves, planDrain } from './drain-order.ts';
 import { clientWaits, edgeFactsOf, heldOn, upkeepState, workWaits } from './on-host.ts';
 import { dataOnlyOn } from './only-data.ts';
 import { imagesOnlyOn } from './only-images.ts';
-import { drainFor } from './reboot.ts';
+import { drainFor, upkeepOrder } from './reboot.ts';
 
 const planHostRemoval: Handler<'planHostRemoval'> = async (context, { params: { id }, query }, call) => {
   const { planner, clock, members, bbs } = context;
@@ -210,11 +212,23 @@ function copyNotes(state: ClusterState, host: CellId): string[] {
 
 const drainForRemoval: Handler<'drainForRemoval'> = async (context, { params: { id }, body }, call) => {
   const state = await upkeepState(context, call);
+  const spec = state.cellSpecs.get(id)?.value;
   if (body.step === 'begin') {
-    await drainFor(context, id, { kind: 'removal' }, call);
+    const order = upkeepOrder(context, { kind: 'removal' }, call);
+    const plan = await planDrain(context, id, order, call);
+    if (plan?.volumes?.some(({ to }) => to !== undefined))
+      await drainAfterMoves(context, id, order, plan, call);
+    else if (spec?.pendingDrain?.upkeep === undefined || !isPreparingDrain(spec))
+      await drainFor(context, id, { kind: 'removal' }, call);
     return { waitsFor: ['starting the drain'] };
   }
-  if (state.cellSpecs.get(id)?.value.drain === undefined) {
+  const failure = spec?.pendingDrain?.failure;
+  if (failure !== undefined)
+    throw new SkepError('InvalidStateTransition', `cannot remove ${id}: ${failure}`, {
+      hint: 'fix the cause, then run the command again',
+    });
+  if (isPreparingDrain(spec)) return { waitsFor: ['moving its volumes'] };
+  if (spec?.drain === undefined) {
     const message = `cannot remove ${id}: its drain was cancelled`;
     throw new SkepError('InvalidStateTransition', message, {
       hint: 'to see who cancelled the drain: skep audit',
@@ -224,8 +238,12 @@ const drainForRemoval: Handler<'drainForRemoval'> = async (context, { params: { 
   const held = heldOn(state, id).filter(
     ({ record }) => state.cells.has(id) || !state.everyCellLrps.has(record.guid),
   );
-  const waits = [...held.map(({ text }) => text), ...workWaits(state, id)];
+  const waits = [...held.map(({ text }) => text), ...workWaits(state, id), ...deletionWaits(state, id)];
   return { waitsFor: waits.length > 0 ? waits : await clientWaits(context, id, call) };
 };
+
+/** A host that is down deletes nothing, and must not block its removal. */
+const deletionWaits = ({ cells, volumes }: ClusterState, host: CellId): string[] =>
+  cells.has(host) && volumes.discards.has(host) ? ['deleting the copies that it no longer needs'] : [];
 
 export const removalHandlers = { planHostRemoval, drainForRemoval };

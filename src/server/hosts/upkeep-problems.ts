@@ -20,6 +20,23 @@ export function upkeepProblems({ cellSpecs, cells }: ClusterState): FoundProblem
   );
 }
 
+/** The command that started the drain may have ended long ago. */
+export function failedDrainProblems({ cellSpecs }: ClusterState): FoundProblem[] {
+  return [...cellSpecs.values()].flatMap(({ value: { cellId, pendingDrain } }) =>
+    pendingDrain?.failure === undefined
+      ? []
+      : problem('host.drain-failed', {
+          subject: cellId,
+          short: `${cellId} was not drained`,
+          text: `${cellId} was not drained: ${pendingDrain.failure}`,
+          ...advice(
+            { text: 'fix the cause, then try again', command: ['host', 'drain', cellId, '--move-volumes'] },
+            { text: 'keep the host in service', command: ['host', 'undrain', cellId] },
+          ),
+        }),
+  );
+}
+
 function wordsOf(host: string, { upkeep, by }: Drain, isPresent: boolean) {
   if (upkeep?.kind === 'reboot' && !isPresent) {
     const text = `${host} has not finished rebooting`;

@@ -25,6 +25,7 @@ import { followHandlers } from '../gitops/handlers.ts';
 import { brainHandlers } from '../hosts/brain.ts';
 import { cellHandlers } from '../hosts/cells.ts';
 import { drainHandlers } from '../hosts/drain.ts';
+import { drainOrderHandlers } from '../hosts/drain-order.ts';
 import { inspectionHandlers } from '../hosts/inspection.ts';
 import { peerHandlers } from '../hosts/peers.ts';
 import { rebootHandlers } from '../hosts/reboot.ts';
@@ -95,6 +96,7 @@ export const operations: { readonly [N in RouteName]: Handler<N> } = {
   ...pathHandlers,
   ...portHandlers,
   ...drainHandlers,
+  ...drainOrderHandlers,
   ...rebootHandlers,
   ...removalHandlers,
   ...peerHandlers,

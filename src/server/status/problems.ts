@@ -12,7 +12,7 @@ import type { ApiContext } from '../context.ts';
 import { followProblems } from '../gitops/core/problems.ts';
 import { diskProblems, hostProblems } from '../hosts/core/host-problems.ts';
 import { drainProblems, lostCellProblems, reachProblems, zoneProblems } from '../hosts/problems.ts';
-import { upkeepProblems } from '../hosts/upkeep-problems.ts';
+import { failedDrainProblems, upkeepProblems } from '../hosts/upkeep-problems.ts';
 import { sinkProblems } from '../log-sinks/core/problems.ts';
 import { sinksSeen } from '../log-sinks/handlers.ts';
 import { meshProblems, trulyUnreached } from '../mesh/path-handlers.ts';
@@ -84,6 +84,7 @@ function allProblems(
     ...followProblems(state, now),
     ...drainProblems(state),
     ...upkeepProblems(state),
+    ...failedDrainProblems(state),
     ...instanceProblems(state),
     ...lrpProblems(state, now),
     ...memoryProblems(state, figures),

@@ -1,6 +1,7 @@
 /** Lists the operations in progress: restarts, updates, drains and a rebalance. */
 
 import type { RunningChange } from '../../api/status/status-shapes.ts';
+import { isPreparingDrain } from '../../model/cell-spec.ts';
 import { phaseOf } from '../../model/rollout.ts';
 import { rolloutCounts } from '../../store/core/rollouts.ts';
 import type { ClusterState } from '../../store/core/state.ts';
@@ -25,11 +26,13 @@ function restarts(state: ClusterState): RunningChange[] {
 }
 
 function drains(state: ClusterState): RunningChange[] {
-  return [...state.cellSpecs.values()].flatMap(({ value: { cellId, drain } }) => {
+  return [...state.cellSpecs.values()].flatMap(({ value: spec }) => {
+    const { cellId, pendingDrain } = spec;
+    const drain = isPreparingDrain(spec) ? pendingDrain : spec.drain;
     const tasks = state.tasksByCell.get(cellId)?.size ?? 0;
     const left = (state.claimsByCell.get(cellId)?.size ?? 0) + tasks;
     if (drain === undefined || left === 0) return [];
-    const of = Math.max(left, drain.instances ?? 0);
+    const of = Math.max(left, spec.drain?.instances ?? 0);
     return [{ kind: 'drain', name: cellId, done: of - left, of, by: drain.by, at: drain.at }];
   });
 }

@@ -5,7 +5,7 @@ import type { RowHealth } from '../../api/workloads/row-health.ts';
 import { outerOf } from '../../model/address.ts';
 import type { CellPresence } from '../../model/cell.ts';
 import { cellLabels } from '../../model/cell-labels.ts';
-import type { CellSpec } from '../../model/cell-spec.ts';
+import { type CellSpec, isPreparingDrain } from '../../model/cell-spec.ts';
 import { type CellId, instanceName } from '../../model/ids.ts';
 import { noNewContainers } from '../../model/new-containers.ts';
 import { rootlessText } from '../../model/rootless.ts';
@@ -42,6 +42,7 @@ function cellState({ presence, spec, claims, tasks }: Known): string {
   const isDrained = spec?.drain?.doneAt !== undefined && claims + tasks === 0;
   if (presence === undefined) return isDrained ? 'drained' : 'lost';
   if (!presence.engine.ok) return 'engine down';
+  if (isPreparingDrain(spec)) return 'draining';
   if (spec?.drain !== undefined) return isDrained ? 'drained' : 'draining';
   return spec?.cordon === undefined ? 'ready' : 'cordoned';
 }

@@ -4,16 +4,16 @@ import { placeText } from '../../model/data-places.ts';
 import type { CellId } from '../../model/ids.ts';
 import type { Volume } from '../../model/volume.ts';
 import { isSameVolume, volumesOf, volumeText } from '../../model/volume-use.ts';
+import { movingWith } from '../../store/core/move-groups.ts';
 import { lrpsMounting } from '../../store/core/volumes.ts';
 import { type ApiContext, currentState, type Handler } from '../context.ts';
 import { placesOnCells } from '../mounts/data-places.ts';
 import { keptPlaces } from '../mounts/kept-places.ts';
 import { existingVolume } from './lookup.ts';
-import { togetherWith } from './targets.ts';
 
-const listDataBeside: Handler<'listDataBeside'> = async (context, { params }, { signal }) => {
+const listDataBeside: Handler<'listDataBeside'> = async (context, { params, query }, { signal }) => {
   const state = await currentState(context, signal);
-  const volumes = togetherWith(state, existingVolume(state, params));
+  const volumes = movingWith(state, existingVolume(state, params), query.alone);
   const [{ home }] = volumes;
   return home === undefined ? { rows: [] } : { home, rows: await dataBeside(context, volumes, home, signal) };
 };

@@ -14,6 +14,7 @@ import { standbySettingSchema } from '../../model/volume-standby.ts';
 import { volumeMounts, volumesOf, volumeText } from '../../model/volume-use.ts';
 import { isEngineDown } from '../../store/core/failover.ts';
 import { volumeKey } from '../../store/core/keys.ts';
+import { movingWith } from '../../store/core/move-groups.ts';
 import type { ClusterState } from '../../store/core/state.ts';
 import { volumeOf } from '../../store/core/volumes.ts';
 import { type ApiContext, type Call, currentState, type Handler } from '../context.ts';
@@ -64,10 +65,10 @@ export function requireCell(state: ClusterState, cellId: CellId): void {
     throw noSuchCell(state, cellId);
 }
 
-const moveVolume: Handler<'moveVolume'> = async (context, { params, body: { cell: to } }, call) => {
+const moveVolume: Handler<'moveVolume'> = async (context, { params, body: { cell: to, alone } }, call) => {
   const state = await currentState(context, call.signal);
   const volume = existingVolume(state, params);
-  const all = togetherWith(state, volume);
+  const all = movingWith(state, volume, alone);
   const volumes = all.map(volumeText);
   if (volume.job?.kind === 'move' && volume.job.to === to)
     return { job: volume.job.id, from: volume.job.from, volumes };
@@ -81,7 +82,8 @@ const moveVolume: Handler<'moveVolume'> = async (context, { params, body: { cell
   refuseEngineDown(state, volume);
   refuseTarget(context, all, to);
 
-  return { job: await startMove(context, call, all, () => ({ to })), from, volumes };
+  const move = { to, ...(all.length > togetherWith(state, volume).length && { isApplication: true }) };
+  return { job: await startMove(context, call, all, () => move), from, volumes };
 };
 
 /** Starts a move job and returns its ID. */
@@ -90,8 +92,8 @@ export async function startMove(
   call: Call,
   volumes: readonly Volume[],
   moveOf: (volume: Volume) => Pick<JobOf<'move'>, 'to' | 'isApplication' | 'blockedPair'>,
+  id = randomName(context.rng),
 ): Promise<string> {
-  const id = randomName(context.rng);
   const job = {
     kind: 'move',
     id,

@@ -138,7 +138,7 @@ const operations: Record<string, Operation> = {
     outcomes: onlyImage,
   },
   'a drain': {
-    covers: 'drainCell rebootHost forgetCell',
+    covers: 'drainCell drains rebootHost forgetCell',
     run: (data) => plan(data, { kind: 'drain', cells: [data.cellId] }),
     outcomes: outsideVolumes,
   },

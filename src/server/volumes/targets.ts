@@ -1,6 +1,7 @@
 /** The requirements for a cell to store a volume. */
 
 import { SkepError } from '../../base/core/errors.ts';
+import { isPreparingDrain } from '../../model/cell-spec.ts';
 import type { CellId, Millis } from '../../model/ids.ts';
 import { isFuture } from '../../model/stored-time.ts';
 import type { Volume } from '../../model/volume.ts';
@@ -26,6 +27,7 @@ export function whyNoTarget({ cells, cellSpecs }: ClusterState, cellId: CellId):
   const presence = cells.get(cellId)?.value;
   if (presence === undefined) return 'is down';
   if (cellSpecs.get(cellId)?.value.drain !== undefined) return 'is drained';
+  if (isPreparingDrain(cellSpecs.get(cellId)?.value)) return 'is about to be drained';
   if (presence.volumeDisk === undefined) return 'cannot store volumes';
   const { problem } = presence.volumeDisk;
   return problem === undefined ? undefined : `cannot use its disk: ${problem}`;

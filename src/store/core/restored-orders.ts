@@ -89,6 +89,7 @@ const changes: { readonly [K in Kind]: Change<K> | 'stays' } = {
     ...(volume.mirror && { mirror: mirrorAfterRestore(volume.mirror) }),
     restoredEpoch: volume.epoch,
   }),
+  cellSpec: ({ pendingDrain: _cancelled, ...spec }) => spec,
   // The cell then retains and reports any copy that containers have written to.
   discard: (discard) => ({ ...discard, isCopy: true }),
   // Drop the run that made this backup. The next run waits for its scheduled time, so that volumes can be restored
@@ -116,7 +117,6 @@ const changes: { readonly [K in Kind]: Change<K> | 'stays' } = {
   routeCertificate: 'stays',
   httpsSettings: 'stays',
   presence: 'stays',
-  cellSpec: 'stays',
   settings: 'stays',
   roster: 'stays',
   restored: 'stays',

@@ -134,6 +134,16 @@ const awayFrom = (authority: string): Scenario => ({
 const unreached: Scenario['prepare'] = ({ context }) =>
   Object.assign(context.dispatcher, { unreached: () => new Map([['a', undefined]]) });
 
+const failedDrain = {
+  by: 'ann',
+  at: 0,
+  reason: '',
+  anyway: false,
+  alongside: [],
+  moves: [],
+  failure: 'b is down',
+};
+
 export const hostScenarios = {
   'quorum.lost': {
     ...ofServers((server) => (server === 'a' ? { leaderId: '0' } : undefined)),
@@ -177,6 +187,10 @@ export const hostScenarios = {
   'cell.lost': { records: [lostHosts(['b'])], advises: ['host forget b'] },
   'zone.lost': { records: [lostHosts(['b', 'c', 'd'], ['a'])], advises: ['brain confirm-loss'] },
   'cell.draining': { records: [web, { specs: [buildDrained('a')] }], advises: ['host show a'] },
+  'host.drain-failed': {
+    records: [{ specs: [{ v: 1, cellId: 'a' as CellId, pendingDrain: failedDrain }] }],
+    advises: ['host drain a --move-volumes', 'host undrain a'],
+  },
   'host.upkeep': {
     records: [{ specs: [buildDrained('a', { upkeep: { kind: 'reboot' } })] }],
     advises: ['host reboot a', 'host undrain a'],

@@ -66,7 +66,7 @@ export async function openChain(
       for (const [index, name] of ['data', 'uploads'].entries()) {
         const cell = hosts[index];
         if (shop.volume(`shop/${name}`)?.home !== cell)
-          await shop.ask('moveVolume', { params: { domain: 'shop', name }, body: { cell } });
+          await shop.ask('moveVolume', { params: { domain: 'shop', name }, body: { cell, alone: true } });
         await shop.settle();
       }
       await shop.stage.advance(45_000);

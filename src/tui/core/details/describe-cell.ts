@@ -7,6 +7,7 @@ import { formatMb } from '../../../base/core/text.ts';
 import { roughSpan } from '../../../base/core/words.ts';
 import { outerOf } from '../../../model/address.ts';
 import { cellLabels } from '../../../model/cell-labels.ts';
+import { isPreparingDrain } from '../../../model/cell-spec.ts';
 import { requiredTagsOf, rootlessText } from '../../../model/rootless.ts';
 import { grouped } from '../columns-format.ts';
 import { hostProblemLines } from '../hosts/host-summary.ts';
@@ -19,6 +20,7 @@ export function cellState(cell: CellView | undefined): string {
   if (cell === undefined) return 'unknown';
   const { presence, spec } = cell;
   if (!presence.engine.ok) return 'engine down';
+  if (isPreparingDrain(spec)) return 'draining';
   if (spec?.drain !== undefined) return spec.drain.doneAt === undefined ? 'draining' : 'drained';
   return spec?.cordon === undefined ? 'ready' : 'cordoned';
 }

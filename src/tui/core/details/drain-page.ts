@@ -59,6 +59,7 @@ export function progressOf({ left, instances, done }: DrainView): {
 /** The text beside the bar: `22 of 31 drained, about 4m to go`. */
 export function progressText(view: DrainView): string {
   const { gone, of } = progressOf(view);
+  if (view.moves !== undefined) return 'moving volumes first';
   if (view.done) return 'drained: you can power off the host';
   const more = view.remainingMs === undefined ? '' : `, about ${roughSpan(view.remainingMs)} to go`;
   return `${grouped(gone)} of ${grouped(of)} drained${more}`;
@@ -67,6 +68,7 @@ export function progressText(view: DrainView): string {
 function drainLines(view: DrainView, context: PageContext): readonly TextLine[] {
   const { left, spec, rows, present, done } = view;
   const drain = spec?.drain;
+  if (spec?.pendingDrain !== undefined) return moveLines(view, spec.pendingDrain.failure);
   if (drain === undefined) return [{ text: 'this host is not being drained', role: 'ok' }];
   const full = Math.floor(progressOf(view).part * barColumns);
   const waiting = left.ordinary + left.evacuating + left.suspect;
@@ -92,6 +94,19 @@ function drainLines(view: DrainView, context: PageContext): readonly TextLine[] 
     ...(waiting > rows.length && rows.length > 0
       ? [{ text: `and ${grouped(waiting - rows.length)} more`, role: 'dim' as const }]
       : []),
+  ];
+}
+
+function moveLines({ moves = [] }: DrainView, failure: string | undefined): readonly TextLine[] {
+  return [
+    failure === undefined
+      ? { text: 'the drain starts once these volumes have moved', role: 'strong' }
+      : { text: `the host was not drained: ${failure}`, role: 'bad' },
+    ...moves.flatMap(({ volumes, to, text }): TextLine[] => [
+      gap,
+      { text: `${volumes.join(', ')} to ${to}` },
+      { text: `  ${text}`, role: 'dim' },
+    ]),
   ];
 }
 

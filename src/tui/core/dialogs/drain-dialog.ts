@@ -8,7 +8,7 @@ import type { Target } from '../subject.ts';
 import { actionDialog } from './action-dialog.ts';
 import { type ActionSpec, reasonField, type Seen, type Values } from './action-spec.ts';
 import { namesOf, targetLines, titleOf, typedFor } from './box.ts';
-import { movable, movesFirstDialog, volumeLines } from './drain-volumes.ts';
+import { movable, volumeLines } from './drain-volumes.ts';
 import { planLines, say, survivesLines } from './plan-lines.ts';
 
 const secondsOf: Readonly<Record<string, number>> = { s: 1, m: 60, h: 3_600, d: 86_400 };
@@ -101,21 +101,9 @@ function withMoves(spec: ActionSpec, first: Plan): ActionSpec {
     fields: [...spec.fields, { id: 'volumes', label: 'volumes (move, stay)', initial: 'move', problem }],
     ready: (_, { plan }) => (plan === undefined ? 'waiting for the plan' : ''),
     parts: (values, seen) => spec.parts(values, seenWith(values, seen)),
-    act: (values, seen) => (isMoved(values) ? [] : spec.act(values, seen)),
+    act: (values, seen) => spec.act(values, seenWith(values, seen)),
     command: (values, seen) =>
       spec.command(values, seenWith(values, seen)) + (isMoved(values) ? ' --move-volumes' : ''),
-    done: (values) => (isMoved(values) ? '' : spec.done(values)),
-    after(values, seen) {
-      if (!isMoved(values)) return [];
-      const drains = spec.act(values, seenWith(values, seen)).filter((one) => one.do === 'call');
-      const dialog = movesFirstDialog({
-        title: spec.title,
-        moves: movable(seen.plan),
-        drains,
-        done: spec.done(values),
-      });
-      return [{ do: 'dialog', dialog }];
-    },
   };
 }
 
@@ -125,11 +113,12 @@ const roleOf = ({ unplaced }: Plan): 'bad' | 'ok' => (unplaced.length > 0 ? 'bad
 const anyway = (plan: Plan | undefined): { readonly anyway?: boolean } =>
   (plan?.unplaced.length ?? 0) > 0 ? { anyway: true } : {};
 
-function bodyOf(values: Values): { reason: string; deadlineMs?: number | null; maxParallel?: number } {
+function bodyOf(values: Values) {
   const deadline = deadlineOf(values['deadline'] ?? '');
   const parallel = parallelOf(values['parallel'] ?? '');
   return {
     reason: values['reason'] ?? '',
+    ...(isMoved(values) && { moveVolumes: true }),
     ...(deadline === undefined ? {} : { deadlineMs: deadline }),
     ...(typeof parallel === 'number' ? { maxParallel: parallel } : {}),
   };

@@ -72,7 +72,7 @@ export function moveDialog(volume: VolumeView): Page {
   return askFirst({
     title,
     route: 'listDataBeside',
-    input: { params: idOf(volume) },
+    input: { params: idOf(volume), query: {} },
     answered: ({ rows }) => askNow(moveQuestion(title, volume, rows)),
     // An older server lacks the route.
     failed: (error) =>
@@ -93,7 +93,7 @@ function moveQuestion(title: string, volume: VolumeView, left: RouteOutput<'list
       changes: [
         ...warnings(left.map(besideText)),
         ...choice,
-        ...say('The volume is copied while in use. Volumes that are mounted together move together'),
+        ...say('The volume is copied while in use. Volumes that are mounted or fail over together also move'),
       ],
       replaces: say(
         mountedBy.length === 0 ? '' : `${mountedBy.join(', ')}: down while the final changes are copied`,
