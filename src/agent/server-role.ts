@@ -13,6 +13,8 @@ export interface ServerRole {
   capability(): NonNullable<CellPresence['serving']>;
   /** Starts the promotion to server. Resolves once it is saved and under way, or throws if it is rejected. */
   serve(request: ServeRequest): Promise<void>;
+  /** Deletes the cluster state from this host's earlier time as a server. */
+  deleteOldState(): Promise<void>;
 }
 
 /** Responds to the leader once the promotion has started. The leader sees the outcome in the member list. */
@@ -25,5 +27,11 @@ export async function serveOrder(
   if (role === undefined) throw new SkepError('InvalidStateTransition', 'this host cannot be a server');
   log.info('server.ordered', { by: request.by });
   await role.serve(request);
+  await sendControl(socket, { kind: 'exit', code: 0 });
+}
+
+export async function serveOldStateDeletion(role: ServerRole | undefined, socket: Socket): Promise<void> {
+  if (role === undefined) throw new SkepError('InvalidStateTransition', 'this host cannot be a server');
+  await role.deleteOldState();
   await sendControl(socket, { kind: 'exit', code: 0 });
 }

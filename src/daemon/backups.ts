@@ -1,15 +1,12 @@
 /** The backups of a server, in its data directory. */
 
-import { join } from 'node:path';
 import { BackupKeeper } from '../store/backup-keeper.ts';
 import { encode } from '../store/core/codec.ts';
 import { newEventKey } from '../store/new-event-key.ts';
 import type { Replica } from '../store/replica.ts';
 import type { AgentContext } from './context.ts';
 import type { StoreAccess } from './etcd-member.ts';
-
-/** The directory for a server's own backups. */
-export const backupDirectoryOf = (dataDir: string): string => join(dataDir, 'backups');
+import { backupDirectoryOf } from './old-server-state.ts';
 
 export interface ServerBackupsOptions {
   readonly store: StoreAccess;

@@ -15,6 +15,7 @@ import type { AgentContext } from './context.ts';
 import type { AgentConfig } from './core/agent-config.ts';
 import { trialLeftMs, whyNoServer } from './core/server-role.ts';
 import { joinAsServer } from './joining.ts';
+import { deleteOldServerState, findOldServerState } from './old-server-state.ts';
 import { PkiDirectory } from './pki-files.ts';
 import { defaultEtcd } from './script-path.ts';
 import { otherServers, readServers, readServing, writeServers, writeServing } from './serving-file.ts';
@@ -54,6 +55,14 @@ export function hostRole(context: AgentContext, startServer: StartServer, signal
   return role;
 }
 
+interface RoleFacts {
+  readonly is: boolean;
+  /** Why the host cannot be a server. */
+  readonly reason: string | undefined;
+  readonly oldState: string | undefined;
+  readonly at: number;
+}
+
 class Role implements HostRole {
   readonly #context: AgentContext;
   readonly #startServer: StartServer;
@@ -69,7 +78,7 @@ class Role implements HostRole {
   /** The background task that supervises or stops the server. */
   #watching: Promise<void> = Promise.resolve();
   #isOrdered = false;
-  #missing: { readonly reason: string | undefined; readonly at: number } | undefined;
+  #facts: RoleFacts | undefined;
 
   constructor(context: AgentContext, startServer: StartServer, signal: AbortSignal) {
     this.#context = context;
@@ -88,16 +97,22 @@ class Role implements HostRole {
   }
 
   capability(): ReturnType<ServerRole['capability']> {
-    const reason = this.#whyNot();
+    const { config, clock } = this.#context;
     const is = this.isRunning || this.#isOrdered;
-    return { can: reason === undefined, is, ...(reason === undefined ? {} : { reason }) };
+    if (this.#facts?.is !== is || clock.now() - this.#facts.at >= capabilityKeptMs) {
+      const [oldState] = findOldServerState(config.dataDir, is);
+      this.#facts = { is, reason: whatIsMissing(config), oldState, at: clock.now() };
+    }
+
+    const { reason, oldState } = this.#facts;
+    return { can: reason === undefined, is, ...(reason && { reason }), ...(oldState && { oldState }) };
   }
 
-  #whyNot(): string | undefined {
-    const now = this.#context.clock.now();
-    if (this.#missing === undefined || now - this.#missing.at >= capabilityKeptMs)
-      this.#missing = { reason: whatIsMissing(this.#context.config), at: now };
-    return this.#missing.reason;
+  async deleteOldState(): Promise<void> {
+    const { config, log } = this.#context;
+    const paths = await deleteOldServerState(config.dataDir, this.isRunning || this.#isOrdered);
+    this.#facts = undefined;
+    log.info('server.old_state_deleted', { count: paths.length });
   }
 
   async serve({ token, servers, by }: ServeRequest): Promise<void> {

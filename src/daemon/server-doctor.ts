@@ -20,7 +20,6 @@ import { lossChecks } from '../server/backups/core/problems.ts';
 import type { Backups } from '../store/backup-keeper.ts';
 import type { EtcdMetrics } from '../store/members.ts';
 import type { Replica } from '../store/replica.ts';
-import { backupDirectoryOf } from './backups.ts';
 import type { AgentContext } from './context.ts';
 import type { AgentConfig } from './core/agent-config.ts';
 import {
@@ -33,6 +32,7 @@ import { backupChecks, etcdChecks, type Reach, reachChecks } from './core/doctor
 import { releaseAgeCheck } from './core/release-age.ts';
 import type { StoreAccess } from './etcd-member.ts';
 import { hostCertificates } from './host-certificates.ts';
+import { backupDirectoryOf } from './old-server-state.ts';
 import { isOrdinaryUser } from './ordinary-user.ts';
 import { type HostPki, PkiDirectory } from './pki-files.ts';
 import { networkDoctor } from './router.ts';

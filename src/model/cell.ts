@@ -100,7 +100,15 @@ export const cellPresenceSchema = z.object({
   /** When the agent first found the container engine unresponsive. Not reported by older agents. */
   engineDownAt: z.number().optional(),
   /** Whether this host can be a server, why not (`reason`), and whether it is one. Not reported by older agents. */
-  serving: z.object({ can: z.boolean(), is: z.boolean(), reason: z.string().optional() }).optional(),
+  serving: z
+    .object({
+      can: z.boolean(),
+      is: z.boolean(),
+      reason: z.string().optional(),
+      /** A path with cluster state from an earlier time as a server. */
+      oldState: z.string().optional(),
+    })
+    .optional(),
   /** Whether the host's settings let users open a shell on it. */
   hostShell: z.boolean().optional(),
   /** Whether containers with their own network are prevented from spoofing addresses, even with `NET_RAW`. */

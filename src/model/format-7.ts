@@ -30,6 +30,8 @@ const droppableFields: readonly Field[] = [
   // Migration plans
   //
   // Hosts
+  ['quorum', 'formerServers'],
+  ['presence', 'serving.oldState'],
 ];
 
 const pathsByKind = (fields: readonly Field[]): Record<string, string[]> =>

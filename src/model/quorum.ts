@@ -32,11 +32,19 @@ export const quorumSchema = z.object({
     .optional(),
   /** Hosts excluded from automatic promotion, and why. Without `until`, they must be added manually. */
   passedOver: z.record(z.string(), z.object({ until: z.number().optional(), why: z.string() })).default({}),
+  /**
+   * When a quorum removed each server that has yet to delete its cluster state. A recovery or restore clears this,
+   * because such a server may then have the newest state.
+   */
+  formerServers: z.record(z.string(), z.number()).optional(),
   /** Servers expected to rejoin after a restore. They are not replaced before `until`. */
   awaited: z.object({ servers: z.array(z.string()), until: z.number() }).optional(),
 });
 export type Quorum = Readonly<z.infer<typeof quorumSchema>>;
 export const emptyQuorum: Quorum = quorumSchema.parse({ v: 1 });
+
+/** Time allowed for a removed server to delete its cluster state. It usually takes a few seconds. */
+export const oldStateDeletionMs = 60_000;
 
 /** Time allowed for the other servers to rejoin after a restore. */
 export const serversRejoinMs = 60 * 60_000;

@@ -6,10 +6,19 @@ import { type VirtualClock, virtualClock } from '../../test/kit/virtual-clock.ts
 import { SkepError } from '../base/core/errors.ts';
 import { seededRng } from '../base/core/rng.ts';
 import { silentLog } from '../base/log.ts';
+import type { CellPresence } from '../model/cell.ts';
 import { defaultBrainSettings } from '../model/cell-spec.ts';
 import { emptyQuorum } from '../model/quorum.ts';
 import { encode, encodeAt, type RecordValue } from '../store/core/codec.ts';
-import { leaderKey, presenceKey, quorumKey, revokedKey, serverKey, settingsKey } from '../store/core/keys.ts';
+import {
+  leaderKey,
+  presenceKey,
+  quorumKey,
+  revokedKey,
+  serverKey,
+  settingsKey,
+  trustKey,
+} from '../store/core/keys.ts';
 import { createReplica } from '../store/follow-replica.ts';
 import type { Replica } from '../store/replica.ts';
 import { keepQuorum, type ServerCertificates } from './quorum-keeper.ts';
@@ -23,12 +32,14 @@ interface Bench {
   readonly members: FakeMembers;
   /** Hosts that were told to become servers. */
   readonly ordered: string[];
+  /** Hosts that were told to delete their old state. */
+  readonly cleaned: string[];
   /** Revokes a removed server's certificates. Undefined without TLS. */
   certificates: ServerCertificates | undefined;
   /** The error that promotion requests fail with, if any. */
   refusal: SkepError | undefined;
   put(key: string, decoded: RecordValue): Promise<void>;
-  host(name: string, serving?: { can: boolean; is: boolean }): Promise<void>;
+  host(name: string, serving?: CellPresence['serving']): Promise<void>;
   /** Makes another server the leader, which invalidates the current term's fence. */
   depose(): Promise<void>;
   lead(): Promise<void>;
@@ -55,6 +66,7 @@ async function bench(...servers: string[]): Promise<Bench> {
     replica,
     members,
     ordered,
+    cleaned: [],
     certificates: undefined,
     refusal: undefined,
     put,
@@ -68,6 +80,10 @@ async function bench(...servers: string[]): Promise<Bench> {
         serve: async (host: string) => {
           if (made.refusal !== undefined) throw made.refusal;
           ordered.push(host);
+        },
+        deleteOldState: async (host: string) => {
+          if (made.refusal !== undefined) throw made.refusal;
+          made.cleaned.push(host);
         },
       };
       const statuses = members.statuses;
@@ -318,4 +334,60 @@ test.each([
   const { change, next, last } = replica.state.quorum?.value ?? emptyQuorum;
   expect([change, next]).toEqual([undefined, undefined]);
   expect(last).toMatchObject({ server, isDone: false, outcome: 'etcd says no' });
+});
+
+/** h3 is removed while it is down. */
+async function withFormerServer() {
+  const world = await bench('h1', 'h2', 'h3');
+  const change = { kind: 'remove', server: 'h3', at: world.clock.now(), by: 'ann', reason: '' } as const;
+  world.members.silent.add('h3');
+  await world.put(quorumKey, { ...emptyQuorum, change });
+  await world.lead();
+  await world.clock.advance(10_000);
+
+  const former = () => Object.keys(world.replica.state.quorum?.value.formerServers ?? {});
+  expect(former()).toEqual(['h3']);
+  return { world, former };
+}
+
+const oldState = '/var/lib/skep/etcd/data.left-1';
+
+test('a removed server is told to delete its state once it has stood down, until it confirms', async () => {
+  const { world, former } = await withFormerServer();
+  for (const serving of [{ is: true, oldState }, { is: false }]) {
+    await world.host('h3', { can: false, ...serving });
+    await world.clock.advance(10_000);
+    expect([world.cleaned, former()]).toEqual([[], ['h3']]);
+  }
+
+  world.refusal = new SkepError('Unavailable', 'read-only file system');
+  await world.host('h3', { can: false, is: false, oldState });
+  await world.clock.advance(10_000);
+  expect(former()).toEqual(['h3']);
+
+  world.refusal = undefined;
+  await world.clock.advance(10_000);
+  expect([world.cleaned, former()]).toEqual([['h3'], []]);
+});
+
+test('a server that no quorum removed keeps its state', async () => {
+  const { host, lead, clock, cleaned } = await bench('h1');
+  await host('h3', { can: false, is: false, oldState });
+  await lead();
+  await clock.advance(10_000);
+  expect(cleaned).toEqual([]);
+});
+
+test.each([
+  ['is still running', { phase: 'retire' }, ['h3']],
+  ['was cancelled', { isBack: true }, ['h3']],
+  ['began before the removal', { startedAt: 0 }, ['h3']],
+  ['has finished', {}, []],
+] as const)('a former server after a CA rotation that %s', async (_case, change, expected) => {
+  const { world, former } = await withFormerServer();
+  const at = world.clock.now();
+  const trust = { epoch: 3, phase: 'steady', isBack: false, startedAt: at, startedBy: 'ann', at } as const;
+  await world.put(trustKey, { v: 1, ...trust, ...change });
+  await world.clock.advance(10_000);
+  expect(former()).toEqual(expected);
 });

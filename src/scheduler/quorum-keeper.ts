@@ -4,7 +4,7 @@
  * external etcd.
  */
 
-import { type Clock, pause, toNextBeat } from '../base/clock.ts';
+import { type Clock, pause, toNextBeat, withDeadline } from '../base/clock.ts';
 import { messageOf, SkepError } from '../base/core/errors.ts';
 import type { Rng } from '../base/core/rng.ts';
 import type { Log } from '../base/log.ts';
@@ -28,6 +28,7 @@ import type { LeaderTerm } from '../store/election.ts';
 import type { Asking, Member, MemberStatus, Members } from '../store/members.ts';
 import { newEventKey } from '../store/new-event-key.ts';
 import type { Replica } from '../store/replica.ts';
+import { isRotatedSince, withoutFormerServers } from './core/former-servers.ts';
 import { type HostView, type MemberView, planQuorum } from './core/quorum.ts';
 import { type ChangeMove, endedChange, nextMove, withReason } from './core/quorum-change.ts';
 
@@ -37,6 +38,8 @@ export interface ServerOrders {
    * request, or `Unavailable` if it is unreachable.
    */
   serve(host: string, options: { readonly signal: AbortSignal; readonly by: string }): Promise<void>;
+  /** Resolves once the host has deleted the cluster state from its time as a server. */
+  deleteOldState(host: string, signal: AbortSignal): Promise<void>;
 }
 
 /** Revokes the server certificates of a removed server. */
@@ -68,6 +71,7 @@ export interface QuorumKeeperOptions {
 
 /** Delay before retrying a failed promotion request. */
 const orderAgainMs = 3_000;
+const deletionDeadlineMs = 5_000;
 
 /** Runs until the signal of the term aborts. It logs errors and tries again. */
 export async function keepQuorum(options: QuorumKeeperOptions, term: LeaderTerm): Promise<void> {
@@ -84,6 +88,8 @@ class Keeper {
   readonly #term: LeaderTerm;
   /** When this leader first saw each host. */
   readonly #seenSince = new Map<CellId, Millis>();
+  /** Former servers that have deleted their state, until the record says so. */
+  readonly #cleaned = new Set<string>();
   #orderAt = 0;
   #failure = '';
   #failedStep: { readonly changeAt: Millis; readonly why: string } | undefined;
@@ -118,7 +124,7 @@ class Keeper {
     const now = this.#options.clock.now();
     // The state can change while the members are polled, so the write must compare the revision it was planned from.
     const before = state.quorum;
-    const record = before?.value ?? emptyQuorum;
+    const record = await this.#cleanFormerServers(state, before?.value ?? emptyQuorum);
     const members = await this.#members(record.change !== undefined);
     const hosts = this.#hosts(state, now);
     const settings = state.settings?.value ?? defaultBrainSettings;
@@ -138,6 +144,32 @@ class Keeper {
       this.#failedStep = { changeAt: change.at, why: messageOf(error) };
       throw error;
     }
+  }
+
+  /** Tells former servers to delete their state, and returns the record without those that are now harmless. */
+  async #cleanFormerServers(state: ClusterState, record: Quorum): Promise<Quorum> {
+    const { orders, clock, log } = this.#options;
+    for (const host of Object.keys(record.formerServers ?? {})) {
+      const { serving } = state.cells.get(host as CellId)?.value ?? {};
+      const isStandingDown = serving?.is === true && !state.servers.has(host);
+      if (serving?.oldState === undefined || isStandingDown || this.#cleaned.has(host)) continue;
+
+      const late = () => new SkepError('Timeout', `host ${host} did not respond`);
+      await withDeadline(clock, deletionDeadlineMs, this.#term.signal, late, (signal) =>
+        orders.deleteOldState(host, signal),
+      ).then(
+        () => this.#cleaned.add(host),
+        (error: unknown) => log.info('quorum.old_state_kept', { host, reason: messageOf(error) }),
+      );
+    }
+
+    for (const host of this.#cleaned)
+      if (record.formerServers?.[host] === undefined) this.#cleaned.delete(host);
+    const trust = state.trust?.value;
+    return withoutFormerServers(
+      record,
+      (host, since) => this.#cleaned.has(host) || isRotatedSince(trust, since),
+    );
   }
 
   async #members(isChanging: boolean): Promise<MemberView[]> {

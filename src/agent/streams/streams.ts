@@ -35,7 +35,7 @@ import { shownLines } from '../logs/shown-lines.ts';
 import { answerReboot, type RebootParts } from '../reboots.ts';
 import type { ProcessStream, Runtime } from '../runtime.ts';
 import type { CellSecrets } from '../secrets/cell-secrets.ts';
-import { type ServerRole, serveOrder } from '../server-role.ts';
+import { type ServerRole, serveOldStateDeletion, serveOrder } from '../server-role.ts';
 import type { Pauses } from '../volumes/pauses.ts';
 import { answerAboutImages } from './serve-image.ts';
 import { answerAboutNetwork, type NetworkParts } from './serve-network.ts';
@@ -166,6 +166,8 @@ async function serveKind(
       return await sendData(socket, await answerReboot(options, request));
     case 'serve':
       return await serveOrder(options.serverRole, options.log, socket, request);
+    case 'deleteOldState':
+      return await serveOldStateDeletion(options.serverRole, socket);
     case 'doctor':
       return await serveDoctor(options, socket);
     case 'images':

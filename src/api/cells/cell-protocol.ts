@@ -324,6 +324,8 @@ export const streamRequestSchema = z.discriminatedUnion('kind', [
     servers: z.array(z.string()).max(64),
     by: z.string(),
   }),
+  /** Asks a former server to delete its cluster state. Sent only to a host that reports some. */
+  z.object({ kind: z.literal('deleteOldState') }),
   /** One frame with the results of the cell's doctor checks. */
   z.object({ kind: z.literal('doctor') }),
   /** Streams the results of a search of stored logs, as JSON lines. */

@@ -363,6 +363,17 @@ const kinds = {
     warning: 'server agents are not responding',
     means: "the server's agent is not responding, but its etcd member still counts toward quorum",
   },
+  'server.keys': {
+    subject: 'server',
+    warning: 'former servers may have the CA keys',
+    means: 'a server was removed without deleting its CA keys, and the CAs have not been rotated since',
+  },
+  'server.old-state': {
+    subject: 'host',
+    list: 'cells',
+    warning: 'hosts have an old cluster state',
+    means: 'a former server kept its cluster state, because a recovery or restore may have lost changes',
+  },
   'servers.unknown': { warning: '', means: 'server health could not be determined' },
   'disk.slow': {
     ...host,

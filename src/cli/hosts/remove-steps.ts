@@ -2,6 +2,7 @@
 import type { RemovalPlan } from '../../api/hosts/upkeep-routes.ts';
 import { SkepError } from '../../base/core/errors.ts';
 import type { CellId } from '../../model/ids.ts';
+import { oldStateDeletionMs } from '../../model/quorum.ts';
 import { watchMoves } from '../cells/watch-drain.ts';
 import type { Cli } from '../cli.ts';
 import { askPlan } from '../prompt.ts';
@@ -89,6 +90,9 @@ export async function leaveServers(cli: Cli, plan: RemovalPlan, force: boolean):
       }
       return [`asking the leader to remove server ${host}`];
     }
+    const removedAt = quorum.formerServers?.[host] ?? 0;
+    if (plan.cell === 'present' && servers.now - removedAt < oldStateDeletionMs)
+      return ['deleting its copy of the cluster state'];
     const heir = standby.find((one) => one.host !== host && one.canServe && one.reason === undefined);
     const isShort = auto.isOn && rows.length < auto.wanted && rows.length % 2 === 0;
     if (isShort && heir !== undefined) return [next?.text ?? 'promoting another host to server'];
@@ -126,6 +130,12 @@ export async function revokeHost(cli: Cli, host: CellId): Promise<void> {
       .catch(unless('ResourceConflict'));
     return ['revoking its certificates'];
   });
+}
+
+/** Whether the host was a server, and has not confirmed that it deleted the CA keys. */
+export async function mayHaveCaKeys({ client, signal }: Cli, host: CellId): Promise<boolean> {
+  const { problems } = await client.call('status', {}, { signal });
+  return problems?.some(({ code, subject }) => code === 'server.keys' && subject === host) === true;
 }
 
 export async function forgetHost(cli: Cli, host: CellId): Promise<void> {

@@ -17,6 +17,7 @@ import {
   emptyHost,
   forgetHost,
   leaveServers,
+  mayHaveCaKeys,
   refuseObstacles,
   removalPlan,
   revokeHost,
@@ -97,6 +98,8 @@ async function remove(cli: Cli, given: string, flags: Flags): Promise<undefined>
     if (reached !== undefined) await handOverKey(cli, reached.remote);
     await carryOut(others, plan, reached, flags.force === true, addressesOf(cli, status, host));
     await report(cli, host, reached);
+    if (plan.isServer && (await mayHaveCaKeys(others, host)))
+      cli.warn(`${host} still has the cluster's CA keys. Rotate them: skep cert rotate-ca start`);
   } finally {
     reached?.remote.close();
   }

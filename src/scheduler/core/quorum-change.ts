@@ -105,6 +105,8 @@ export function endedChange(
     ...kept,
     last: { ...change, endedAt: now, isDone, outcome },
     passedOver: { ...record.passedOver, ...passedOverAfter(change, isDone, outcome, now) },
+    ...(change.kind === 'remove' &&
+      isDone && { formerServers: { ...record.formerServers, [change.server]: now } }),
   };
 }
 

@@ -50,6 +50,8 @@ const policies: Readonly<Partial<Record<ProblemCode, Policy>>> = {
   'volume.incomplete': advice,
   'volume.unknown': advice,
   'network.restart': advice,
+  'server.keys': advice,
+  'server.old-state': advice,
 };
 
 export function policyOf(code: ProblemCode, severity: Severity) {

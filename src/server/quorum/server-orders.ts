@@ -39,6 +39,9 @@ export function serverOrders(context: ApiContext) {
         if (token !== undefined) await forget(context, token);
       }
     },
+
+    deleteOldState: (host: string, signal: AbortSignal): Promise<void> =>
+      order(context, host, { kind: 'deleteOldState' }, signal),
   };
 }
 
@@ -83,5 +86,5 @@ async function untilAnswered(socket: Socket, host: string): Promise<void> {
     if (control.kind === 'exit') return;
     if (control.kind === 'error') throw errorFromBody(control);
   }
-  throw new SkepError('Unavailable', `host ${host} did not respond to the promotion request`);
+  throw new SkepError('Unavailable', `host ${host} did not respond to the leader's request`);
 }

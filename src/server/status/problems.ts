@@ -18,6 +18,7 @@ import { sinksSeen } from '../log-sinks/handlers.ts';
 import { meshProblems, trulyUnreached } from '../mesh/path-handlers.ts';
 import { loopbackProblems } from '../networking/service-lacks.ts';
 import { withOutage } from '../outages/outage.ts';
+import { formerServerProblems } from '../quorum/former-servers.ts';
 import { storeBackupProblems, storeFullProblems } from '../quorum/problems.ts';
 import { followedLeader, isLeaderless, type ServerHealth } from '../quorum/server-health.ts';
 import { withoutCopies } from '../rehearsals/problems.ts';
@@ -60,6 +61,7 @@ function allProblems(
       followed: followedLeader(statuses, servers),
       silentSince: state.quorum?.value.silentSince,
     }),
+    ...formerServerProblems(state, context.certificates !== undefined, now),
     ...meshProblems(state, mesh),
     ...zoneProblems(state, now),
     ...loopbackProblems(state),

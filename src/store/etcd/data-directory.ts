@@ -10,7 +10,7 @@ import { type EtcdMemberConfig, etcdDataDirectory } from '../core/etcd-args.ts';
 import { hasNoVoters } from '../core/etcd-output.ts';
 import { logTail } from './hand-over.ts';
 
-const prefix = 'data.left-';
+export const oldDataPrefix = 'data.left-';
 
 /**
  * Moves etcd's data aside so that the next member starts empty. Only the latest such directory is retained.
@@ -20,9 +20,9 @@ export function keepAsOldData(etcdFolder: string, now: number): string | undefin
   const data = etcdDataDirectory(etcdFolder);
   if (!existsSync(data)) return undefined;
   for (const name of readdirSync(etcdFolder)) {
-    if (name.startsWith(prefix)) rmSync(join(etcdFolder, name), { recursive: true, force: true });
+    if (name.startsWith(oldDataPrefix)) rmSync(join(etcdFolder, name), { recursive: true, force: true });
   }
-  const aside = join(etcdFolder, `${prefix}${now}`);
+  const aside = join(etcdFolder, `${oldDataPrefix}${now}`);
   renameDurablySync(data, aside);
   return aside;
 }

@@ -3,9 +3,10 @@
  * removed while down restarts with its old identity. No container may restart.
  */
 
-import { readFileSync } from 'node:fs';
+import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, afterEach, beforeAll, expect, test } from 'vitest';
+import { findOldServerState } from '../../../src/daemon/old-server-state.ts';
 import { type CliResult, testImage } from '../../kit/e2e-cluster.ts';
 import { longTest } from '../../kit/long-run.ts';
 import { knock, type TlsAgent, type TlsCluster, tlsCluster } from '../../kit/tls-cluster.ts';
@@ -200,6 +201,9 @@ test('a server removed while down rejoins as a cell, and etcd rejects its old ce
   expect((await asked(['events', '--limit', '100'])).stdout).toMatch(
     new RegExp(`auth\\.certificate +${gone.name}: .*revoked for server use`),
   );
+  await eventually('its CA keys are reported', async () =>
+    expect((await asked(['status', '--json'])).stdout).toContain('server.keys'),
+  );
   cluster.start(gone.name, gone.address);
   await eventually('it has the certificate of a cell', async () => {
     expect(cluster.roles(gone)).toBe('cell');
@@ -207,6 +211,11 @@ test('a server removed while down rejoins as a cell, and etcd rejects its old ce
   });
   expect(cluster.log(gone)).toMatch(/was removed as a server at .*server\.stands_down/);
   await untilPresent(4);
+  await eventually('it has deleted the CA keys', async () => {
+    expect(findOldServerState(join(gone.folder, 'data'), false)).toEqual([]);
+    expect(readdirSync(join(gone.folder, 'data/etcd')).filter((name) => name.startsWith('data'))).toEqual([]);
+    expect((await asked(['status', '--json'])).stdout).not.toContain('server.keys');
+  });
   expect((await servers()).rows.map(({ server }) => server).sort()).toEqual(
     others.map(({ name }) => name).sort(),
   );

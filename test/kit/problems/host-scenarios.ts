@@ -160,6 +160,16 @@ export const hostScenarios = {
     peerLinks: { probeFrom: async ({ server }: { server: string }) => (server === 'h1' ? ['h2'] : []) },
   }),
   'server.agent': ofServers(undefined, { reach: async () => 'refused' }),
+  'server.keys': {
+    records: [raw(keyOf('quorum', {}), { formerServers: { gone: 0 } })],
+    context: () => ({ certificates: {} as never }),
+    advises: ['cert rotate-ca start'],
+  },
+  'server.old-state': {
+    records: [
+      { cells: [buildCell('a', { serving: { can: true, is: false, oldState: '/var/lib/skep/etcd/old' } })] },
+    ],
+  },
   'servers.unknown': {
     records: servers,
     context: lateOnce,

@@ -22,6 +22,8 @@ const lastingProblems: ReadonlySet<string> = new Set<ProblemCode>([
   'follow.paused',
   'image.rollback',
   'route.errors',
+  'server.keys',
+  'server.old-state',
   'sink.missed',
   'task.failed',
   'update.failed',
