@@ -7,7 +7,8 @@ import { secondsText, standbyCopyOf } from '../../api/volumes/standby.ts';
 import { jobEnded } from '../../api/volumes/volume-jobs.ts';
 import { sizeText } from '../../api/volumes/volume-text.ts';
 import { SkepError } from '../../base/core/errors.ts';
-import type { CellId } from '../../model/ids.ts';
+import type { CellId, ProcessGuid } from '../../model/ids.ts';
+import { rehearsalLimits } from '../../model/rehearsal.ts';
 import type { Volume } from '../../model/volume.ts';
 import { volumeText } from '../../model/volume-use.ts';
 import { blockedPairOf } from '../../store/core/failover.ts';
@@ -188,6 +189,26 @@ async function stopUsers(move: Move, parts: MoveParts): Promise<Stopped> {
 
 const leftBehindOf = ({ job }: Volume) => (job?.kind === 'move' ? job.switched?.leftBehind : undefined);
 
+/** A service without a health check counts as running at once, so watch it as long as a drill would. */
+async function crashAfterStart(move: Move): Promise<string | undefined> {
+  const { state } = move.context.replica;
+  const unchecked = lrpsMounting(state, move.volumes).filter(
+    ({ checks, healthcheck }) => checks.length === 0 && healthcheck?.test === undefined,
+  );
+  if (unchecked.length === 0) return undefined;
+
+  const crashesOf = ({ actual }: ClusterState, guid: ProcessGuid): number =>
+    [...(actual.get(guid)?.values() ?? [])]
+      .flatMap(({ ordinary }) => ordinary?.value ?? [])
+      .reduce((sum, { crashCount }) => sum + crashCount, 0);
+  const before = new Map(unchecked.map(({ guid }) => [guid, crashesOf(state, guid)]));
+  const crashedIn = (now: ClusterState) =>
+    [...before].find(([guid, count]) => crashesOf(now, guid) > count)?.[0];
+
+  await until(move, rehearsalLimits.steadyMs, (now) => crashedIn(now) !== undefined);
+  return crashedIn(move.context.replica.state);
+}
+
 /** Waits until the instances run again, and ends the job. The new home stays, whatever happens here. */
 async function awaitStart(move: Move): Promise<void> {
   const { to, switched: { awaySince = 0, instances = 0 } = {} } = move.job;
@@ -195,14 +216,19 @@ async function awaitStart(move: Move): Promise<void> {
   const isBack = await until(move, startWaitMs, (state) => runningOn(state, move, to) >= instances, [
     to,
   ]).catch(() => false);
+  const downtimeMs = clock.now() - awaySince;
+  const crashed = isBack && instances > 0 ? await crashAfterStart(move) : undefined;
   move.signal.throwIfAborted();
 
   const copied = move.volumes.filter((volume) => leftBehindOf(volume) === undefined);
   const leftBehind = move.volumes.flatMap((volume) => leftBehindOf(volume) ?? []);
   const size = sizeText(copied.reduce((sum, { sets }) => sum + (sets.at(-1)?.bytes ?? 0), 0));
   const moved = `${copied.length === 0 ? 'switched over' : `moved ${size}`} from ${sourcesOf(move).join(', ')} to ${to}`;
-  if (!isBack) {
-    const text = `${moved}, but only ${runningOn(replica.state, move, to)} of ${instances} instances are running there; run 'skep why' for details`;
+  if (!isBack || crashed !== undefined) {
+    const text =
+      crashed === undefined
+        ? `${moved}, but only ${runningOn(replica.state, move, to)} of ${instances} instances are running there; run 'skep why' for details`
+        : `${moved}, but ${crashed} crashed there; run 'skep why ${crashed}' for details`;
     const end = { at: clock.now(), outcome: 'failed', text } as const;
     return await move.save((volume) => jobEnded(volume, end), { type: 'volume.failed', message: text });
   }
@@ -213,8 +239,7 @@ async function awaitStart(move: Move): Promise<void> {
       'volume.changed',
     );
 
-  const away =
-    instances === 0 ? 'No instances were running' : `Downtime was ${secondsText(clock.now() - awaySince)}`;
+  const away = instances === 0 ? 'No instances were running' : `Downtime was ${secondsText(downtimeMs)}`;
   const left =
     leftBehind.length > 0
       ? `. These files are not mirrored, and remain in the old copy: ${leftBehind.join(', ')}`

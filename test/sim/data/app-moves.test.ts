@@ -43,6 +43,16 @@ describe('skep app move', () => {
     expect((await runSkep(shop, 'app move shop')).err).toContain('skep app move shop HOST');
   });
 
+  test('fails if a service without a health check crashes soon after it starts there', async () => {
+    const { shop, place } = await openChain([], false);
+    await place('c1', 'c1');
+    const { images } = shop.stage.cluster.world;
+    images['db:2'] = { ...images['db:2'], exits: { afterMs: 4_000, code: 1 } };
+
+    const { code, err } = await runSkep(shop, 'app move shop c2');
+    expect([code, err]).toEqual([9, expect.stringContaining('but shop_app crashed there')]);
+  });
+
   test.for([
     ['the leader', ['c3', 'c3']],
     ['a source host', ['c1', 'c2']],
