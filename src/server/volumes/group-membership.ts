@@ -47,9 +47,13 @@ export function syncPartners(state: ClusterState, volume: Volume, now: Millis): 
     host !== undefined &&
     failoverTarget(state, volume) === host &&
     (volume.job ?? periodicSyncOf(volume)?.failed ?? whyUnfit(state, volume)) === undefined;
-  const ready = sets.filter((set) => fellowsOf(set, sets).length > 0 || set.every(isReady));
+  const groups = Map.groupBy(sets, groupIdOf);
+  const isMember = (set: MountSet, id = groupIdOf(set)) =>
+    id !== undefined && (groups.get(id)?.length ?? 0) > 1;
+  const ready = sets.filter((set) => isMember(set) || set.every(isReady));
 
-  const partners = ready.filter((set) => !set.some((volume) => isBackingOff(volume, ready.flat(), now)));
+  const volumes = ready.flat();
+  const partners = ready.filter((set) => !set.some((volume) => isBackingOff(volume, volumes, now)));
   return partners.length > 1 && partners[0]?.[0] === volume ? partners : [];
 }
 

@@ -60,24 +60,56 @@ function whyExcluded(state: ClusterState, set: MountSet): FailoverObstacle | und
   return { text: 'per-instance volumes stay spread across hosts', hint: showHint(set[0]) };
 }
 
-/** The application's periodically copied volumes on the volume's host, starting with its own mount set. */
-function neighboursOf(state: ClusterState, volume: Volume): MountSet[] {
+interface Neighbours {
+  readonly all: readonly MountSet[];
+  /** The sets that nothing excludes from a group. */
+  readonly eligible: readonly MountSet[];
+}
+
+/** Every member asks for its group in every pass, so each group is computed once per revision. */
+const caches = new WeakMap<ClusterState, { revision: number; byPlace: Map<string, Neighbours> }>();
+
+/** The application's periodically copied volumes on the host. */
+function neighboursOn(state: ClusterState, home: CellId, domain: string): Neighbours {
+  let cache = caches.get(state);
+  if (cache?.revision !== state.revision) {
+    cache = { revision: state.revision, byPlace: new Map() };
+    caches.set(state, cache);
+  }
+
+  const place = `${home}/${domain}`;
+  const neighbours = cache.byPlace.get(place) ?? findNeighbours(state, home, domain);
+  cache.byPlace.set(place, neighbours);
+  return neighbours;
+}
+
+function findNeighbours(state: ClusterState, home: CellId, domain: string): Neighbours {
+  const all: MountSet[] = [];
+  const seen = new Set<string>();
+  for (const volume of volumesOn(state, home)) {
+    if (volume.domain !== domain || volume.home !== home || !isCopied(volume) || seen.has(volume.id))
+      continue;
+    const set = mountSetOf(state, volume);
+    for (const { id } of set) seen.add(id);
+    all.push(set);
+  }
+  return { all, eligible: all.filter((set) => whyExcluded(state, set) === undefined) };
+}
+
+/** The volume's own mount set, followed by its neighbours. Empty if it cannot have any. */
+function withNeighbours(state: ClusterState, volume: Volume, which: keyof Neighbours): MountSet[] {
   const { home, domain } = volume;
   if (home === undefined || !isCopied(volume) || !state.applications.has(domain)) return [];
 
-  const sets = [mountSetOf(state, volume)];
-  for (const key of state.volumes.byCell.get(home) ?? []) {
-    const other = state.volumes.all.get(key)?.value;
-    if (other?.domain !== domain || other.home !== home || !isCopied(other)) continue;
-    if (!sets.some((set) => set.some(({ id }) => id === other.id))) sets.push(mountSetOf(state, other));
-  }
-  return sets;
+  const own = mountSetOf(state, volume);
+  const others = neighboursOn(state, home, domain)[which];
+  return [own, ...others.filter(([first]) => !own.some(({ id }) => id === first.id))];
 }
 
 /** The mount sets that could share a group with the volume, starting with its own. Empty if it is excluded. */
 export function groupCandidates(state: ClusterState, volume: Volume): MountSet[] {
-  const sets = neighboursOf(state, volume).filter((set) => whyExcluded(state, set) === undefined);
-  return sets[0]?.[0] === volume ? sets : [];
+  const sets = withNeighbours(state, volume, 'eligible');
+  return sets[0] && whyExcluded(state, sets[0]) === undefined ? sets : [];
 }
 
 /** The ID of the group that all of these volumes are in. */
@@ -99,7 +131,7 @@ export const pinnedHostOf = (volumes: readonly Volume[]) =>
 
 /** Why a periodically copied volume is not in its application's group on its host. */
 export function whySeparate(state: ClusterState, volume: Volume): FailoverObstacle | undefined {
-  const [own, ...others] = neighboursOf(state, volume);
+  const [own, ...others] = withNeighbours(state, volume, 'all');
   if (own === undefined || others.length === 0) return undefined;
 
   const excluded = whyExcluded(state, own);
