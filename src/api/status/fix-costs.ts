@@ -9,6 +9,7 @@ const costs: readonly (readonly [command: string, cost: string, flag?: string])[
   ['alert test', 'sends a test alert'],
   ['backup now', 'may pause containers that use volumes'],
   ['cert rotate-ca', 'all hosts and users need new certificates'],
+  ['host drain', 'moves its workloads; services with volumes have downtime during the final sync'],
   ['host reboot', 'the host is offline while it reboots'],
   ['host storage', 'reserves disk space; briefly stops services whose volumes are not in the pool yet'],
   ['host undrain', 'the host accepts workloads again'],

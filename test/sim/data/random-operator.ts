@@ -2,6 +2,7 @@
 
 import { SkepError } from '../../../src/base/core/errors.ts';
 import { intBetween, type Rng, seededRng } from '../../../src/base/core/rng.ts';
+import { isPreparingDrain } from '../../../src/model/cell-spec.ts';
 import { volumeIdOf, volumeText } from '../../../src/model/volume-use.ts';
 import { foundSets, laterSet, latestSet, renamedSet } from '../../../src/server/mounts/found.ts';
 import type { Shop } from './shop.ts';
@@ -23,7 +24,8 @@ export class RandomOperator {
     restart: () => this.#shop.restart(this.#oneOf(databases)),
     'run a job': () => this.#runJob(),
     rehearse: () => this.#rehearse(),
-    'move a volume': () => this.#shop.move(this.#volumeOf(this.#oneOf(withVolumes))),
+    'move a volume': () => this.#shop.move(this.#volumeOf(this.#oneOf(withVolumes)), this.#isTrue(0.5)),
+    'drain a host': () => this.#drain(),
     'rename a volume': () => this.#rename(),
     'use an old copy': () => this.#useOldCopy(),
     'remove old copies': () => this.#removeOldCopies(),
@@ -78,6 +80,27 @@ export class RandomOperator {
     if (!isPartition) host.lose();
     await shop.stage.advance(100_000);
     recover();
+  }
+
+  /** In half of the drains, the agent of the source or the destination is killed along the way. */
+  async #drain(): Promise<void> {
+    const shop = this.#shop;
+    const id = shop.volume(this.#volumeOf(this.#oneOf(withVolumes)))?.home;
+    if (id === undefined) return;
+
+    const specOf = () => shop.state.cellSpecs.get(id)?.value;
+    await shop.ask('drainCell', { params: { id }, body: { moveVolumes: true, deadlineMs: null } });
+    await shop.stage.advance(intBetween(this.#rng, 500, 15_000));
+    if (this.#isTrue(0.5)) {
+      const host = shop.host(this.#oneOf([id, specOf()?.pendingDrain?.moves[0]?.to ?? id]));
+      host.killAgent();
+      await shop.stage.advance(5_000);
+      host.startAgent();
+    }
+
+    await shop.stage.until(() => !isPreparingDrain(specOf()), 600_000);
+    await shop.stage.advance(20_000);
+    await shop.ask('undrainCell', { params: { id } });
   }
 
   #typeAny(): Promise<void> {

@@ -213,7 +213,7 @@ test('a volume keeps its pair if its copy cannot move to the standby host of the
 test('the group forms again after its volumes move one by one, and after a rename', async () => {
   const shop = await openGroupedShop();
   const { home } = recordOf(shop, side);
-  await shop.move(data);
+  await shop.move(data, true);
   await shop.settle();
   expect([recordOf(shop, side).home, groupOf(shop, side)]).toEqual([home, ['side']]);
   await shop.move(side);

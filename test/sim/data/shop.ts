@@ -222,9 +222,9 @@ export class Shop {
     await this.ask('renameVolume', { params: volumeIdOf(from), body: volumeIdOf(to) });
   }
 
-  async move(text: string): Promise<void> {
+  async move(text: string, alone = false): Promise<void> {
     const cell = this.volume(text)?.home === 'c1' ? 'c2' : 'c1';
-    await this.ask('moveVolume', { params: volumeIdOf(text), body: { cell } });
+    await this.ask('moveVolume', { params: volumeIdOf(text), body: { cell, alone } });
   }
 
   async use(text: string, set: string | undefined): Promise<void> {

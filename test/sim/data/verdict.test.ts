@@ -202,7 +202,10 @@ test('the verdict says when volumes are on different hosts', async () => {
   await blog.deploy(blogSpec({ db, web: withVolume('files') }));
   const cell = blog.hostOf('db').name === 'c1' ? 'c2' : 'c1';
   if (blog.hostOf('web').name !== cell)
-    await blog.shop.ask('moveVolume', { params: { domain: 'blog', name: 'files' }, body: { cell } });
+    await blog.shop.ask('moveVolume', {
+      params: { domain: 'blog', name: 'files' },
+      body: { cell, alone: true },
+    });
   await blog.stage.advance(90_000);
 
   expect((await blog.view()).failover).toMatchObject({
