@@ -114,6 +114,7 @@ function movedFault(
       return now - before.since > defaults.claimDeadlineMs ? undefined : `${move} for no reason`;
     case 'CLAIMED → CRASHED':
     case 'RUNNING → CRASHED':
+      if (after.isFinal === true) return undefined;
       return after.crashCount >= defaults.crashImmediateRestarts ? undefined : `${move} too early`;
     default:
       return `${move} is no legal move`;

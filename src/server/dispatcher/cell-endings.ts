@@ -8,6 +8,7 @@ import { lrpOf } from '../../store/core/definitions.ts';
 import { actualKey } from '../../store/core/keys.ts';
 import type { Versioned } from '../../store/core/versioned.ts';
 import { type CellContext, type Decision, eventPuts } from '../cell-report.ts';
+import { wouldHaveRecovered } from '../failover/mirror/restarts.ts';
 import { put } from '../write.ts';
 import { briefCause } from './crash-line.ts';
 
@@ -27,6 +28,7 @@ export function endingDecision(
   const lrp = lrpOf(context.replica.state, record.value);
   const ending = endingOf(lrp, crashCause);
   if (ending === undefined || retire !== undefined) return undefined;
+  if (wouldHaveRecovered(context.replica.state, record.value, crashCause)) return undefined;
   // The old version is still running, so this is a long-running service. An update that exits immediately must not
   // replace it.
   if (lrp?.completes === 'may' && old !== undefined && (old.definition ?? 1) !== definition) return undefined;
