@@ -3,16 +3,18 @@ import { slugOf } from './application-names.ts';
 import { isDataDirectory, isWithin, systemPath } from './host-mounts.ts';
 import { allMounts, type Mounting } from './volume-use.ts';
 
+type Service = Mounting & { readonly networkMode?: string | undefined };
+
 const fileName = /[^./]\.(?!d$)[a-z]\w{0,5}$/;
 
 export const convertedVolumeName = (path: string): string => `${slugOf(path)}.host`;
 
 /** The outermost mounted directories that services write to. A common parent would cost a database its mirror. */
-export function convertibleBinds(services: readonly Mounting[]): string[] {
+export function convertibleBinds(services: readonly Service[]): string[] {
   const binds = services.flatMap((service) =>
     allMounts(service).flatMap((mount) =>
       mount.kind === 'host' && !systemPath.test(mount.source)
-        ? { ...mount, isGlobal: service.everyCell }
+        ? { ...mount, cannotFailOver: service.everyCell === true || service.networkMode === 'host' }
         : [],
     ),
   );
@@ -22,7 +24,7 @@ export function convertibleBinds(services: readonly Mounting[]): string[] {
     const inside = binds.filter(({ source }) => isWithin(source, path));
     const isOutermost = sources.every((other) => other === path || !isWithin(path, other));
     const isWritten = inside.some(({ source, readOnly }) => !readOnly && !fileName.test(source));
-    return isOutermost && isWritten && isDataDirectory(path) && !inside.some(({ isGlobal }) => isGlobal);
+    return isOutermost && isWritten && isDataDirectory(path) && !inside.some((bind) => bind.cannotFailOver);
   });
 
   // Two paths cannot share a volume name.

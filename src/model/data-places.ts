@@ -36,8 +36,15 @@ export interface DataLocation {
 const hostPart =
   /^\/((proc|sys|dev|run|lib\/modules|var\/(run|log|lib\/docker))(\/|$)|etc\/(localtime|timezone)$|$)/;
 
-const holdsData = (mount: Mount): boolean =>
-  mount.kind === 'volume' || !(mount.readOnly === true ? systemPath : hostPart).test(mount.source);
+/** Every host has these. The rest of /etc may hold an application's own files, such as certificates. */
+const systemConfig =
+  /^\/etc(\/?$|\/(localtime|timezone|passwd|group|hosts|hostname|resolv\.conf|machine-id|os-release|ssl\/certs|ca-certificates|pki)(\/|$))/;
+
+function holdsData(mount: Mount): boolean {
+  if (mount.kind === 'volume') return true;
+  if (mount.readOnly !== true) return !hostPart.test(mount.source);
+  return !(isWithin(mount.source, '/etc') ? systemConfig : systemPath).test(mount.source);
+}
 
 function sourceOf({ domain, everyCell }: DataUser, mount: Mount): string {
   if (mount.kind === 'host') return mount.source;

@@ -75,6 +75,8 @@ const allowList: Apply = (settings, effects, at) => {
     voice.refuse('A route supports one IP allowlist, but this router has two. Remove one.');
   const ranges = listOf(settings, 'sourcerange');
   if (ranges.length === 0) voice.refuse('The IP allowlist is empty.');
+  // Routes also listen on IPv6, which any allowlist would close.
+  if (['0.0.0.0/0', '::/0'].every((everyone) => ranges.includes(everyone))) return;
   fields.allowFrom = ranges.filter((range) => {
     if (networkRange(range) !== undefined) return true;
     if (isIpv6Range(range))

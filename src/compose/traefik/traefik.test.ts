@@ -117,6 +117,14 @@ describe('middlewares', () => {
     });
   });
 
+  test('an allowlist that admits everyone restricts nothing', () => {
+    const { routes, said } = through('ipallowlist.sourcerange=0.0.0.0/0,::/0');
+    expect([routes.map(({ allowFrom }) => allowFrom), said]).toEqual([
+      [through('compress=true').routes[0]?.allowFrom],
+      '',
+    ]);
+  });
+
   test('a prefix that only some requests have gets a route of its own', () => {
     expect(through('stripprefix.prefixes=/x').routes.map(({ path, stripPath }) => [path, stripPath])).toEqual(
       [

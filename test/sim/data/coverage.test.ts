@@ -129,3 +129,53 @@ test('a read-only file that the standby host lacks is an obstacle', async () => 
   missing.clear();
   await cluster.shop.untilProtected('shop/data');
 });
+
+test.for([
+  [
+    'a: {image: "web:1", network_mode: host, volumes: ["/srv/a:/data"]}',
+    /uses host networking/,
+    /bindsAsVolumes/,
+  ],
+  [
+    'a: {image: "web:1", volumes: ["/srv/a/app.yml:/app.yml", "/srv/a/data:/data"]}',
+    /app\.yml, which Skep does not copy","hint":"make the mount read-only/,
+    /bindsAsVolumes: \[[^\]]*yml/,
+  ],
+  [
+    'a: {image: "web:1", volumes: ["data:/data"]}, b: {image: "web:1", volumes: ["data:/data"], deploy: {mode: global}}',
+    /runs on every host/,
+    /enable failover for it/,
+  ],
+  [
+    'a: {image: "web:1", volumes: ["data:/data", "/etc/shop/key.pem:/key.pem:ro", "/etc/localtime:/etc/localtime:ro"]}',
+    /"[^"]* \/etc\/shop\/key\.pem[^"]* (host|exist)/,
+    /"[^"]* \/etc\/localtime[^"]* (host|exist)/,
+  ],
+] as const)('the advice fits the file: %s', async ([services, expected, wrong]) => {
+  const cluster = await ComposeCluster.start();
+  const plan = JSON.stringify(await cluster.plan(file(services)));
+  expect(plan).toMatch(expected);
+  expect(plan).not.toMatch(wrong);
+});
+
+test.for([
+  ['a backend', 1, 'RUNNING'],
+  ['the whole server', 137, 'CRASHED'],
+] as const)(
+  'a mirrored database with restart: "no" behaves as under Docker when %s is killed',
+  async ([, status, state]) => {
+    const cluster = await ComposeCluster.start();
+    const { shop } = cluster;
+    const db = 'db: {image: "postgres:17", restart: "no", volumes: ["data:/var/lib/postgresql/data"]}';
+    expect(await protectionsAfter(cluster, file(db))).toEqual({ data: 'mirror' });
+
+    const { cellId, instanceGuid } = shop.instance('db') ?? {};
+    const { engine } = shop.host(cellId);
+    const container = engine.running().find(({ spec }) => spec.identity.guid === 'shop_db');
+    engine.exit(container?.id ?? '', status);
+    await shop.stage.advance(30_000);
+
+    expect(shop.instance('db')?.state).toBe(state);
+    expect(shop.instance('db')?.instanceGuid).not.toBe(instanceGuid);
+  },
+);

@@ -1,16 +1,17 @@
 /** What would keep an application from recovering if certain hosts were lost. */
 
 import { standbyCopyOf } from '../../../api/volumes/standby.ts';
+import { convertibleBinds } from '../../../model/convertible-binds.ts';
 import { dataPlaces, writtenOnCell } from '../../../model/data-places.ts';
 import type { DesiredLrp } from '../../../model/desired-lrp.ts';
-import { boundDirectory } from '../../../model/host-mounts.ts';
+import { boundDirectory, isWithin } from '../../../model/host-mounts.ts';
 import type { CellId } from '../../../model/ids.ts';
 import { majorityOf } from '../../../model/quorum.ts';
 import { routeName } from '../../../model/route.ts';
 import type { Volume } from '../../../model/volume.ts';
 import type { FailoverObstacle } from '../../../model/volume-failover.ts';
 import { isAutomatic, protectionOf } from '../../../model/volume-protection.ts';
-import { volumesOf, volumeText } from '../../../model/volume-use.ts';
+import { isSameVolume, volumesOf, volumeText } from '../../../model/volume-use.ts';
 import { edgeHosts } from '../../../store/core/edge-hosts.ts';
 import { failoverTarget } from '../../../store/core/failover.ts';
 import { whySeparate } from '../../../store/core/recovery-groups.ts';
@@ -93,6 +94,17 @@ function volumeFindings(
   const name = volumeText(volume);
   const protection = protectionOf(volume);
   if (!isAutomatic(protection)) {
+    const global = parts.services.find(
+      ({ lrp }) => lrp.everyCell && volumesOf(lrp).some((use) => isSameVolume(use, volume)),
+    )?.lrp.guid;
+    if (global !== undefined)
+      return [
+        {
+          text: `volume ${name} cannot fail over, because ${global} runs on every host`,
+          hint: `give ${global} a volume of its own`,
+        },
+      ];
+
     const text = `volume ${name} ${protection.kind === 'manual' ? 'has a standby copy, but no automatic failover' : 'does not have failover enabled'}`;
     const hint = `enable failover for it in the Compose file, or use a tmpfs if its data is disposable`;
     return [{ text, hint: parts.isRequested ? hint : enableHint }];
@@ -154,7 +166,7 @@ function hostDataFindings(state: ClusterState, parts: Parts, lrp: DesiredLrp): F
       if (kind === 'volume' || !isWritten) return [];
       return {
         text: `${lrp.guid} writes to the bind mount ${source}, which Skep does not copy`,
-        hint: parts.bindHint ?? bindHint(state, parts),
+        hint: bindHint(state, parts, source),
       };
     }),
     ...bound.map((source) => ({
@@ -164,9 +176,18 @@ function hostDataFindings(state: ClusterState, parts: Parts, lrp: DesiredLrp): F
   ];
 }
 
-function bindHint(state: ClusterState, { name, services }: Parts): string {
-  const own = services.flatMap(({ lrp }) => (lrp.domain === name ? lrp : []));
-  return bindAdvice(state, own) ?? 'use a named volume instead, or make the mount read-only';
+/** Suggests `bindsAsVolumes` only if the next plan would accept it, and it would cover this path. */
+function bindHint(state: ClusterState, parts: Parts, source: string): string {
+  const own = parts.services.flatMap(({ lrp }) => (lrp.domain === parts.name ? lrp : []));
+  const onHostNetwork = own.find(
+    (lrp) => lrp.networkMode === 'host' && dataPlaces(lrp).some((place) => place.source === source),
+  );
+  if (onHostNetwork !== undefined)
+    return `${onHostNetwork.guid} uses host networking, so Skep cannot fence it. To protect this data, first publish its ports instead`;
+
+  const isCovered = convertibleBinds(own).some((path) => isWithin(source, path));
+  const conversion = isCovered ? (parts.bindHint ?? bindAdvice(state, own)) : undefined;
+  return conversion ?? 'make the mount read-only, or use a named volume instead';
 }
 
 function routeFindings(state: ClusterState, { routes }: Parts, lost: Lost): Finding[] {
