@@ -17,21 +17,17 @@ export interface ServerRole {
   deleteOldState(): Promise<void>;
 }
 
-/** Responds to the leader once the promotion has started. The leader sees the outcome in the member list. */
+/** Responds once a promotion has started, or the old state is gone. A promotion's outcome shows in the member list. */
 export async function serveOrder(
   role: ServerRole | undefined,
   log: Log,
   socket: Socket,
-  request: ServeRequest,
+  request: Extract<StreamRequest, { kind: 'serve' | 'deleteOldState' }>,
 ): Promise<void> {
   if (role === undefined) throw new SkepError('InvalidStateTransition', 'this host cannot be a server');
-  log.info('server.ordered', { by: request.by });
-  await role.serve(request);
-  await sendControl(socket, { kind: 'exit', code: 0 });
-}
-
-export async function serveOldStateDeletion(role: ServerRole | undefined, socket: Socket): Promise<void> {
-  if (role === undefined) throw new SkepError('InvalidStateTransition', 'this host cannot be a server');
-  await role.deleteOldState();
+  if (request.kind === 'serve') {
+    log.info('server.ordered', { by: request.by });
+    await role.serve(request);
+  } else await role.deleteOldState();
   await sendControl(socket, { kind: 'exit', code: 0 });
 }

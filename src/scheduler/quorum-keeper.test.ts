@@ -340,6 +340,7 @@ test.each([
 async function withFormerServer() {
   const world = await bench('h1', 'h2', 'h3');
   const change = { kind: 'remove', server: 'h3', at: world.clock.now(), by: 'ann', reason: '' } as const;
+  world.certificates = { leaving: async () => ({ compare: [], puts: [], serials: [] }) };
   world.members.silent.add('h3');
   await world.put(quorumKey, { ...emptyQuorum, change });
   await world.lead();

@@ -148,7 +148,7 @@ class Keeper {
 
   /** Tells former servers to delete their state, and returns the record without those that are now harmless. */
   async #cleanFormerServers(state: ClusterState, record: Quorum): Promise<Quorum> {
-    const { orders, clock, log } = this.#options;
+    const { orders, certificates, clock, log } = this.#options;
     for (const host of Object.keys(record.formerServers ?? {})) {
       const { serving } = state.cells.get(host as CellId)?.value ?? {};
       const isStandingDown = serving?.is === true && !state.servers.has(host);
@@ -165,10 +165,11 @@ class Keeper {
 
     for (const host of this.#cleaned)
       if (record.formerServers?.[host] === undefined) this.#cleaned.delete(host);
-    const trust = state.trust?.value;
+    const hadNoKeys = (host: string) => certificates === undefined && !state.cells.has(host as CellId);
     return withoutFormerServers(
       record,
-      (host, since) => this.#cleaned.has(host) || isRotatedSince(trust, since),
+      (host, since) =>
+        this.#cleaned.has(host) || hadNoKeys(host) || isRotatedSince(state.trust?.value, since),
     );
   }
 

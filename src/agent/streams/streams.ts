@@ -35,7 +35,7 @@ import { shownLines } from '../logs/shown-lines.ts';
 import { answerReboot, type RebootParts } from '../reboots.ts';
 import type { ProcessStream, Runtime } from '../runtime.ts';
 import type { CellSecrets } from '../secrets/cell-secrets.ts';
-import { type ServerRole, serveOldStateDeletion, serveOrder } from '../server-role.ts';
+import { type ServerRole, serveOrder } from '../server-role.ts';
 import type { Pauses } from '../volumes/pauses.ts';
 import { answerAboutImages } from './serve-image.ts';
 import { answerAboutNetwork, type NetworkParts } from './serve-network.ts';
@@ -156,18 +156,16 @@ async function serveKind(
     case 'stats':
       return await options.stats.serve(socket, request, signal);
     case 'consoles':
-      if (request.doing === true) return await serveDoing(options, socket, request);
-      return await options.consoles.serve(socket, request, signal);
     case 'console':
+      if ('doing' in request && request.doing === true) return await serveDoing(options, socket, request);
       return await options.consoles.serve(socket, request, signal);
     case 'upgrade':
       return await options.upgrades.serve(socket, request, signal);
     case 'reboot':
       return await sendData(socket, await answerReboot(options, request));
     case 'serve':
-      return await serveOrder(options.serverRole, options.log, socket, request);
     case 'deleteOldState':
-      return await serveOldStateDeletion(options.serverRole, socket);
+      return await serveOrder(options.serverRole, options.log, socket, request);
     case 'doctor':
       return await serveDoctor(options, socket);
     case 'images':

@@ -56,7 +56,7 @@ export const newerRecordsSchema = z.object({
 });
 export type NewerRecords = z.infer<typeof newerRecordsSchema>;
 
-const { change, next, last } = quorumSchema.shape;
+const { change, next, last, formerServers } = quorumSchema.shape;
 const { autoServers, wantedServers, serverReplaceAfterMs } = brainSettingsSchema.shape;
 
 const serverRowSchema = z.object({
@@ -98,6 +98,8 @@ const standbySchema = z.object({
 
 /** The current, next and last server membership changes. */
 export const quorumViewSchema = z.object({
+  /** When each server was removed that has not deleted its CA keys yet. */
+  formerServers,
   change: change.optional(),
   next: next.optional(),
   last: last.optional(),

@@ -134,8 +134,8 @@ export async function revokeHost(cli: Cli, host: CellId): Promise<void> {
 
 /** Whether the host was a server, and has not confirmed that it deleted the CA keys. */
 export async function mayHaveCaKeys({ client, signal }: Cli, host: CellId): Promise<boolean> {
-  const { problems } = await client.call('status', {}, { signal });
-  return problems?.some(({ code, subject }) => code === 'server.keys' && subject === host) === true;
+  const { problemList = [] } = await client.call('status', {}, { signal });
+  return problemList.some(({ code, subject }) => code === 'server.keys' && subject === host);
 }
 
 export async function forgetHost(cli: Cli, host: CellId): Promise<void> {

@@ -6,9 +6,9 @@ import type { CellId, Millis } from '../../model/ids.ts';
 import { oldStateDeletionMs } from '../../model/quorum.ts';
 import type { ClusterState } from '../../store/core/state.ts';
 
-export function formerServerProblems(state: ClusterState, hasCas: boolean, now: Millis): FoundProblem[] {
+export function formerServerProblems(state: ClusterState, now: Millis): FoundProblem[] {
   const former = state.quorum?.value.formerServers ?? {};
-  const unconfirmed = Object.entries(hasCas ? former : {}).filter(
+  const unconfirmed = Object.entries(former).filter(
     ([host, since]) => !state.cells.has(host as CellId) || now - since >= oldStateDeletionMs,
   );
   const keeping = [...state.cells.values()].flatMap(({ value: { cellId, serving } }) =>

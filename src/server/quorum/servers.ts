@@ -149,8 +149,9 @@ function rowNamed(server: string, rows: readonly ServerRow[]): ServerRow {
 
 /** The leader's current, next and last change to the servers. */
 export function quorumView(quorum: Quorum = emptyQuorum): QuorumView {
-  const { change, next, last } = quorum;
+  const { change, next, last, formerServers } = quorum;
   return {
+    ...(formerServers && { formerServers }),
     ...(change === undefined ? {} : { change }),
     ...(next === undefined ? {} : { next }),
     ...(last === undefined ? {} : { last }),

@@ -61,7 +61,7 @@ function allProblems(
       followed: followedLeader(statuses, servers),
       silentSince: state.quorum?.value.silentSince,
     }),
-    ...formerServerProblems(state, context.certificates !== undefined, now),
+    ...formerServerProblems(state, now),
     ...meshProblems(state, mesh),
     ...zoneProblems(state, now),
     ...loopbackProblems(state),

@@ -162,7 +162,6 @@ export const hostScenarios = {
   'server.agent': ofServers(undefined, { reach: async () => 'refused' }),
   'server.keys': {
     records: [raw(keyOf('quorum', {}), { formerServers: { gone: 0 } })],
-    context: () => ({ certificates: {} as never }),
     advises: ['cert rotate-ca start'],
   },
   'server.old-state': {
