@@ -38,7 +38,7 @@ const hostPart =
 
 /** Every host has these. The rest of /etc may hold an application's own files, such as certificates. */
 const systemConfig =
-  /^\/etc(\/?$|\/(localtime|timezone|passwd|group|hosts|hostname|resolv\.conf|machine-id|os-release|ssl\/certs|ca-certificates|pki)(\/|$))/;
+  /^\/etc((\/ssl)?\/?$|\/(localtime|timezone|passwd|group|hosts|hostname|resolv\.conf|machine-id|os-release|ssl\/certs|ca-certificates|pki)(\/|$))/;
 
 function holdsData(mount: Mount): boolean {
   if (mount.kind === 'volume') return true;
