@@ -3,7 +3,7 @@
 import { z } from 'zod';
 import { gapSchema, targetLoginSchema } from './backup-manifest.ts';
 import { backupFaultSchema, faultsAffecting } from './restorable.ts';
-import { backupSettingsSchema } from './volume-backup.ts';
+import { backupSettingsSchema, storedBackupSettingsSchema } from './volume-backup.ts';
 
 export const clusterBackupSettingsSchema = backupSettingsSchema.pick({
   target: true,
@@ -31,6 +31,7 @@ const runSchema = z.object({
 export type BackupRun = Readonly<z.infer<typeof runSchema>>;
 
 export const clusterBackupSchema = clusterBackupSettingsSchema.extend({
+  ...storedBackupSettingsSchema.pick({ hasExplicitKeep: true, hasExplicitPauseLimit: true }).shape,
   v: z.literal(1),
   /** When the settings were changed. */
   since: z.number(),

@@ -24,6 +24,11 @@ const droppableFields: readonly Field[] = [
   // Copies
   //
   // Backups
+  ...['hasExplicitKeep', 'hasExplicitPauseLimit'].flatMap((field): Field[] => [
+    ['clusterBackup', field],
+    ['volume', `backup.${field}`],
+    ['volume', `suspendedBackup.${field}`],
+  ]),
   //
   // Migrated volumes
   //

@@ -30,6 +30,35 @@ export function expiredBackups(keep: Retention, newestFirst: readonly Dated[]): 
   return newestFirst.flatMap((backup) => (kept.has(backup) ? [] : backup.id));
 }
 
+/** The default policy deletes nothing younger than this. */
+export const recentKeptHours = 48;
+/** How long the default policy keeps the last backup from before a volume was emptied or deleted. */
+export const beforeLossKeptDays = 30;
+
+/** A volume's backup, or a cluster backup with the size of each volume. */
+type Sized = Pick<Backup, 'id' | 'at'> &
+  (Pick<Backup, 'bytes'> | { readonly volumes: readonly { id: string; backup: Pick<Backup, 'bytes'> }[] });
+
+const sizesIn = (backup: Sized): Map<string, number> =>
+  new Map(
+    'volumes' in backup ? backup.volumes.map(({ id, backup }) => [id, backup.bytes]) : [['', backup.bytes]],
+  );
+
+/** Applications soon refill an emptied volume with their initial files, so losing half of the data counts. */
+function hasLostData(before: Sized, after: Sized): boolean {
+  const sizes = sizesIn(after);
+  return [...sizesIn(before)].some(([volumeId, bytes]) => (sizes.get(volumeId) ?? -1) < bytes / 2);
+}
+
+/** The backups that the default policy keeps in addition to those that its rules select. */
+export const safeguardedBackups = (newestFirst: readonly Sized[], now: number): string[] =>
+  newestFirst.flatMap((backup, place) => {
+    const next = newestFirst[place - 1];
+    const isRecent = now - backup.at < recentKeptHours * 3_600_000;
+    const precedesLoss = next && now - next.at < beforeLossKeptDays * dayMs && hasLostData(backup, next);
+    return isRecent || precedesLoss ? backup.id : [];
+  });
+
 /** The backups that would expire if a new one were made now. */
 export const expiredByNextBackup = (keep: Retention, newestFirst: readonly Dated[], now: number): string[] =>
   expiredBackups(keep, [{ id: 'next', at: now }, ...newestFirst]);

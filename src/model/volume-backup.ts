@@ -65,6 +65,21 @@ export const backupSettingsSchema = z.object({
 });
 export type BackupSettings = Readonly<z.infer<typeof backupSettingsSchema>>;
 
+export const storedBackupSettingsSchema = backupSettingsSchema.extend({
+  /** A user set `keep`, so it applies exactly, even if it equals the default. */
+  hasExplicitKeep: z.boolean().optional(),
+  /** A user set `pauseLimitMs`, so it applies exactly, even if it equals the default. */
+  hasExplicitPauseLimit: z.boolean().optional(),
+});
+export type StoredBackupSettings = Readonly<z.infer<typeof storedBackupSettingsSchema>>;
+
+export const requestedLimitsShape = {
+  /** The retention policy. `null` restores the default. */
+  keep: retentionSchema.nullable().optional(),
+  /** Maximum container pause before the backup fails. `null` restores the default. */
+  pauseLimitMs: backupSettingsSchema.shape.pauseLimitMs.nullable().optional(),
+};
+
 /** A service that mounted the volume at the time of a backup. */
 export const writerSchema = z.object({
   guid: z.string().max(256),
@@ -94,7 +109,7 @@ export const backupSchema = z.object({
 });
 export type Backup = Readonly<z.infer<typeof backupSchema>>;
 
-export const volumeBackupSchema = backupSettingsSchema.extend({
+export const volumeBackupSchema = storedBackupSettingsSchema.extend({
   /** When the settings were changed. */
   since: z.number(),
   /** Differs from the cluster's current mark if the settings come from a restored cluster state. */
@@ -125,7 +140,7 @@ export const volumeBackupSchema = backupSettingsSchema.extend({
 });
 export type VolumeBackup = Readonly<z.infer<typeof volumeBackupSchema>>;
 
-export const suspendedBackupSchema = backupSettingsSchema.extend({
+export const suspendedBackupSchema = storedBackupSettingsSchema.extend({
   ofCluster: volumeBackupSchema.shape.ofCluster,
 });
 

@@ -1,7 +1,9 @@
 /** Routes for cluster backups. Responses never include passwords or credentials. */
+
 import { z } from 'zod';
 import { gapSchema, targetLoginSchema } from '../../model/backup-manifest.ts';
 import { clusterBackupSchema, clusterBackupSettingsSchema } from '../../model/cluster-backup.ts';
+import { requestedLimitsShape } from '../../model/volume-backup.ts';
 import { paths } from '../paths.ts';
 import { volumeParams } from '../volumes/volume-routes.ts';
 
@@ -17,7 +19,7 @@ export const passphraseSchema = z
   .refine((text) => text === text.trim(), 'must not start or end with a space')
   .overwrite((text) => text.normalize('NFC'));
 
-const { target, keep } = clusterBackupSettingsSchema.shape;
+const { target, keep, hasExplicitKeep } = clusterBackupSchema.shape;
 
 const planSchema = z.object({
   /** `empty`: no repository. `known`: this cluster has the key. `locked`: only the passphrase opens it. */
@@ -36,7 +38,7 @@ const planSchema = z.object({
   gaps: z.array(gapSchema),
   warnings: z.array(z.string()),
   /** The retention that would apply. `keep` is absent while the target is locked. Older servers omit the field. */
-  retention: z.object({ keep: keep.optional() }).optional(),
+  retention: z.object({ keep: keep.optional(), hasExplicitKeep }).optional(),
   /** The schedule's time zone, if the cluster or the target already has one. */
   timeZone: z.string().optional(),
 });
@@ -80,7 +82,7 @@ export const clusterBackupRoutes = {
       target,
       ...targetLoginSchema.shape,
       /** The new retention. The warnings say how many backups it deletes. */
-      keep: keep.optional(),
+      keep: requestedLimitsShape.keep,
       /** Opens a `locked` target, so that the plan can read its settings and backups. */
       passphrase: passphraseSchema.optional(),
     }),
@@ -94,6 +96,7 @@ export const clusterBackupRoutes = {
     ...paths.setClusterBackup,
     body: z.strictObject({
       ...clusterBackupSettingsSchema.partial().shape,
+      ...requestedLimitsShape,
       target,
       ...targetLoginSchema.shape,
       /** Required unless the cluster already has this target's key. Never stored. */

@@ -90,6 +90,8 @@ export const backupAskSchema = z.discriminatedUnion('action', [
     volume,
     repository,
     keep: retentionSchema,
+    /** Set to the current time if `keep` is the default, which also keeps recent backups and those before a loss. */
+    safeguardsAt: z.number().optional(),
     verifyPercent: z.number().optional(),
     /** Backups exempt from retention, such as those that a cluster backup references. */
     spared: z.array(backupIdSchema).optional(),

@@ -9,6 +9,7 @@ import {
   backupSchema,
   backupSettingsSchema,
   repositorySchema,
+  requestedLimitsShape,
   retentionSchema,
   volumeBackupSchema,
   volumePathSchema,
@@ -57,7 +58,11 @@ export const backupRoutes = {
   setVolumeBackup: {
     ...paths.setVolumeBackup,
     params: volumeParams,
-    body: z.strictObject({ ...backupSettingsSchema.partial().shape, ...backupKeysSchema.partial().shape }),
+    body: z.strictObject({
+      ...backupSettingsSchema.partial().shape,
+      ...requestedLimitsShape,
+      ...backupKeysSchema.partial().shape,
+    }),
     response: z.object({
       backup: volumeBackupSchema,
       /** The generated password. Returned only once. */

@@ -1,10 +1,13 @@
 /** Describes backups and restores for the CLI, the terminal UI and `skep why`. */
+
 import { advice } from '../../base/core/advice.ts';
 import { SkepError } from '../../base/core/errors.ts';
 import { roughSpan } from '../../base/core/words.ts';
+import { isDefaultKeep, type KeepSetting } from '../../model/backup-limits.ts';
 import { parseTarget } from '../../model/backup-target.ts';
 import { capabilities, cellKnows } from '../../model/capabilities.ts';
 import type { CellPresence } from '../../model/cell.ts';
+import { recentKeptHours } from '../../model/retention.ts';
 import type { Volume } from '../../model/volume.ts';
 import type { Backup, BackupSettings, Retention, Writer } from '../../model/volume-backup.ts';
 import { type VolumeId, volumeText } from '../../model/volume-use.ts';
@@ -32,6 +35,13 @@ export const keepText = (keep: Retention): string =>
   Object.entries(keep)
     .flatMap(([unit, count]) => (count ? [`${unit}=${count}`] : []))
     .join(',');
+
+/** The value of `--keep` that leaves the policy as it is. */
+export const keepFlag = (policy: KeepSetting): string =>
+  isDefaultKeep(policy) ? 'default' : keepText(policy.keep);
+
+export const retentionText = (policy: KeepSetting): string =>
+  `${keepText(policy.keep)}${isDefaultKeep(policy) ? `, and all from the last ${recentKeptHours} hours` : ''}`;
 
 /** Summarises the backup settings without the dump command, which viewers may not read. */
 export const settingsSummary = ({ keep, before }: BackupSettings): string =>

@@ -3,6 +3,7 @@
 import type { ApplicationPlan } from '../../api/applications/application-shapes.ts';
 import { messageOf, SkepError } from '../../base/core/errors.ts';
 import type { BackupExtension } from '../../compose/translate/extension.ts';
+import { chosenSettings } from '../../model/backup-limits.ts';
 import { targetKey } from '../../model/backup-target.ts';
 import { volumeText } from '../../model/volume-use.ts';
 import type { Cli } from '../cli.ts';
@@ -38,7 +39,7 @@ export async function dueBackups(
     const differing = Object.entries(wished).filter(([field, value]) => {
       if (value === undefined || backup === undefined) return value !== undefined;
       if (field === 'target') return targetKey(wished.target) !== targetKey(backup.target);
-      return textOf(value) !== textOf(backup[field as keyof BackupExtension] ?? '');
+      return textOf(value) !== textOf(chosenSettings(backup)[field as keyof BackupExtension] ?? '');
     });
     const warnings = view && wished.keep ? await retentionPreview(cli, view, wished.keep) : [];
     if (differing.length > 0) due.push({ volume, warnings, settings: Object.fromEntries(differing) });

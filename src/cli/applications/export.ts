@@ -4,8 +4,8 @@ import { messageOf, SkepError } from '../../base/core/errors.ts';
 import { allPages } from '../../client/pages.ts';
 import { exportApplication, exportLrps } from '../../compose/export/export.ts';
 import type { ApplicationSpec } from '../../model/application.ts';
+import { chosenSettings } from '../../model/backup-limits.ts';
 import type { DesiredLrp } from '../../model/desired-lrp.ts';
-import { backupSettingsSchema } from '../../model/volume-backup.ts';
 import { type Cli, isData, printData, runCli } from '../cli.ts';
 import { Command } from '../command.ts';
 import { escapeData, escapeText } from '../core/escape.ts';
@@ -68,7 +68,7 @@ async function withBackups({ client, signal }: Cli, spec: ApplicationSpec): Prom
   const { rows } = await client.call('listVolumes', { query: { domain: spec.name } }, { signal });
   const volumes = spec.volumes.map((volume) => {
     const { backup, noBackup } = rows.find(({ name }) => name === volume.name) ?? {};
-    const own = backup?.ofCluster === undefined ? backupSettingsSchema.safeParse(backup).data : undefined;
+    const own = backup && backup.ofCluster === undefined ? chosenSettings(backup) : undefined;
     return { ...volume, backup: noBackup === true ? 'off' : (own ?? volume.backup) };
   });
   // `backup` has more fields in a Compose file than in a stored application spec.

@@ -2,7 +2,7 @@
 
 import type { ClusterBackupRow, ClusterBackupView } from '../../api/backups/cluster-backup-routes.ts';
 import { remediesFor } from '../../api/backups/damage.ts';
-import { keepText } from '../../api/volumes/backup-text.ts';
+import { retentionText } from '../../api/volumes/backup-text.ts';
 import { sizeText } from '../../api/volumes/volume-text.ts';
 import { messageOf, SkepError } from '../../base/core/errors.ts';
 import { plural } from '../../base/core/text.ts';
@@ -156,13 +156,13 @@ function factLines(cli: Cli, seen: ClusterBackupView): string[] {
   const { backup, doing, loss } = seen;
   const cost = `At risk    if all hosts failed, you would lose ${loss}`;
   if (backup === undefined) return ['Target     none. To set one: skep backup to TARGET', cost];
-  const { target, schedule, timeZone, keep, ended, checked, last } = backup;
+  const { target, schedule, timeZone, ended, checked, last } = backup;
   const faults = currentFaults(backup);
   const result = last?.gaps.some(isFailure) ? 'no damage was found' : 'nothing was missing';
   return [
     `Target     ${target}`,
     `Schedule   ${schedule} (${timeZone}). ${nextText(cli, seen)}`,
-    `Retention  ${keepText(keep)}`,
+    `Retention  ${retentionText(backup)}`,
     cost,
     ...(doing === undefined ? [] : [`Status     ${doing}`]),
     ...(ended?.failure === undefined ? [] : [`Failed     ${timeText(cli, ended.at)}: ${ended.failure}`]),

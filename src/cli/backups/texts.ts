@@ -1,7 +1,7 @@
 /** Output of the cluster backup commands. The caller escapes it. */
 
 import type { BackupPlan } from '../../api/backups/cluster-backup-routes.ts';
-import { keepText, proposalCommand } from '../../api/volumes/backup-text.ts';
+import { proposalCommand, retentionText } from '../../api/volumes/backup-text.ts';
 import { plural, shellWord, someLines, someOf } from '../../base/core/text.ts';
 import { parseTarget } from '../../model/backup-target.ts';
 
@@ -9,6 +9,7 @@ const namedMax = 10;
 
 export function planLines(target: string, plan: BackupPlan, takesOver: boolean): string[] {
   const { volumes, images, gaps, warnings } = plan;
+  const { keep, hasExplicitKeep } = plan.retention ?? {};
   const here = volumes.flatMap(({ name, ownTarget }) => (ownTarget === undefined ? name : []));
   const own = volumes.flatMap(({ name, ownTarget }) =>
     ownTarget === undefined ? [] : `  volume ${name}, backed up separately to ${ownTarget}`,
@@ -30,7 +31,7 @@ export function planLines(target: string, plan: BackupPlan, takesOver: boolean):
             2 * namedMax,
           ),
         ]),
-    ...(plan.retention?.keep === undefined ? [] : [`Retention: ${keepText(plan.retention.keep)}`]),
+    ...(keep === undefined ? [] : [`Retention: ${retentionText({ keep, hasExplicitKeep })}`]),
     ...(plan.holds === 'locked'
       ? ['The target already contains a backup repository. This cluster will use its passphrase.']
       : []),

@@ -7,6 +7,7 @@ import type { BackupPlan } from '../../api/backups/cluster-backup-routes.ts';
 import type { RouteInput } from '../../api/endpoints.ts';
 import { inUsualWords, nextRun } from '../../api/schedules/calendar.ts';
 import { refuseUnclearZone } from '../../api/schedules/time-zone.ts';
+import { keepSetting } from '../../model/backup-limits.ts';
 import { parseTarget, targetKey } from '../../model/backup-target.ts';
 import { backUpNow, nextText } from '../backups/commands.ts';
 import { planLines, recoverySheet } from '../backups/texts.ts';
@@ -22,6 +23,7 @@ import {
   checkedTarget,
   type KeyFlags,
   keysOf,
+  limitsOf,
   type RoutineFlags,
   withKeyFlags,
   withRoutineFlags,
@@ -66,7 +68,8 @@ async function setTarget(cli: Cli, text: string, flags: Flags): Promise<number |
   const files = await prepareCredentialFiles(cli, target, flags, isOther);
   const place = { target, ...keysOf(cli, target, files, isOther) };
   const { plan, entered } = await requestPlan(cli, place, flags);
-  const { schedule, keep, takeOver, pauseLimit: pauseLimitMs } = flags;
+  const { schedule, takeOver } = flags;
+  const { keep, pauseLimitMs } = limitsOf(flags);
   // Keep text off stdout when it carries structured output.
   const tell = (lines: readonly string[]): void => {
     for (const line of lines) (isData(cli) ? cli.warn : cli.print)(line);
@@ -128,8 +131,9 @@ async function requestPlan(cli: Cli, place: RouteInput<'planClusterBackup'>['bod
   const plan = await request(place);
   if (plan.retention === undefined) return { plan };
 
-  const { keep } = flags;
-  if (plan.holds === 'empty') return { plan: { ...plan, ...(keep && { retention: { keep } }) } };
+  const { keep } = limitsOf(flags);
+  if (plan.holds === 'empty')
+    return { plan: { ...plan, ...(keep !== undefined && { retention: keepSetting(keep) }) } };
   const entered = plan.holds === 'locked' ? await readPassphrase(cli, flags, 'Backup passphrase') : undefined;
   if (keep === undefined && entered === undefined) return { plan };
   return { plan: await request({ ...place, keep, passphrase: entered }), entered };

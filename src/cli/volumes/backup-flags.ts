@@ -34,9 +34,15 @@ export const withKeyFlags = (command: Command): Command =>
 export interface RoutineFlags {
   readonly schedule?: string | undefined;
   readonly timeZone?: string | undefined;
-  readonly keep?: Retention | undefined;
-  readonly pauseLimit?: number | undefined;
+  readonly keep?: Retention | 'default' | undefined;
+  readonly pauseLimit?: number | 'default' | undefined;
 }
+
+/** The request fields for `--keep` and `--pause-limit`. */
+export const limitsOf = ({ keep, pauseLimit }: RoutineFlags) => ({
+  keep: keep === 'default' ? null : keep,
+  pauseLimitMs: pauseLimit === 'default' ? null : pauseLimit,
+});
 
 /** Adds the backup schedule, retention and pause limit flags. */
 export const withRoutineFlags = (command: Command): Command =>
@@ -46,11 +52,15 @@ export const withRoutineFlags = (command: Command): Command =>
       "when to back up: hourly, 'daily 02:30', 'sunday 04:00', 'every 6h', a cron expression or never (default: daily 03:00)",
     )
     .option('--time-zone <zone>', 'time zone for the schedule (default: local)')
-    .option('--keep <rule>', 'retention policy (default: last=3,daily=7,weekly=4,monthly=6)', parseKeep)
+    .option(
+      '--keep <rule>',
+      "exact retention policy, or 'default': last=3,daily=7,weekly=4,monthly=6 and all from the last 48 hours",
+      (text) => (text === 'default' ? text : parseKeep(text)),
+    )
     .option(
       '--pause-limit <time>',
-      'fail if containers would be paused for longer than this (default: 15s)',
-      parsePauseLimit,
+      "fail if containers would be paused for longer than this, or 'default'",
+      (text) => (text === 'default' ? text : parsePauseLimit(text)),
     );
 
 export interface SourceFlags extends KeyFlags {

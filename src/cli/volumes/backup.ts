@@ -6,6 +6,7 @@ import type { VolumeView } from '../../api/volumes/volume-routes.ts';
 import { sizeText } from '../../api/volumes/volume-text.ts';
 import { SkepError } from '../../base/core/errors.ts';
 import { someOf } from '../../base/core/text.ts';
+import { isSamePolicy, keepSetting } from '../../model/backup-limits.ts';
 import { targetKey } from '../../model/backup-target.ts';
 import { isWithin } from '../../model/host-mounts.ts';
 import type { Backup, Retention } from '../../model/volume-backup.ts';
@@ -21,6 +22,7 @@ import {
   checkedTarget,
   type KeyFlags,
   keysOf,
+  limitsOf,
   type RoutineFlags,
   repositoryDeadlineMs,
   type SourceFlags,
@@ -80,7 +82,7 @@ export async function runBackupCommand(
   if (flags.off) return await turnOff(cli, volume);
   if (flags.on) return await cover(cli, volume, true);
 
-  if (keep !== undefined && to === undefined)
+  if (typeof keep === 'object' && to === undefined)
     for (const warning of await retentionPreview(cli, volume, keep)) cli.warn(`Warning: ${warning}.`);
   const set = isSetting ? await setUp(cli, volume, flags) : undefined;
   for (const problem of (set ? await findVolume(cli, text) : volume).problems)
@@ -111,7 +113,7 @@ export async function retentionPreview(
   { text, backup }: VolumeView,
   keep: Retention,
 ): Promise<string[]> {
-  if (backup?.last === undefined || keepText(keep) === keepText(backup.keep)) return [];
+  if (backup?.last === undefined || isSamePolicy(keepSetting(keep), backup)) return [];
   const { rows, expired } = await listBackups(cli, text, { keep }).catch(() => ({
     rows: [],
     expired: undefined,
@@ -179,7 +181,7 @@ export async function setUp(
   const { domain, name, backup: old } = volume;
   const target = flags.to === undefined ? undefined : checkedTarget('--to', flags.to);
   const isOther = target !== undefined && (old === undefined || targetKey(target) !== targetKey(old.target));
-  const { schedule, keep, before, after } = flags;
+  const { schedule, before, after } = flags;
   const ownZone =
     (old ?? volume.suspendedBackup) === undefined
       ? new Intl.DateTimeFormat().resolvedOptions().timeZone
@@ -187,12 +189,11 @@ export async function setUp(
   const body = {
     target,
     schedule,
-    keep,
+    ...limitsOf(flags),
     before,
     after,
     runIn: flags.in,
     exclude: flags.exclude?.filter(Boolean),
-    pauseLimitMs: flags.pauseLimit,
     timeZone: flags.timeZone ?? ownZone,
     ...keysOf(cli, target ?? '', flags, isOther),
     password: flags.passwordStdin ? await readPassword(cli, 'Repository password') : undefined,

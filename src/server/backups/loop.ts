@@ -143,7 +143,7 @@ async function step(
       // After a failure that is not tied to a repository, the older backups may be the only usable ones.
       const known = replica.state.clusterBackup?.value.faults?.map(({ text }) => text) ?? [];
       if ((faults ?? []).every((text) => known.includes(text)))
-        await removeOld(context, call, target, backup.keep, mustCheck);
+        await removeOld(context, call, target, backup, mustCheck);
       return { facts: faults === undefined ? {} : { checked: { at: clock.now(), faults } } };
     }
   }

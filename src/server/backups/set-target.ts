@@ -7,6 +7,7 @@ import { refuseUnclearZone } from '../../api/schedules/time-zone.ts';
 import { messageOf, SkepError } from '../../base/core/errors.ts';
 import { randomName } from '../../base/core/rng.ts';
 import { claimTarget } from '../../base/file-repository.ts';
+import { chosenLimits, requestedLimits } from '../../model/backup-limits.ts';
 import {
   backupsIn,
   imagesPath,
@@ -148,9 +149,10 @@ async function planRetention(context: ApiContext, call: Call, found: Found, opti
 
   const snapshots = password === undefined ? [] : await openStore(context, call, found, options);
   const inherited = inheritedSettings(context, snapshots);
-  const { keep } = settingsOf(inherited, options);
-  const warnings = retentionWarnings(keep, snapshots, context.clock.now());
-  return { retention: { keep }, timeZone: inherited?.timeZone, warnings };
+  const { keep, hasExplicitKeep } = settingsOf(inherited, options);
+  const retention = { keep, hasExplicitKeep };
+  const warnings = retentionWarnings(retention, snapshots, context.clock.now());
+  return { retention, timeZone: inherited?.timeZone, warnings };
 }
 
 export const planClusterBackup: Handler<'planClusterBackup'> = async (context, { body }, call) => {
@@ -192,7 +194,7 @@ type Options = HandlerInput<'setClusterBackup'>['body'];
 
 function settingsOf(
   old: ReturnType<typeof inheritedSettings>,
-  { target, schedule, timeZone, keep, pauseLimitMs }: Options,
+  { target, schedule, timeZone, ...limits }: Options,
 ) {
   const before = old ?? backupDefaults;
   const calendar = calendarToStore(
@@ -204,8 +206,10 @@ function settingsOf(
   return {
     target,
     ...calendar,
-    keep: keep ?? before.keep,
-    pauseLimitMs: pauseLimitMs ?? before.pauseLimitMs,
+    keep: before.keep,
+    pauseLimitMs: before.pauseLimitMs,
+    ...chosenLimits(before),
+    ...requestedLimits(limits),
   };
 }
 

@@ -57,6 +57,8 @@ test('the plan counts the backups that a different retention deletes', async () 
   expect(await warnings(world, { passphrase })).not.toContain('retention');
 
   removeNotes(world);
+  expect(await warnings(world, { passphrase })).not.toContain('retention');
+  await world.clock.advance(48 * 3_600_000);
   expect(await warnings(world, { passphrase })).toContain('4 of the 6');
   await world.backUpTo();
   await world.backUpNow();

@@ -3,10 +3,10 @@
 import { z } from 'zod';
 import { keepText } from '../../api/volumes/backup-text.ts';
 import type { FileRepository } from '../../base/file-repository.ts';
+import { isDefaultKeep, isSamePolicy, type KeepSetting } from '../../model/backup-limits.ts';
 import { backupsIn, storePath, type Tagged } from '../../model/backup-manifest.ts';
 import { clusterBackupSchema } from '../../model/cluster-backup.ts';
-import { expiredByNextBackup } from '../../model/retention.ts';
-import type { Retention } from '../../model/volume-backup.ts';
+import { expiredByNextBackup, safeguardedBackups } from '../../model/retention.ts';
 import type { ApiContext, Call } from '../context.ts';
 import { refreshStatus } from './faults.ts';
 import { noteIn, writeNote } from './notes.ts';
@@ -16,7 +16,9 @@ const notedSchema = clusterBackupSchema.pick({
   schedule: true,
   timeZone: true,
   keep: true,
+  hasExplicitKeep: true,
   pauseLimitMs: true,
+  hasExplicitPauseLimit: true,
   owner: true,
 });
 type Settings = z.infer<typeof notedSchema>;
@@ -37,7 +39,9 @@ export function ownerFor(context: ApiContext, snapshots: readonly Tagged[]): str
 export function inheritedSettings(context: ApiContext, snapshots: readonly Tagged[]): Settings | undefined {
   const [note, stored] = [noteIn(settingsNote, snapshots), context.replica.state.clusterBackup?.value];
   if (note === undefined || stored === undefined) return stored ?? note;
-  return note.writer === writerOf(context) ? stored : { ...stored, keep: note.keep };
+  return note.writer === writerOf(context)
+    ? stored
+    : { ...stored, keep: note.keep, hasExplicitKeep: note.hasExplicitKeep };
 }
 
 export const recordSettings = (
@@ -55,25 +59,37 @@ export async function syncSettings(context: ApiContext, call: Call, target: Targ
   const settings = inheritedSettings(context, snapshots);
   if (stored === undefined || settings === undefined) return;
 
-  const { keep } = settings;
-  if (keepText(keep) !== keepText(stored.keep))
-    await changeClusterBackup(context, call, (now) => (now.since === stored.since ? { ...now, keep } : now), {
-      type: 'backup.changed',
-      message: `the retention policy remains ${keepText(keep)}, as it was before the cluster state was restored`,
-    });
+  const { keep, hasExplicitKeep } = settings;
+  if (!isSamePolicy(settings, stored))
+    await changeClusterBackup(
+      context,
+      call,
+      (now) => (now.since === stored.since ? { ...now, keep, hasExplicitKeep } : now),
+      {
+        type: 'backup.changed',
+        message: `the retention policy remains ${keepText(keep)}, as it was before the cluster state was restored`,
+      },
+    );
   await withRepository(context, repositoryIn(target, storePath), call.signal, (store) =>
     recordSettings(context, store, settings, snapshots),
   );
 }
 
 /** Warns about the backups that a new retention deletes. The count depends on when the next backup runs, and on partial backups. */
-export function retentionWarnings(keep: Retention, snapshots: readonly Tagged[], now: number): string[] {
-  const total = backupsIn(snapshots).length;
-  if (total === 0 || keepText(keep) === keepText(noteIn(settingsNote, snapshots)?.keep ?? {})) return [];
+export function retentionWarnings(policy: KeepSetting, snapshots: readonly Tagged[], now: number): string[] {
+  const [backups, current] = [backupsIn(snapshots), noteIn(settingsNote, snapshots)];
+  if (current !== undefined && isSamePolicy(policy, current)) return [];
 
-  const count = expiredByNextBackup(keep, backupsIn(snapshots), now).length;
+  // Only the manifests show which volumes shrank, so the estimate counts just the recent backups as safe.
+  const safe = isDefaultKeep(policy)
+    ? safeguardedBackups(
+        backups.map((backup) => ({ ...backup, volumes: [] })),
+        now,
+      )
+    : [];
+  const count = expiredByNextBackup(policy.keep, backups, now).filter((id) => !safe.includes(id)).length;
   if (count === 0) return [];
   return [
-    `with the retention policy ${keepText(keep)}, the next backup run deletes about ${count} of the ${total} existing backups. To keep more, set --keep`,
+    `with the retention policy ${keepText(policy.keep)}, the next backup run deletes about ${count} of the ${backups.length} existing backups. To keep more, set --keep`,
   ];
 }

@@ -1,10 +1,10 @@
 /** Applies the cluster's retention. Nothing is deleted from a damaged repository. */
 
+import { isDefaultKeep, type KeepSetting } from '../../model/backup-limits.ts';
 import type { Manifest } from '../../model/backup-manifest.ts';
 import { imagesPath, storePath } from '../../model/backup-manifest.ts';
 import { isDamaged } from '../../model/restorable.ts';
-import { expiredBackups } from '../../model/retention.ts';
-import type { Retention } from '../../model/volume-backup.ts';
+import { expiredBackups, safeguardedBackups } from '../../model/retention.ts';
 import type { ApiContext, Call } from '../context.ts';
 import { backupRows } from './check.ts';
 import { realVolumes } from './core/coverage.ts';
@@ -22,7 +22,7 @@ export async function removeOld(
   context: ApiContext,
   call: Call,
   target: Target,
-  keep: Retention,
+  policy: KeepSetting,
   freesSpace: boolean,
 ) {
   const { signal } = call;
@@ -33,7 +33,12 @@ export async function removeOld(
     isPartial: row.failures > 0,
   }));
 
-  const expired = isDamaged(faults, storePath) ? [] : expiredBackups(keep, rows);
+  const safeguarded = isDefaultKeep(policy)
+    ? safeguardedBackups(await allManifests(context, target, snapshots, signal), context.clock.now())
+    : [];
+  const expired = isDamaged(faults, storePath)
+    ? []
+    : expiredBackups(policy.keep, rows).filter((id) => !safeguarded.includes(id));
   if (!isDamaged(faults, storePath))
     await withRepository(context, repositoryIn(target, storePath), signal, async (store) => {
       await store.forget(expired);

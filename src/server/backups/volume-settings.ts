@@ -3,7 +3,7 @@
 import { z } from 'zod';
 import type { Tagged } from '../../model/backup-manifest.ts';
 import type { Volume } from '../../model/volume.ts';
-import type { BackupSettings, VolumeBackup } from '../../model/volume-backup.ts';
+import type { StoredBackupSettings, VolumeBackup } from '../../model/volume-backup.ts';
 import { suspendedBackupSchema } from '../../model/volume-backup.ts';
 import type { ApiContext, Call } from '../context.ts';
 import { changeVolumes } from '../volumes/change.ts';
@@ -29,9 +29,11 @@ export function needsRecording(volume: Volume, snapshots: readonly Tagged[]): bo
   return JSON.stringify(customSettings(noted)) !== JSON.stringify(customSettings(volume));
 }
 
-export function withSettings(backup: VolumeBackup, settings: BackupSettings): VolumeBackup {
+export function withSettings(backup: VolumeBackup, settings: StoredBackupSettings): VolumeBackup {
   const { schedule, timeZone, keep, pauseLimitMs, before, after, runIn, exclude } = settings;
-  return { ...backup, schedule, timeZone, keep, pauseLimitMs, before, after, runIn, exclude };
+  const { hasExplicitKeep, hasExplicitPauseLimit } = settings;
+  const limits = { keep, hasExplicitKeep, pauseLimitMs, hasExplicitPauseLimit };
+  return { ...backup, ...limits, schedule, timeZone, before, after, runIn, exclude };
 }
 
 export const reappliedLine = {

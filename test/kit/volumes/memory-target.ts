@@ -31,6 +31,8 @@ interface Stored {
 }
 
 export class MemoryTarget {
+  /** The size of the next volume backups. */
+  volumeBytes = 1_000;
   /** Repositories, keyed by target. */
   readonly all = new Map<string, Stored>();
   /** What simulated disks have backed up, by snapshot ID. */
@@ -134,7 +136,7 @@ export class MemoryTarget {
       snapshots: async () => snapshotsIn(JSON.stringify((await open.snapshots()).map(asRestic))),
       pass: async (_folder, { notes }) => ({
         id: await open.write({}, tagsOf(notes)),
-        bytes: 1_000,
+        bytes: this.volumeBytes,
         addedBytes: 10,
       }),
       finish: async ({ id, bytes }) => {

@@ -2,7 +2,7 @@
 
 import { asDamage } from '../../../api/backups/damage.ts';
 import type { AskOf } from '../../../api/volumes/backup-asks.ts';
-import { expiredBackups } from '../../../model/retention.ts';
+import { expiredBackups, safeguardedBackups } from '../../../model/retention.ts';
 import { volumeText } from '../../../model/volume-use.ts';
 import { backupsAmong } from '../core/restic-text.ts';
 import type { OpenRepository } from './ports.ts';
@@ -22,7 +22,7 @@ export async function checkRepository(repository: OpenRepository): Promise<void>
 export async function tidyRepository(
   work: Pick<Work, 'report'>,
   repository: OpenRepository,
-  { volume, keep, verifyPercent, spared = [] }: AskOf<'tidyBackups'>,
+  { volume, keep, safeguardsAt, verifyPercent, spared = [] }: AskOf<'tidyBackups'>,
 ): Promise<void> {
   const own = (await repository.snapshots()).filter((snapshot) => snapshot.volume === volumeText(volume));
 
@@ -33,7 +33,9 @@ export async function tidyRepository(
 
   work.report('removing old backups');
   const unfinished = own.flatMap(({ id, isBackup }) => (isBackup ? [] : id));
-  const expired = expiredBackups(keep, backupsAmong(own)).filter((id) => !spared.includes(id));
+  const backups = backupsAmong(own);
+  const kept = [...spared, ...(safeguardsAt === undefined ? [] : safeguardedBackups(backups, safeguardsAt))];
+  const expired = expiredBackups(keep, backups).filter((id) => !kept.includes(id));
   await repository.forget([...unfinished, ...expired]);
   if (verifyPercent !== undefined) await repository.prune();
 }

@@ -1,15 +1,20 @@
 /** Determines which data cluster backups cover. */
 
-import { keepText } from '../../../api/volumes/backup-text.ts';
 import { someOf } from '../../../base/core/text.ts';
+import {
+  chosenLimits,
+  defaultKeep,
+  isDefaultKeep,
+  isDefaultPauseLimit,
+} from '../../../model/backup-limits.ts';
 import { type Gap, volumePath } from '../../../model/backup-manifest.ts';
 import { capabilities } from '../../../model/capabilities.ts';
 import type { ClusterBackup } from '../../../model/cluster-backup.ts';
 import { type DataPlace, dataPlaces, placeText } from '../../../model/data-places.ts';
 import type { Volume } from '../../../model/volume.ts';
 import {
-  type BackupSettings,
   backupDefaults,
+  type StoredBackupSettings,
   suspendedBackupSchema,
   type VolumeBackup,
 } from '../../../model/volume-backup.ts';
@@ -89,21 +94,18 @@ function unmountedPlaces({ counts, desired, actual }: ClusterState): UsedPlace[]
   });
 }
 
-/** Retention for manual backups between cluster backups. The manifests decide which others are kept. */
-const ownKeep = { last: 3 };
-const clusterDefaults = { ...backupDefaults, schedule: 'never', keep: ownKeep };
+const clusterDefaults = { ...backupDefaults, schedule: 'never' };
 
 /** The settings that differ from the defaults of the volume's current or last target. They follow it to the next one. */
-export function customSettings({ backup, suspendedBackup }: Volume): Partial<BackupSettings> {
+export function customSettings({ backup, suspendedBackup }: Volume): Partial<StoredBackupSettings> {
   const settings = backup ?? suspendedBackup;
   if (settings === undefined) return {};
 
-  const { schedule, timeZone, keep, pauseLimitMs, before, after, runIn, exclude, ofCluster } = settings;
+  const { schedule, timeZone, before, after, runIn, exclude, ofCluster } = settings;
   const defaults = ofCluster === undefined ? backupDefaults : clusterDefaults;
   return {
     ...(schedule !== defaults.schedule && { schedule, timeZone }),
-    ...(keepText(keep) !== keepText(defaults.keep) && { keep }),
-    ...(pauseLimitMs !== defaults.pauseLimitMs && { pauseLimitMs }),
+    ...chosenLimits(settings),
     ...(before && { before }),
     ...(after && { after }),
     ...(runIn && { runIn }),
@@ -141,7 +143,8 @@ function settingsIn(cluster: ClusterBackup, volume: Volume, now: number): Volume
   const place = { target: `${cluster.target}/${volumePath(id)}`, ofCluster: cluster.repository };
   if (backup?.ofCluster === cluster.repository) return { ...backup, ...place };
   const timeZone = backup?.timeZone ?? cluster.timeZone;
-  return { ...clusterDefaults, timeZone, ...customSettings(volume), ...place, since: now, isNew: true };
+  const keep = defaultKeep(cluster.repository);
+  return { ...clusterDefaults, timeZone, keep, ...customSettings(volume), ...place, since: now, isNew: true };
 }
 
 /** Enables a volume's backups, without catching up on drills that were missed while they were off. */
@@ -159,9 +162,19 @@ export function withoutBackups(volume: Volume): Volume {
   return { ...volume, backup: undefined, suspendedBackup, lastDrill: undefined, ended };
 }
 
-/** Custom volume limits override the cluster's, and the shortest one wins. */
-export function pauseLimitOf(cluster: ClusterBackup | undefined, volumes: readonly Volume[]): number {
-  const usual: number = backupDefaults.pauseLimitMs;
-  const chosen = volumes.flatMap(({ backup }) => backup?.pauseLimitMs ?? []).filter((ms) => ms !== usual);
-  return chosen.length > 0 ? Math.min(...chosen) : (cluster?.pauseLimitMs ?? usual);
+/** The pause limit that the user chose, if any. Volume limits override the cluster's, and the shortest one wins. */
+export function chosenPauseLimit(
+  cluster: ClusterBackup | undefined,
+  volumes: readonly Volume[],
+): number | undefined {
+  const limits = volumes.flatMap(({ backup }) =>
+    backup && !isDefaultPauseLimit(backup) ? backup.pauseLimitMs : [],
+  );
+  if (limits.length > 0) return Math.min(...limits);
+  return cluster && !isDefaultPauseLimit(cluster) ? cluster.pauseLimitMs : undefined;
 }
+
+/** A volume in the cluster's target also follows a policy that the user chose for the cluster. */
+export const hasDefaultRetention = (cluster: ClusterBackup | undefined, settings: VolumeBackup): boolean =>
+  isDefaultKeep(settings) &&
+  (settings.ofCluster === undefined || cluster === undefined || isDefaultKeep(cluster));

@@ -3,19 +3,25 @@
 import { z } from 'zod';
 import { reportsDamage } from '../../../api/backups/damage.ts';
 import { type BackupPart, LostStream, type Made, madeSchema } from '../../../api/volumes/backup-asks.ts';
-import { keepText } from '../../../api/volumes/backup-text.ts';
+import { keepFlag } from '../../../api/volumes/backup-text.ts';
 import { jobEnded } from '../../../api/volumes/volume-jobs.ts';
 import { sizeText } from '../../../api/volumes/volume-text.ts';
 import { messageOf, SkepError } from '../../../base/core/errors.ts';
 import { randomName } from '../../../base/core/rng.ts';
 import { someOf } from '../../../base/core/text.ts';
 import { splitExclusions } from '../../../model/backup-exclusions.ts';
+import { capabilities, cellKnows } from '../../../model/capabilities.ts';
 import type { ClusterBackup } from '../../../model/cluster-backup.ts';
 import type { CellId, ProcessGuid } from '../../../model/ids.ts';
 import { isDamaged, partOfVolume } from '../../../model/restorable.ts';
 import { latestPast } from '../../../model/stored-time.ts';
 import type { Volume } from '../../../model/volume.ts';
-import { type BackupSettings, backupSchema, type VolumeBackup } from '../../../model/volume-backup.ts';
+import {
+  type BackupSettings,
+  backupDefaults,
+  backupSchema,
+  type VolumeBackup,
+} from '../../../model/volume-backup.ts';
 import type { JobEnd } from '../../../model/volume-job.ts';
 import { volumeText } from '../../../model/volume-use.ts';
 import { clipReason } from '../../../model/workload.ts';
@@ -28,7 +34,7 @@ import type { JobKind } from '../../volumes/jobs.ts';
 import type { RunningJob } from '../../volumes/running-job.ts';
 import { togetherWith } from '../../volumes/targets.ts';
 import { recordMissing } from '../check.ts';
-import { pauseLimitOf, withClusterTarget } from '../core/coverage.ts';
+import { chosenPauseLimit, hasDefaultRetention, withClusterTarget } from '../core/coverage.ts';
 import { dueGroup } from '../core/run.ts';
 import { recordDamage } from '../faults.ts';
 import { changeClusterBackup, ensureRepository } from '../target.ts';
@@ -208,10 +214,11 @@ async function partOf({ context, signal }: Job, volume: Volume, group: string | 
 }
 
 async function backUp(job: Job, home: CellId, parts: readonly Part[]): Promise<Made[]> {
-  const pauseLimitMs = pauseLimitOf(
+  const chosenMs = chosenPauseLimit(
     job.context.replica.state.clusterBackup?.value,
     parts.map(({ volume }) => volume),
   );
+  const pauseLimitMs = chosenMs ?? backupDefaults.pauseLimitMs;
   const [first, second] = parts;
   // Older cells support only this request.
   if (first !== undefined && second === undefined)
@@ -362,17 +369,22 @@ async function applyRetention(
   if (spared === undefined)
     return "; old backups were kept because the cluster's backup target is not responding";
 
-  const keepsAll = isUnconfirmed(context.replica.state, settings);
+  const { state } = context.replica;
+  const isDefault = hasDefaultRetention(state.clusterBackup?.value, settings);
+  // An older agent would ignore the default policy's safeguards.
+  const mustWait = isDefault && !cellKnows(state.cells.get(home)?.value, capabilities.format7);
+  const keepsAll = isUnconfirmed(state, settings);
   const order = {
     volume: ask.volume,
     repository: ask.repository,
-    keep: keepsAll ? { last: 10_000 } : settings.keep,
+    keep: keepsAll || mustWait ? { last: 10_000 } : settings.keep,
+    safeguardsAt: isDefault ? context.clock.now() : undefined,
     verifyPercent,
     spared,
   };
   await askAboutBackups(job, home, { action: 'tidyBackups', ...order }, z.unknown());
   const kept = keepsAll
-    ? `; old backups were kept because the cluster state was restored. Check the volume's backup settings, then confirm them: skep volume backup-config ${volumeText(volume)} --keep ${keepText(settings.keep)}`
+    ? `; old backups were kept because the cluster state was restored. Check the volume's backup settings, then confirm them: skep volume backup-config ${volumeText(volume)} --keep ${keepFlag(settings)}`
     : '';
   if (verifyPercent === undefined) return kept;
 

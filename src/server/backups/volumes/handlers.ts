@@ -10,6 +10,7 @@ import { withDeadline } from '../../../base/clock.ts';
 import { messageOf, SkepError } from '../../../base/core/errors.ts';
 import { randomName } from '../../../base/core/rng.ts';
 import { escapeExclusion } from '../../../model/backup-exclusions.ts';
+import { requestedLimits } from '../../../model/backup-limits.ts';
 import { targetKey } from '../../../model/backup-target.ts';
 import { capabilities } from '../../../model/capabilities.ts';
 import type { ProcessGuid } from '../../../model/ids.ts';
@@ -194,7 +195,7 @@ function withEscapedExclusions(body: HandlerInput<'setVolumeBackup'>['body']): t
 
 /** Sets a volume's backup target, schedule and commands. New credentials are tested before they are stored. */
 export const setVolumeBackup: Handler<'setVolumeBackup'> = async (context, { params, body }, call) => {
-  const { password, s3, ssh, ...given } = withEscapedExclusions(body);
+  const { password, s3, ssh, keep: _keep, pauseLimitMs: _limit, ...given } = withEscapedExclusions(body);
   const hasKeys = [given.target, password, s3, ssh].some((value) => value !== undefined);
   const application = call.caller?.application;
   // These settings allow reading the volume. An application user needs a grant instead of the role.
@@ -227,7 +228,8 @@ export const setVolumeBackup: Handler<'setVolumeBackup'> = async (context, { par
     const { schedule, keep } = backupDefaults;
     const usual =
       old?.ofCluster !== undefined && hasKeys ? { schedule, keep, ...customSettings(stored) } : {};
-    const all = { ...backupDefaults, ...old, ...usual, ...given, target, since } as VolumeBackup;
+    const limits = requestedLimits(body, hasKeys ? undefined : old?.ofCluster);
+    const all = { ...backupDefaults, ...old, ...usual, ...given, ...limits, target, since } as VolumeBackup;
 
     return {
       ...all,

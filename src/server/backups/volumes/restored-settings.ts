@@ -1,6 +1,6 @@
 /** Without a cluster target, a restored state may have outdated backup settings, so the user must confirm them. */
 
-import { keepText, settingsSummary } from '../../../api/volumes/backup-text.ts';
+import { keepFlag, settingsSummary } from '../../../api/volumes/backup-text.ts';
 import type { VolumeProblem } from '../../../api/volumes/volume-routes.ts';
 import { advice } from '../../../base/core/advice.ts';
 import type { Volume } from '../../../model/volume.ts';
@@ -28,7 +28,7 @@ export function restoredSettingsProblems(state: ClusterState, volume: Volume): V
         { text: 'review them', command: ['volume', 'show', name], onlyReads: true },
         {
           text: 'confirm them',
-          command: ['volume', 'backup', name, '--keep', keepText(backup.keep)],
+          command: ['volume', 'backup', name, '--keep', keepFlag(backup)],
           loses: 'backups outside that retention policy',
         },
       ),

@@ -6,7 +6,7 @@
 import { isDeepStrictEqual } from 'node:util';
 import { readJson } from '../../../base/core/read-json.ts';
 import type { Volume } from '../../../model/volume.ts';
-import { backupSettingsSchema } from '../../../model/volume-backup.ts';
+import { storedBackupSettingsSchema } from '../../../model/volume-backup.ts';
 import type { ApiContext, Call } from '../../context.ts';
 import { changeVolumes } from '../../volumes/change.ts';
 import { writerOf } from '../settings.ts';
@@ -22,7 +22,7 @@ export async function sealSettings(
   signal: AbortSignal,
 ): Promise<string | undefined> {
   if (replica.state.clusterBackup !== undefined) return undefined;
-  const text = JSON.stringify(backupSettingsSchema.parse(volume.backup));
+  const text = JSON.stringify(storedBackupSettingsSchema.parse(volume.backup));
   return await vault?.seal(labelOf(volume), Buffer.from(text), { signal }).catch(() => undefined);
 }
 
@@ -37,8 +37,8 @@ export async function reapplySettings(context: ApiContext, call: Call, volume: V
   if (sealed === undefined || backups[0]?.id === backup.last?.id) return;
 
   const opened = await context.vault?.open(labelOf(volume), sealed, call).catch(() => undefined);
-  const settings = opened && readJson(backupSettingsSchema, Buffer.from(opened).toString());
-  if (settings === undefined || isDeepStrictEqual(settings, backupSettingsSchema.parse(backup))) return;
+  const settings = opened && readJson(storedBackupSettingsSchema, Buffer.from(opened).toString());
+  if (settings === undefined || isDeepStrictEqual(settings, storedBackupSettingsSchema.parse(backup))) return;
 
   await changeVolumes(context, call, [volume], {
     change: (stored) =>
