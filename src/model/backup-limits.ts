@@ -19,6 +19,9 @@ const keepBetweenRuns = { last: 3 };
 export const defaultKeep = (ofCluster?: string): Retention =>
   ofCluster === undefined ? backupDefaults.keep : keepBetweenRuns;
 
+/** The longest pause under the default limit, for a backup that is otherwise impossible. */
+export const lastResortPauseMs = 5 * 60_000;
+
 const units = ['last', 'hourly', 'daily', 'weekly', 'monthly', 'yearly'] as const;
 const isSameKeep = (a: Retention, b: Retention): boolean =>
   units.every((unit) => (a[unit] ?? 0) === (b[unit] ?? 0));

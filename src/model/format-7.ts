@@ -24,11 +24,12 @@ const droppableFields: readonly Field[] = [
   // Copies
   //
   // Backups
-  ...['hasExplicitKeep', 'hasExplicitPauseLimit'].flatMap((field): Field[] => [
-    ['clusterBackup', field],
-    ['volume', `backup.${field}`],
-    ['volume', `suspendedBackup.${field}`],
-  ]),
+  ['clusterBackup', 'hasExplicitKeep'],
+  ['clusterBackup', 'hasExplicitPauseLimit'],
+  ['volume', 'backup.hasExplicitKeep'],
+  ['volume', 'backup.hasExplicitPauseLimit'],
+  ['volume', 'suspendedBackup.hasExplicitKeep'],
+  ['volume', 'suspendedBackup.hasExplicitPauseLimit'],
   //
   // Migrated volumes
   //

@@ -47,6 +47,8 @@ export interface HealthChecks {
   readonly pauses?: Pick<Pauses, 'pausedMs' | 'isPausing'> | undefined;
   /** A fenced container fails its checks through no fault of its own. */
   readonly failover?: { isFenced(instanceGuid: string): boolean } | undefined;
+  /** One entry for each long backup pause in the cluster, which may be why a healthy instance fails its checks. */
+  readonly holds: Set<object>;
   readonly slots: Limit;
   readonly metrics?: Metrics | undefined;
   /** Masks secrets in command output. */
@@ -56,8 +58,8 @@ export interface HealthChecks {
 }
 
 /** Creates the dependencies shared by all of a cell's monitors. */
-export function healthChecks(tools: Omit<HealthChecks, 'slots'>): HealthChecks {
-  return { ...tools, slots: limit(maxChecksAtOnce) };
+export function healthChecks(tools: Omit<HealthChecks, 'slots' | 'holds'>): HealthChecks {
+  return { ...tools, slots: limit(maxChecksAtOnce), holds: new Set() };
 }
 
 export interface HealthMonitor {
@@ -102,8 +104,13 @@ export function monitorHealth(
       const probe = health.probes[index];
       if (probe === undefined) continue;
       health = probeStarted(health, index);
-      void outcomeOf(checks, probe.check, watched, stopping.signal).then((outcome) => {
-        if (outcome.kind === 'failed' && probe.purpose === 'liveness' && health.phase === 'healthy')
+      const wasHeld = checks.holds.size > 0;
+      void outcomeOf(checks, probe.check, watched, stopping.signal).then((result) => {
+        const mayRestart =
+          result.kind === 'failed' && probe.purpose === 'liveness' && health.phase === 'healthy';
+        const isExcused = mayRestart && (wasHeld || checks.holds.size > 0);
+        const outcome: CheckOutcome = isExcused ? { kind: 'inconclusive' } : result;
+        if (mayRestart && !isExcused)
           checks.metrics?.count('skep_cell_failed_checks_total', { kind: probe.check.kind });
         change(probeEnded(health, index, outcome, clock.monotonic()));
         pump();

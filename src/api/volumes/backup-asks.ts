@@ -47,6 +47,12 @@ const partSchema = z.object({
 /** One volume of a backup. */
 export type BackupPart = z.infer<typeof partSchema>;
 
+const pauseLimits = {
+  pauseLimitMs: z.number(),
+  /** Set if `pauseLimitMs` is only the default: the longest pause if nothing else gets a backup. */
+  lastResortMs: z.number().optional(),
+};
+
 const copySource = z.object({ volumeId: drawnIdSchema, setId: drawnIdSchema });
 const source = z.union([z.object({ repository, backupId: backupIdSchema }), copySource]);
 /** A backup, or a complete copy on the host's disk. */
@@ -71,9 +77,11 @@ export const backupAskSchema = z.discriminatedUnion('action', [
   /** Responds with `listingSchema`. */
   z.object({ action: z.literal('listBackups'), repository }),
   /** Responds with `madeSchema`. */
-  z.object({ action: z.literal('backUp'), ...partSchema.shape, pauseLimitMs: z.number() }),
+  z.object({ action: z.literal('backUp'), ...partSchema.shape, ...pauseLimits }),
   /** Backs up several volumes in one pause. Responds with a list of `madeSchema`. */
-  z.object({ action: z.literal('backUpTogether'), parts: z.array(partSchema), pauseLimitMs: z.number() }),
+  z.object({ action: z.literal('backUpTogether'), parts: z.array(partSchema), ...pauseLimits }),
+  /** Failed liveness checks do not count on this host until the stream is closed. */
+  z.object({ action: z.literal('holdChecks') }),
   /** Backs up a local image to `TARGET/images`. `names` are stored in the archive. */
   z.object({
     action: z.literal('backUpImage'),
@@ -181,6 +189,9 @@ export type Measured = z.infer<typeof measuredSchema>;
 /** `snapshots`: the sets that share their blocks with the volume. */
 export const copiedSchema = z.object({ pauseMs: z.number(), snapshots: z.array(z.string()) });
 export type Copied = z.infer<typeof copiedSchema>;
+
+/** A host's progress while a pause lasts long enough to affect other services. */
+export const longPauseText = 'copying the most recent changes while containers are paused';
 
 /** How often a busy cell sends a frame, so that the caller can tell it is alive. */
 export const heartbeatMs = 10_000;

@@ -153,9 +153,38 @@ describe('a backup', () => {
     },
   );
 
-  test('that would exceed the pause limit fails without pausing, lists no backup and runs the after command', async () => {
+  test.each([
+    ['a local copy', 2 ** 40, 2],
+    ['a long pause, if there is no room for a copy', 0, 1],
+  ])('that exceeds the default limit falls back to %s', async (_how, freeBytes, copiesInPause) => {
+    const pauses: string[][] = [];
+    cell.freeBytes = freeBytes;
+    cell.lastWrite = () => {
+      write('ledger', 'last write');
+      pauses.push(
+        fs
+          .readdirSync(directories().root)
+          .filter((id) => fs.existsSync(join(directories().root, id, 'data'))),
+      );
+    };
+    const { backup } = await backUp({ pauseLimitMs: 1, lastResortMs: 170_000 });
+
+    expect(pauses.map(({ length }) => length)).toEqual([copiesInPause]);
+    expect([await sets(), cell.isPaused]).toEqual([['now'], false]);
+    cell.freeBytes = 2 ** 40;
+    await serve({ action: 'fetchBackup', set, repository, backupId: backup.id });
+    expect(fs.readFileSync(inNext('ledger'), 'utf8')).toBe('last write');
+  });
+
+  test('that exceeds a chosen limit even with a local copy fails, and removes the copy', async () => {
+    await expect(backUp({ pauseLimitMs: 1 })).rejects.toThrow('the pause reached its limit');
+    expect([await sets(), cell.isPaused, await listed()]).toEqual([['now'], false, []]);
+  });
+
+  test('that has no room for a copy and would exceed the limit fails without pausing, lists no backup and runs the after command', async () => {
     const pause = vi.fn();
     cell.lastWrite = pause;
+    cell.freeBytes = 0;
     const failing = backUp({
       pauseLimitMs: 1,
       commands: { instanceGuid: 'i', before: 'lock', after: 'unlock' },

@@ -1,17 +1,21 @@
 /** Backups and restores of a recovery group. */
+
 import { expect, test } from 'vitest';
+import { SkepError } from '../../../src/base/core/errors.ts';
 import { volumeIdOf } from '../../../src/model/volume-use.ts';
 import { login, passphrase, target } from '../../kit/volumes/backup-world.ts';
 import {
   backUpCluster,
+  blogOf,
   data,
+  deploy,
   filesOf,
   openGroupedShop,
   recordOf,
   side,
   untilGrouped,
 } from './grouped-shop.ts';
-import type { Shop } from './shop.ts';
+import { Shop } from './shop.ts';
 
 const params = { name: 'shop' };
 const lastBackupOf = (shop: Shop, text: string) => recordOf(shop, text).backup?.last;
@@ -74,4 +78,58 @@ test('volumes with the same backup schedule share a pause', async () => {
     at: lastBackupOf(shop, data)?.at,
     group: expect.any(String),
   });
+});
+
+test("an application's volumes on one host share a pause without failover too", async () => {
+  const shop = await Shop.start();
+  const onOneHost = { placement: { constraints: [`node.hostname == ${[...shop.state.cells.keys()][0]}`] } };
+  await deploy(shop, { ...blogOf({ db: onOneHost, web: onOneHost }), failover: undefined });
+  await backUpCluster(shop);
+
+  const { at, group } = lastBackupOf(shop, 'blog/db') ?? expect.unreachable();
+  expect(group).toBeDefined();
+  expect(lastBackupOf(shop, 'blog/web')).toMatchObject({ at, group });
+});
+
+test('a pause of minutes restarts and fails over nothing, not even a dependent on another host', async () => {
+  const shop = await openGroupedShop();
+  const { world } = shop.stage.cluster;
+  const { home, epoch } = recordOf(shop, data);
+  const { engine } = shop.host(home);
+  const isPaused = () => engine.running().some((container) => container.isPaused);
+  Object.assign(world.images, { client: { execs: () => ({ code: isPaused() ? 1 : 0 }) } });
+  const client = {
+    image: 'client',
+    mounts: [],
+    checks: [{ kind: 'command', args: ['ping-database'], intervalMs: 5_000 }],
+    placement: { constraints: [`node.hostname != ${home}`] },
+  };
+  await deploy(shop, { ...blogOf({ client }), failover: undefined });
+
+  // Reading the changes is slow, and a local copy does not fit.
+  const openVolume = world.target.openVolume.bind(world.target);
+  world.target.openVolume = (repository) => {
+    const open = openVolume(repository);
+    return {
+      ...open,
+      async pass(path, options) {
+        await world.clock.sleep(options.of === 'paused' ? 200_000 : 30_000, options.signal);
+        return await open.pass(path, options);
+      },
+    };
+  };
+  const folders = shop.host(home).disk?.folders ?? expect.unreachable();
+  folders.copyInPasses = () => Promise.reject(new SkepError('InsufficientResources', 'the disk is full'));
+
+  const instances = () =>
+    [...shop.state.actual.values()].flatMap((all) =>
+      [...all.values()].map(({ ordinary }) => ordinary?.value.instanceGuid),
+    );
+  const before = instances();
+  await backUpCluster(shop, {}, 900_000);
+
+  expect(lastBackupOf(shop, data)?.pauseMs).toBeGreaterThanOrEqual(200_000);
+  expect(recordOf(shop, data)).toMatchObject({ home, epoch });
+  expect(instances()).toEqual(before);
+  await untilGrouped(shop);
 });

@@ -67,7 +67,7 @@ export async function deploy(shop: Shop, spec: ApplicationInput) {
   return plan;
 }
 
-export async function backUpCluster(shop: Shop, settings: object = {}): Promise<Uint8Array> {
+export async function backUpCluster(shop: Shop, settings: object = {}, maxMs = 120_000): Promise<Uint8Array> {
   await shop.ask('setClusterBackup', {
     body: { target, ...login, passphrase, schedule: 'never', ...settings },
   });
@@ -81,6 +81,6 @@ export async function backUpCluster(shop: Shop, settings: object = {}): Promise<
     });
 
   const { runId } = await shop.ask('startClusterBackup', {});
-  await shop.stage.until(() => shop.state.clusterBackup?.value.ended?.id === runId, 120_000);
+  await shop.stage.until(() => shop.state.clusterBackup?.value.ended?.id === runId, maxMs);
   return store;
 }

@@ -3,6 +3,7 @@
  * short.
  */
 
+import { longPauseText } from '../../../api/volumes/backup-asks.ts';
 import { secondsText } from '../../../api/volumes/standby.ts';
 import { wayText } from '../../../base/core/advice.ts';
 import { SkepError } from '../../../base/core/errors.ts';
@@ -76,18 +77,30 @@ export function withCopies<T>(
   });
 }
 
+/** After this long, a pause may make other services fail their health checks. */
+const longPauseMs = 1_000;
+
 /** Runs `use` while the containers are paused. Returns undefined if the pause reached its limit. */
 async function inPause<T>(
-  { cell, signal, failedPausesMs }: Work,
+  work: Work,
   volumes: readonly HomeVolume[],
   limitMs: number,
   use: (signal: AbortSignal, containers: readonly Container[]) => Promise<T>,
 ): Promise<Paused<T> | undefined> {
+  const { cell, signal, failedPausesMs } = work;
+  const reportingLongPause: typeof use = async (within, containers) => {
+    if (containers.length === 0) return await use(within, containers);
+    const timer = cell.clock.after(longPauseMs, () => work.report(longPauseText));
+    return await use(within, containers).finally(() => {
+      timer.cancel();
+      work.report('resuming containers');
+    });
+  };
   try {
     return await cell.volumes.whilePaused(
       volumes.map(({ id }) => id),
       { limitMs, signal },
-      use,
+      reportingLongPause,
     );
   } catch (error) {
     if (!(error instanceof PauseTooLong)) throw error;
@@ -105,15 +118,15 @@ export interface Passes<T> {
 }
 
 /**
- * Runs live passes, then a final pass during a pause, which is the only consistent one. Makes two attempts to stay
- * within the limit.
+ * Runs live passes, then a final pass during a pause, which is the only consistent one. If that cannot stay within the
+ * limit, returns how long it would need.
  */
 export async function inPasses<T>(
   work: Work,
   volumes: readonly HomeVolume[],
   limitMs: number,
   passes: Passes<T>,
-) {
+): Promise<Paused<T> | { readonly neededMs: number }> {
   const { clock } = work.cell;
   const timedPass = async (): Promise<number> => {
     const startedAt = clock.monotonic();
@@ -122,25 +135,23 @@ export async function inPasses<T>(
   };
   const ids = volumes.map(({ id }) => id);
 
-  let passMs = 0;
-  for (let tries = 0; tries < 2; tries++) {
-    passMs = await timedPass();
-    if (passMs > limitMs / 2) passMs = await timedPass();
-    // The limit does not apply if there are no containers to pause.
-    if (cannotFit(passMs, limitMs) && (await work.cell.volumes.isInUse(ids, work.signal))) continue;
-    await passes.prepare();
-    work.report('pausing containers to back up the most recent changes');
-    const paused = await inPause(work, volumes, limitMs, (signal) => passes.paused(signal));
-    if (paused !== undefined) return paused;
-  }
+  let passMs = await timedPass();
+  if (passMs > limitMs / 2) passMs = await timedPass();
+  const tooSlow = { neededMs: Math.max(passMs, limitMs) };
+  // The limit does not apply if there are no containers to pause.
+  if (cannotFit(passMs, limitMs) && (await work.cell.volumes.isInUse(ids, work.signal))) return tooSlow;
 
-  const needs = `reading the changes takes about ${secondsText(Math.max(passMs, limitMs))}`;
-  throw new SkepError(
+  await passes.prepare();
+  work.report('pausing containers to back up the most recent changes');
+  return (await inPause(work, volumes, limitMs, (signal) => passes.paused(signal))) ?? tooSlow;
+}
+
+export const readingTooSlow = async (work: Work, limitMs: number, neededMs: number): Promise<SkepError> =>
+  new SkepError(
     'Timeout',
-    `containers may only be paused for ${limitMs / 1_000} s, which is too short: ${needs}`,
+    `containers may only be paused for ${limitMs / 1_000} s, which is too short: reading the changes takes about ${secondsText(neededMs)}`,
     { hint: await pauseHint(work) },
   );
-}
 
 export const pauseTooShort = async (work: Work, limitMs: number): Promise<SkepError> =>
   new SkepError('Timeout', `the pause reached its limit of ${limitMs / 1_000} s`, {

@@ -22,7 +22,7 @@ import { backupsAmong, latestSettings } from '../core/restic-text.ts';
 import type { ImageFiles } from '../image-files.ts';
 import { inAll } from '../nesting.ts';
 import { clientWriter, exportVolume, importVolume } from './archives.ts';
-import { backUp, type OpenPart, snapshotsIfAny } from './back-up.ts';
+import { backUp, type OpenPart, type PauseLimits, snapshotsIfAny } from './back-up.ts';
 import { backUpImage, loadBackedUpImage } from './back-up-image.ts';
 import { listFiles, sendFiles, withCopy } from './browse.ts';
 import { cloneCopies, copyVolumes, measure } from './copies.ts';
@@ -101,9 +101,11 @@ export class BackupService implements StreamService<BackupAsk> {
       case 'listBackups':
         return this.#listings.run(() => repositories.open(ask.repository, signal, list), signal);
       case 'backUp':
-        return this.#backUp(work, [ask], ask.pauseLimitMs).then(([made]) => made);
+        return this.#backUp(work, [ask], ask).then(([made]) => made);
       case 'backUpTogether':
-        return this.#backUp(work, ask.parts, ask.pauseLimitMs);
+        return this.#backUp(work, ask.parts, ask);
+      case 'holdChecks':
+        return holdChecks(work);
       case 'backUpImage':
         return backUpImage(work, ask);
       case 'checkBackups':
@@ -142,14 +144,14 @@ export class BackupService implements StreamService<BackupAsk> {
     }
   }
 
-  #backUp(work: Work, asks: readonly BackupPart[], pauseLimitMs: number): Promise<Made[]> {
+  #backUp(work: Work, asks: readonly BackupPart[], limits: PauseLimits): Promise<Made[]> {
     const parts: OpenPart[] = [];
     const opening = (ask: BackupPart, next: () => Promise<Made[]>) =>
       this.#inTurn(work, ask.repository, (repository) => {
         parts.unshift({ ask, repository });
         return next();
       });
-    return inAll(asks, opening, () => backUp(work, parts, pauseLimitMs));
+    return inAll(asks, opening, () => backUp(work, parts, limits));
   }
 
   /**
@@ -187,6 +189,15 @@ export class BackupService implements StreamService<BackupAsk> {
     this.#turns.set(key, turn);
     return turn.run(() => repositories.open(repository, signal, use), signal);
   }
+}
+
+/** The highest pause limit, in case the server never closes the stream. */
+const holdMaxMs = 3_600_000;
+
+async function holdChecks({ cell, signal }: Work): Promise<void> {
+  cell.checks?.holds.add(signal);
+  await pause(cell.clock, holdMaxMs, signal);
+  cell.checks?.holds.delete(signal);
 }
 
 async function list(repository: OpenRepository): Promise<Listing> {

@@ -9,6 +9,7 @@ export type BackupCell = Pick<
   CellContext,
   'volumes' | 'hostPaths' | 'foreign' | 'clock' | 'rng' | 'log' | 'signal'
 > & {
+  readonly checks?: Pick<CellContext['checks'], 'holds'>;
   readonly config: Pick<CellContext['config'], 'allowAdopting'>;
   readonly runtime: Pick<CellContext['runtime'], 'exec'>;
   readonly engine: { readonly status: Pick<CellContext['engine']['status'], 'remappedTo'> };

@@ -80,7 +80,8 @@ export function dueGroup(
   if (run?.step !== 'volumes' || !isCovered(state, volume) || hasHadItsTurn(run, volume)) return undefined;
   if (obstacleOf(state, run, volume) !== undefined) return undefined;
 
-  const isDue = (other: Volume) => isCovered(state, other) && !hasHadItsTurn(run, other);
+  // A retry repeats the application's other volumes too, or their backups would no longer match.
+  const isDue = (other: Volume) => isCovered(state, other) && other.backup?.inRun?.id !== run.id;
   const partners = backupPartners(state, volume, isDue).filter((other) => isCovered(state, other));
   const volumes = [...groupOf(state, volume), ...partners];
   const isReady = ({ backup }: Volume) =>

@@ -10,6 +10,7 @@ import { messageOf, SkepError } from '../../../base/core/errors.ts';
 import { randomName } from '../../../base/core/rng.ts';
 import { someOf } from '../../../base/core/text.ts';
 import { splitExclusions } from '../../../model/backup-exclusions.ts';
+import { lastResortPauseMs } from '../../../model/backup-limits.ts';
 import { capabilities, cellKnows } from '../../../model/capabilities.ts';
 import type { ClusterBackup } from '../../../model/cluster-backup.ts';
 import type { CellId, ProcessGuid } from '../../../model/ids.ts';
@@ -38,6 +39,7 @@ import { chosenPauseLimit, hasDefaultRetention, withClusterTarget } from '../cor
 import { dueGroup } from '../core/run.ts';
 import { recordDamage } from '../faults.ts';
 import { changeClusterBackup, ensureRepository } from '../target.ts';
+import { holdingChecks } from './check-holds.ts';
 import { sparedBackups, syncWithTarget } from './ownership.ts';
 import { askAboutBackups, homeWithData, storedRepository, writersOf } from './repository.ts';
 import { isUnconfirmed } from './restored-settings.ts';
@@ -218,13 +220,19 @@ async function backUp(job: Job, home: CellId, parts: readonly Part[]): Promise<M
     job.context.replica.state.clusterBackup?.value,
     parts.map(({ volume }) => volume),
   );
-  const pauseLimitMs = chosenMs ?? backupDefaults.pauseLimitMs;
+  const limits =
+    chosenMs === undefined
+      ? { pauseLimitMs: backupDefaults.pauseLimitMs, lastResortMs: lastResortPauseMs }
+      : { pauseLimitMs: chosenMs };
   const [first, second] = parts;
-  // Older cells support only this request.
-  if (first !== undefined && second === undefined)
-    return [await askAboutBackups(job, home, { action: 'backUp', ...first.ask, pauseLimitMs }, madeSchema)];
-  const ask = { action: 'backUpTogether', parts: parts.map((part) => part.ask), pauseLimitMs } as const;
-  return await askAboutBackups(job, home, ask, z.array(madeSchema).length(parts.length));
+
+  return await holdingChecks(job, async (asker) => {
+    // Older cells support only this request.
+    if (first !== undefined && second === undefined)
+      return [await askAboutBackups(asker, home, { action: 'backUp', ...first.ask, ...limits }, madeSchema)];
+    const ask = { action: 'backUpTogether', parts: parts.map((part) => part.ask), ...limits } as const;
+    return await askAboutBackups(asker, home, ask, z.array(madeSchema).length(parts.length));
+  });
 }
 
 function exclusionWarnings({ volume, settings }: Part): string[] {

@@ -91,7 +91,7 @@ export async function findSavedData(
   const instants = new Set(
     volumes.flatMap((one) => ('backup' in one ? (one.backup.group ?? one.backup.id) : [])),
   );
-  if (spec.failover && instants.size > 1)
+  if (instants.size > 1)
     warnings.push('the volumes were not all backed up at the same instant, so their data may not match');
 
   const stored = restorableFrom(manifest, contents).images;
