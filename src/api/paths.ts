@@ -331,6 +331,7 @@ export const paths = {
   removeClusterBackup: { method: 'DELETE', path: '/v1/backup-target', right: 'admin' },
   startClusterBackup: { method: 'POST', path: '/v1/backup-target/backups', right: 'admin' },
   listClusterBackups: { method: 'GET', path: '/v1/backup-target/backups', right: 'admin' },
+  restoreDirectory: { method: 'POST', path: '/v1/backup-target/directory-restores', right: 'admin' },
   removeBackup: { method: 'DELETE', path: '/v1/backups/:name', right: 'admin' },
   joinServer: { method: 'POST', path: '/v1/servers', right: 'server', isInternal: true },
   listNewerRecords: { method: 'GET', path: '/v1/debug/newer', right: 'read', isInternal: true },

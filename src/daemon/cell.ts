@@ -12,6 +12,7 @@ import { engineUsage } from '../agent/docker/engine-usage.ts';
 import { foreignEngine } from '../agent/docker/foreign-engine.ts';
 import { imageEngine } from '../agent/docker/image-engine.ts';
 import type { CreateEmulator } from '../agent/emulator.ts';
+import { bindDirectories } from '../agent/host/bind-directories.ts';
 import { DiskScanner } from '../agent/host/disk-scanner.ts';
 import { hostDevices } from '../agent/host/host-devices.ts';
 import { hostFacts } from '../agent/host/host-facts.ts';
@@ -222,6 +223,7 @@ function backupTools(context: AgentContext, engine: ImageEngine): Required<Backu
   return {
     repositories: resticRepositories(options),
     files: volumeFiles(context.clock),
+    binds: bindDirectories(context.clock),
     images: { engine, repositories: resticFileRepositories(options) },
   };
 }

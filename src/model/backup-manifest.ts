@@ -2,6 +2,7 @@
  * The layout of a `skep backup to` target. Each part is a restic repository:
  * - TARGET/store: unlocked by the passphrase, with one snapshot per backup, owner and note
  * - TARGET/volumes/ID: one repository per volume
+ * - TARGET/directories/ID: one repository per bind-mounted directory and host
  * - TARGET/images: one snapshot per image, with a tar for `docker load`
  *
  * A backup is the snapshot with the store and manifest. It is written last, so it only refers to data that exists.
@@ -57,6 +58,19 @@ const volumeSchema = z.object({
 });
 export type ManifestVolume = Readonly<z.infer<typeof volumeSchema>>;
 
+const directorySchema = z.object({
+  host: z.string(),
+  path: z.string(),
+  /** The services and schedules that write to it. */
+  users: z.array(z.string()),
+  repository: z.object({ path: z.string().regex(/^directories\/[0-9a-f]+$/), password: z.string() }),
+  backup: backupSchema,
+});
+export type ManifestDirectory = Readonly<z.infer<typeof directorySchema>>;
+
+export const directoryText = ({ host, path }: { readonly host: string; readonly path: string }): string =>
+  `${path} on ${host}`;
+
 const imageSchema = z.object({
   id: z.string(),
   /** References used in definitions, such as `shop/app:2@sha256:…`. */
@@ -70,8 +84,9 @@ export type ManifestImage = Readonly<z.infer<typeof imageSchema>>;
 
 export const gapSchema = z.object({
   /**
-   * `off`: backups are disabled for the volume. `empty`: it has no data yet. `volume`, `image`: the backup failed. Skep
-   * never backs up a volume with a `driver`, a `host` directory or an `unmounted` image `VOLUME`.
+   * `off`: backups are disabled for the volume. `empty`: it has no data yet. `volume`, `image`: the backup of a
+   * volume, bind mount or image failed. `host`: a bind mount is left out. Skep never backs up a volume with a `driver`, or
+   * an `unmounted` image `VOLUME`.
    */
   kind: z.enum(['off', 'empty', 'volume', 'image', 'driver', 'host', 'unmounted']),
   /** A volume name, image or path. */
@@ -107,6 +122,8 @@ export const manifestSchema = z.object({
     }),
   ),
   volumes: z.array(volumeSchema),
+  /** Omitted if the cluster did not back up bind mounts. */
+  directories: z.array(directorySchema).optional(),
   imagesPassword: z.string(),
   images: z.array(imageSchema),
   gaps: z.array(manifestGapSchema),
@@ -119,7 +136,7 @@ export const manifestText = (manifest: Omit<Manifest, 'format' | 'storeFormat'>)
 export const repositoryOfVolume = (
   target: string,
   login: TargetLogin,
-  { repository }: ManifestVolume,
+  { repository }: Pick<ManifestVolume, 'repository'>,
 ): Repository =>
   'path' in repository ? repositoryAt(target, repository.path, login, repository.password) : repository;
 

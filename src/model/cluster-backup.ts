@@ -3,7 +3,7 @@
 import { z } from 'zod';
 import { gapSchema, targetLoginSchema } from './backup-manifest.ts';
 import { backupFaultSchema, faultsAffecting } from './restorable.ts';
-import { backupSettingsSchema, storedBackupSettingsSchema } from './volume-backup.ts';
+import { backupSettingsSchema, storedBackupSettingsSchema, volumePathSchema } from './volume-backup.ts';
 
 export const clusterBackupSettingsSchema = backupSettingsSchema.pick({
   target: true,
@@ -12,6 +12,12 @@ export const clusterBackupSettingsSchema = backupSettingsSchema.pick({
   keep: true,
   pauseLimitMs: true,
 });
+
+export const bindMountSettingsSchema = z.strictObject({
+  /** Host directories to leave out, with everything in them. */
+  exclude: z.array(volumePathSchema.max(1_024)).max(256),
+});
+export type BindMountSettings = Readonly<z.infer<typeof bindMountSettingsSchema>>;
 
 const runSchema = z.object({
   id: z.string(),
@@ -43,6 +49,8 @@ export const clusterBackupSchema = clusterBackupSettingsSchema.extend({
   foreignSince: z.number().optional(),
   /** The cluster host that stores the target, if any. */
   localTo: z.string().optional(),
+  /** Set if writable bind mounts are backed up too. */
+  bindMounts: bindMountSettingsSchema.optional(),
   run: runSchema.optional(),
   /** Result of the last run. `since` is its start time, or that of the run it retried. */
   ended: z
@@ -61,6 +69,8 @@ export const clusterBackupSchema = clusterBackupSettingsSchema.extend({
       gaps: z.array(gapSchema),
       /** The repositories that the backup uses. */
       parts: z.array(z.string()).optional(),
+      /** The bind mounts that it has, and those that it left out on purpose. */
+      bindMounts: z.object({ saved: z.array(z.string()), skipped: z.array(z.string()) }).optional(),
     })
     .optional(),
   /** Known damage and missing data, as recorded in the target. */

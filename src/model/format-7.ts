@@ -24,6 +24,8 @@ const droppableFields: readonly Field[] = [
   // Copies
   //
   // Backups
+  ['clusterBackup', 'bindMounts'],
+  ['clusterBackup', 'last.bindMounts'],
   ['clusterBackup', 'hasExplicitKeep'],
   ['clusterBackup', 'hasExplicitPauseLimit'],
   ['volume', 'backup.hasExplicitKeep'],

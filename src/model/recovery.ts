@@ -15,6 +15,8 @@ export const moveSchema = z.object({
   labels: z.record(cellIdSchema, cellLabelsSchema),
   /** New names by volume. Needed because the volumes of a global service are named after their hosts. */
   renames: z.record(z.string(), z.string()),
+  /** Where the instances go whose bind mounts are restored. */
+  homes: z.array(z.object({ guid: z.string(), from: z.string(), to: cellIdSchema })).optional(),
   /** The backup being restored, which its own store snapshot predates. Omitted when restoring from a file. */
   backup: clusterBackupSchema.shape.last,
   /** In a drill, the ID of the live cluster. */

@@ -2,7 +2,7 @@
 
 import { z } from 'zod';
 import type { Manifest, ManifestImage, ManifestVolume } from './backup-manifest.ts';
-import { imagesPath, storePath, volumePath } from './backup-manifest.ts';
+import { directoryText, imagesPath, storePath, volumePath } from './backup-manifest.ts';
 import type { Volume } from './volume.ts';
 import type { Backup } from './volume-backup.ts';
 import { volumeText } from './volume-use.ts';
@@ -31,10 +31,15 @@ export const partOfEntry = ({ repository }: ManifestVolume): string =>
 export const partOfVolume = ({ id, backup }: Volume): string =>
   backup && backup.ofCluster === undefined ? backup.target : volumePath(id);
 
-export const partsIn = ({ volumes, images }: Pick<Manifest, 'volumes' | 'images'>): string[] => [
+export const partsIn = ({
+  volumes,
+  images,
+  directories = [],
+}: Pick<Manifest, 'volumes' | 'images' | 'directories'>): string[] => [
   storePath,
   ...(images.length > 0 ? [imagesPath] : []),
   ...volumes.map(partOfEntry),
+  ...directories.map(({ repository }) => repository.path),
 ];
 
 /** Older releases did not record `parts`, so any damage is assumed to affect their backups. */
@@ -49,6 +54,8 @@ export interface TargetContents {
   readonly volumes: ReadonlyMap<string, readonly Backup[] | string>;
   /** Snapshot IDs, or why they cannot be listed. */
   readonly images: readonly string[] | string;
+  /** By part: the snapshot IDs of a bind mount. Omitted if they were not listed. */
+  readonly directories?: ReadonlyMap<string, readonly string[]>;
   readonly faults: readonly BackupFault[];
 }
 
@@ -80,6 +87,14 @@ export function restorableFrom(manifest: Manifest, contents: TargetContents, unt
         ? { part: partOfEntry(entry.entry), text: `volume ${volumeText(entry.entry)}: ${entry.lack}` }
         : [],
     ),
+    ...(manifest.directories ?? [])
+      .filter(
+        ({ repository, backup }) => contents.directories?.get(repository.path)?.includes(backup.id) === false,
+      )
+      .map((entry) => ({
+        part: entry.repository.path,
+        text: `bind mount ${directoryText(entry)}: its backup is missing from the repository`,
+      })),
     ...manifest.images
       .filter((image) => !images.includes(image))
       .map(({ names }) => ({

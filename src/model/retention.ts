@@ -1,4 +1,5 @@
 /** Which backups a retention policy deletes. The rules are restic's, but the order is Skep's and not the clock's. */
+import type { Manifest } from './backup-manifest.ts';
 import type { Backup, Retention } from './volume-backup.ts';
 
 const dayMs = 86_400_000;
@@ -35,14 +36,16 @@ export const recentKeptHours = 48;
 /** How long the default policy keeps the last backup from before a volume was emptied or deleted. */
 export const beforeLossKeptDays = 30;
 
-/** A volume's backup, or a cluster backup with the size of each volume. */
-type Sized = Pick<Backup, 'id' | 'at'> &
-  (Pick<Backup, 'bytes'> | { readonly volumes: readonly { id: string; backup: Pick<Backup, 'bytes'> }[] });
+/** A volume's backup, or a cluster backup with the size of each volume and bind mount. */
+type Sized = Pick<Backup, 'id' | 'at'> & (Pick<Backup, 'bytes'> | Pick<Manifest, 'volumes' | 'directories'>);
 
-const sizesIn = (backup: Sized): Map<string, number> =>
-  new Map(
-    'volumes' in backup ? backup.volumes.map(({ id, backup }) => [id, backup.bytes]) : [['', backup.bytes]],
-  );
+function sizesIn(sized: Sized): Map<string, number> {
+  if ('bytes' in sized) return new Map([['', sized.bytes]]);
+  return new Map([
+    ...sized.volumes.map(({ id, backup }) => [id, backup.bytes] as const),
+    ...(sized.directories ?? []).map(({ repository, backup }) => [repository.path, backup.bytes] as const),
+  ]);
+}
 
 /** Applications soon refill an emptied volume with their initial files, so losing half of the data counts. */
 function hasLostData(before: Sized, after: Sized): boolean {

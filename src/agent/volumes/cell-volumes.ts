@@ -48,10 +48,15 @@ export class CellVolumes {
   }
 
   /** Queries the engine for the running containers that mount the volume. */
-  async mounting(volumeId: string, signal: AbortSignal): Promise<Container[]> {
+  mounting(volumeId: string, signal: AbortSignal): Promise<Container[]> {
+    return this.running(({ volumes = [] }) => volumes.some((volume) => volume.volumeId === volumeId), signal);
+  }
+
+  async running(
+    only: (identity: Container['identity']) => boolean,
+    signal: AbortSignal,
+  ): Promise<Container[]> {
     const { clusterId, cellId } = this.#options.owner();
-    const only = ({ volumes = [] }: Container['identity']) =>
-      volumes.some((volume) => volume.volumeId === volumeId);
     const all = await this.#options.runtime.list({ clusterId, cellId, signal, only });
     return all.filter(({ state }) => state === 'running');
   }

@@ -23,7 +23,7 @@ export async function usedPaths(host: HostPaths | undefined, paths: readonly str
 type Host = Pick<CellParts, 'hostPaths' | 'foreign' | 'volumes' | 'clock'>;
 
 /** Lists the running containers that can write to the directory. Ignores mounts of `/`, which monitoring tools use. */
-async function writersOf(
+export async function writersOf(
   host: HostPaths,
   foreign: Foreign | undefined,
   directory: string,

@@ -2,8 +2,14 @@
 
 import { z } from 'zod';
 import { gapSchema, targetLoginSchema } from '../../model/backup-manifest.ts';
-import { clusterBackupSchema, clusterBackupSettingsSchema } from '../../model/cluster-backup.ts';
-import { requestedLimitsShape } from '../../model/volume-backup.ts';
+import {
+  bindMountSettingsSchema,
+  clusterBackupSchema,
+  clusterBackupSettingsSchema,
+} from '../../model/cluster-backup.ts';
+import { cellIdSchema } from '../../model/ids.ts';
+import { dataDirectorySchema } from '../../model/mount.ts';
+import { backupIdSchema, backupSchema, requestedLimitsShape } from '../../model/volume-backup.ts';
 import { paths } from '../paths.ts';
 import { volumeParams } from '../volumes/volume-routes.ts';
 
@@ -21,6 +27,8 @@ export const passphraseSchema = z
 
 const { target, keep, hasExplicitKeep } = clusterBackupSchema.shape;
 
+const bindMounts = bindMountSettingsSchema.optional();
+
 const planSchema = z.object({
   /** `empty`: no repository. `known`: this cluster has the key. `locked`: only the passphrase opens it. */
   holds: z.enum(['empty', 'known', 'locked']),
@@ -34,6 +42,12 @@ const planSchema = z.object({
       proposal: z.object({ before: z.string(), after: z.string().optional() }).optional(),
     }),
   ),
+  /** The settings and directories that would apply. Omitted until all hosts can back up bind mounts. */
+  bindMounts: bindMountSettingsSchema
+    .extend({
+      directories: z.array(z.object({ host: z.string(), path: z.string(), bytes: z.number().optional() })),
+    })
+    .optional(),
   images: z.array(z.string()),
   gaps: z.array(gapSchema),
   warnings: z.array(z.string()),
@@ -83,6 +97,8 @@ export const clusterBackupRoutes = {
       ...targetLoginSchema.shape,
       /** The new retention. The warnings say how many backups it deletes. */
       keep: requestedLimitsShape.keep,
+      /** Backs up writable bind mounts too. */
+      bindMounts,
       /** Opens a `locked` target, so that the plan can read its settings and backups. */
       passphrase: passphraseSchema.optional(),
     }),
@@ -99,6 +115,8 @@ export const clusterBackupRoutes = {
       ...requestedLimitsShape,
       target,
       ...targetLoginSchema.shape,
+      /** Backs up writable bind mounts too. */
+      bindMounts,
       /** Required unless the cluster already has this target's key. Never stored. */
       passphrase: passphraseSchema.optional(),
       /** Takes ownership of another cluster's target, which stops that cluster's backups. */
@@ -119,6 +137,31 @@ export const clusterBackupRoutes = {
   },
   /** Lists the backups in the target, newest first. */
   listClusterBackups: { ...paths.listClusterBackups, response: z.object({ rows: z.array(rowSchema) }) },
+  /**
+   * Restores a bind-mounted directory that is missing or has no files, and responds when it is complete. Also requires
+   * the `console` role.
+   */
+  restoreDirectory: {
+    ...paths.restoreDirectory,
+    body: z.strictObject({
+      /** The directory's path on the host that it was backed up from. */
+      path: dataDirectorySchema,
+      /** That host. Required if the path was backed up from several. */
+      from: cellIdSchema.optional(),
+      /** The host to restore it on. Default: the same host. */
+      cell: cellIdSchema.optional(),
+      /** The path to restore it to. Default: the same path. */
+      to: dataDirectorySchema.optional(),
+      /** A cluster backup. Default: the latest one in which the directory had data. */
+      backup: backupIdSchema.optional(),
+      /** Uses the latest backup at or before this time, in ms since 1970. */
+      at: z.number().optional(),
+    }),
+    response: z.object({
+      /** The directory, followed by the bind mounts inside it. */
+      restored: z.array(z.object({ host: z.string(), path: z.string(), backup: backupSchema })),
+    }),
+  },
   /** Includes a volume in cluster backups, or excludes it. */
   coverVolume: {
     ...paths.coverVolume,

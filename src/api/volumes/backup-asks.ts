@@ -6,6 +6,7 @@
 import { z } from 'zod';
 import { isErrorCode, SkepError } from '../../base/core/errors.ts';
 import { hostnamesSchema } from '../../model/hostname.ts';
+import { dataDirectorySchema } from '../../model/mount.ts';
 import { drawnIdSchema } from '../../model/volume.ts';
 import {
   backupIdSchema,
@@ -82,6 +83,29 @@ export const backupAskSchema = z.discriminatedUnion('action', [
   z.object({ action: z.literal('backUpTogether'), parts: z.array(partSchema), ...pauseLimits }),
   /** Failed liveness checks do not count on this host until the stream is closed. */
   z.object({ action: z.literal('holdChecks') }),
+  /** Responds with a list of `directoryFactsSchema`. Sizes are measured for up to `measureMs`. */
+  z.object({
+    action: z.literal('inspectDirectories'),
+    paths: z.array(dataDirectorySchema),
+    measureMs: z.number().optional(),
+  }),
+  /** Backs up bind-mounted directories in one pause of `writers`. Responds with a list of `madeSchema`. */
+  z.object({
+    action: z.literal('backUpDirectories'),
+    directories: z.array(
+      z.object({ id: drawnIdSchema, path: dataDirectorySchema, repository, omit: z.array(z.string()) }),
+    ),
+    /** The names of services and tasks. */
+    writers: z.array(z.string()),
+    ...pauseLimits,
+  }),
+  /** Fails if the directory has files, or a container can write to it. */
+  z.object({
+    action: z.literal('restoreDirectory'),
+    path: dataDirectorySchema,
+    repository,
+    backupId: backupIdSchema,
+  }),
   /** Backs up a local image to `TARGET/images`. `names` are stored in the archive. */
   z.object({
     action: z.literal('backUpImage'),
@@ -177,6 +201,18 @@ export const madeSchema = z.object({
   warnings: z.array(z.string()).optional(),
 });
 export type Made = z.infer<typeof madeSchema>;
+
+export const directoryFactsSchema = z.object({
+  /** `forbidden`: the host's settings do not let containers write to it. */
+  kind: z.enum(['directory', 'missing', 'file', 'network', 'system', 'forbidden']),
+  /** The path without symbolic links. */
+  realPath: z.string(),
+  hasFiles: z.boolean().optional(),
+  /** The running containers that can write to it. */
+  writers: z.array(z.string()).optional(),
+  bytes: z.number().optional(),
+});
+export type DirectoryFacts = z.infer<typeof directoryFactsSchema>;
 
 export const measuredSchema = z.object({
   /** In request order. */

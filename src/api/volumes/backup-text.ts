@@ -4,6 +4,7 @@ import { advice } from '../../base/core/advice.ts';
 import { SkepError } from '../../base/core/errors.ts';
 import { roughSpan } from '../../base/core/words.ts';
 import { isDefaultKeep, type KeepSetting } from '../../model/backup-limits.ts';
+import { directoryText } from '../../model/backup-manifest.ts';
 import { parseTarget } from '../../model/backup-target.ts';
 import { capabilities, cellKnows } from '../../model/capabilities.ts';
 import type { CellPresence } from '../../model/cell.ts';
@@ -14,6 +15,7 @@ import { type VolumeId, volumeText } from '../../model/volume-use.ts';
 import { rebuildWarnings } from '../mirror/text.ts';
 import { atText, sinceText } from '../moments.ts';
 import type { VolumeProblem } from './volume-routes.ts';
+import { sizeText } from './volume-text.ts';
 
 const failureOf = ({ backup, ended }: Volume): string | undefined =>
   backup !== undefined && ended?.['backup']?.outcome === 'failed' ? ended['backup'].text : undefined;
@@ -30,6 +32,14 @@ export function backupCell(volume: Volume, now: number): string {
 
 export const restorableWarning = (id: VolumeId): string =>
   `volume ${volumeText(id)} is new, but a deleted volume with that name has a backup. To use that data instead, first run: skep volume restore ${volumeText(id)}`;
+
+/** A bind mount in a plan. A directory that could not be measured in time is probably large. */
+export const directorySizeText = (directory: {
+  host: string;
+  path: string;
+  bytes?: number | undefined;
+}): string =>
+  `${directoryText(directory)} (${directory.bytes === undefined ? 'too large to measure quickly' : sizeText(directory.bytes)})`;
 
 export const keepText = (keep: Retention): string =>
   Object.entries(keep)

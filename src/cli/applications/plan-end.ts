@@ -44,7 +44,7 @@ function bindMountLines({ services, volumes, failover }: ApplicationSpec): strin
 
   const line = bindsAsVolumesLine([...volumes.flatMap(({ hostPath }) => hostPath ?? []), ...paths]);
   return [
-    `Skep cannot back up, move or fail over bind mounts. To store their data in volumes, add this top-level key: x-skep: {${line}}`,
+    `Skep cannot move or fail over bind mounts. To store their data in volumes, add this top-level key: x-skep: {${line}}`,
   ];
 }
 

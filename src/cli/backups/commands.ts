@@ -108,8 +108,10 @@ function tellEnd(cli: Cli, backup: ClusterBackup): number {
     return exitCodes.failed;
   }
   const { id, volumes, images, bytes, gaps } = last;
+  const saved = last.bindMounts?.saved.length ?? 0;
+  const binds = saved === 0 ? '' : `, ${plural(saved, 'bind mount')}`;
   cli.note(
-    `Backup ${id} contains the cluster state, ${plural(volumes, 'volume')} and ${plural(images, 'image')} (${sizeText(bytes)}).`,
+    `Backup ${id} contains the cluster state, ${plural(volumes, 'volume')}${binds} and ${plural(images, 'image')} (${sizeText(bytes)}).`,
   );
   const faults = [...gaps.filter(isFailure).map(({ text }) => text), ...currentFaults(backup)];
   if (faults.length === 0 && checked !== undefined && checked.at >= last.at)
@@ -171,6 +173,7 @@ function factLines(cli: Cli, seen: ClusterBackupView): string[] {
     ...(checked === undefined || faults.length > 0
       ? []
       : [`Checked    ${timeText(cli, checked.at)}: ${result}`]),
+    ...(last?.bindMounts?.saved ?? []).map((path) => `Included   bind mount ${path}`),
     ...(last?.gaps ?? []).map(({ text }) => `Excluded   ${text}`),
   ];
 }

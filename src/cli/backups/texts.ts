@@ -1,7 +1,7 @@
 /** Output of the cluster backup commands. The caller escapes it. */
 
 import type { BackupPlan } from '../../api/backups/cluster-backup-routes.ts';
-import { proposalCommand, retentionText } from '../../api/volumes/backup-text.ts';
+import { directorySizeText, proposalCommand, retentionText } from '../../api/volumes/backup-text.ts';
 import { plural, shellWord, someLines, someOf } from '../../base/core/text.ts';
 import { parseTarget } from '../../model/backup-target.ts';
 
@@ -10,6 +10,7 @@ const namedMax = 10;
 export function planLines(target: string, plan: BackupPlan, takesOver: boolean): string[] {
   const { volumes, images, gaps, warnings } = plan;
   const { keep, hasExplicitKeep } = plan.retention ?? {};
+  const directories = plan.bindMounts?.directories ?? [];
   const here = volumes.flatMap(({ name, ownTarget }) => (ownTarget === undefined ? name : []));
   const own = volumes.flatMap(({ name, ownTarget }) =>
     ownTarget === undefined ? [] : `  volume ${name}, backed up separately to ${ownTarget}`,
@@ -21,6 +22,12 @@ export function planLines(target: string, plan: BackupPlan, takesOver: boolean):
     '  the cluster state, including secrets and CAs',
     `  ${named(here, 'volume')}, plus any added later`,
     ...someLines(own, namedMax),
+    ...(directories.length === 0
+      ? []
+      : [
+          `  ${plural(directories.length, 'bind mount')}, plus any added later. To leave one out, add --exclude PATH`,
+          ...directories.map((directory) => `    ${directorySizeText(directory)}`),
+        ]),
     `  ${named(images, 'image')} not available from a registry, plus any added later`,
     ...(gaps.length === 0
       ? []

@@ -1,4 +1,5 @@
 /** `skep backup`: saves the state of the cluster in a file, and restores it from one. */
+
 import { existsSync } from 'node:fs';
 import { dirname, resolve } from 'node:path';
 import { backupPath } from '../../api/paths.ts';
@@ -14,6 +15,7 @@ import {
 import { namesText } from '../../daemon/core/sealed-values.ts';
 import { verifyBackup, writeBackupFile } from '../../store/backup-file.ts';
 import { nowCommand, offCommand, showCommand } from '../backups/commands.ts';
+import { restoreDirectoryCommand } from '../backups/restore-directory.ts';
 import { type Cli, printData, printListing, runCli } from '../cli.ts';
 import { Command, Option } from '../command.ts';
 import { formatAge } from '../core/format.ts';
@@ -45,6 +47,7 @@ export function backupCommand(host: Host): Command {
     .addCommand(toCommand(host).helpGroup(clusterBackups))
     .addCommand(nowCommand(host).helpGroup(clusterBackups))
     .addCommand(showCommand(host).helpGroup(clusterBackups))
+    .addCommand(restoreDirectoryCommand(host).helpGroup(clusterBackups))
     .addCommand(offCommand(host).helpGroup(clusterBackups))
     .addCommand(saveCommand(host).helpGroup(stateFiles))
     .addCommand(listCommand(host).helpGroup(stateFiles))

@@ -19,10 +19,10 @@ Examples:
   $ skep backup show
   $ skep backup save /mnt/nas/cluster.skep-backup`,
   to: `
-Each backup contains the cluster state (including secrets and CAs), every volume, and any
-images that are not in a registry. Skep shows the plan, prompts for a passphrase and prints
-the recovery details you need to keep. To change an option, run the command again. It
-requires the admin and console roles.
+Each backup contains the cluster state (including secrets and CAs), every volume, writable
+bind mounts, and any images that are not in a registry. Skep shows the plan, prompts for a
+passphrase and prints the recovery details you need to keep. To change an option, run the
+command again. It requires the admin and console roles.
 
 Targets:
   sftp:USER@HOST:/PATH     or sftp://USER@HOST:PORT//PATH. Without --ssh-key, Skep generates

@@ -7,8 +7,10 @@ import type { BackupPlan } from '../../api/backups/cluster-backup-routes.ts';
 import type { RouteInput } from '../../api/endpoints.ts';
 import { inUsualWords, nextRun } from '../../api/schedules/calendar.ts';
 import { refuseUnclearZone } from '../../api/schedules/time-zone.ts';
+import { SkepError } from '../../base/core/errors.ts';
 import { keepSetting } from '../../model/backup-limits.ts';
 import { parseTarget, targetKey } from '../../model/backup-target.ts';
+import type { BindMountSettings } from '../../model/cluster-backup.ts';
 import { backUpNow, nextText } from '../backups/commands.ts';
 import { planLines, recoverySheet } from '../backups/texts.ts';
 import { type Cli, isData, printData, runCli } from '../cli.ts';
@@ -36,6 +38,7 @@ import { sftpFiles } from './sftp-login.ts';
 const deadlineMs = 10 * 60_000;
 
 interface Flags extends KeyFlags, RoutineFlags, PassphraseFlags {
+  readonly exclude?: string[];
   readonly takeOver?: boolean;
   readonly plan?: boolean;
   readonly detach?: boolean;
@@ -50,6 +53,11 @@ export function toCommand(host: Host): Command {
         .argument('<target>', 'where to store the backups'),
     ),
   )
+    .option(
+      '--exclude <path>',
+      "host directory to leave out of bind mount backups (repeatable; '' to unset)",
+      (path, paths: string[] | undefined) => [...(paths ?? []), path],
+    )
     .option('--passphrase-file <file>', 'read the passphrase from this file instead of prompting')
     .option('--take-over', 'take over a backup target that belongs to another cluster')
     .option('--plan', 'test the backup target and show the plan without applying it')
@@ -89,13 +97,18 @@ async function setTarget(cli: Cli, text: string, flags: Flags): Promise<number |
   const timeZone =
     flags.timeZone ??
     (old || plan.timeZone ? undefined : new Intl.DateTimeFormat().resolvedOptions().timeZone);
-  const body = { ...place, schedule, timeZone, keep, pauseLimitMs, takeOver, passphrase };
+  const bindMounts = plan.bindMounts && { exclude: plan.bindMounts.exclude };
+  const body = { ...place, schedule, timeZone, keep, pauseLimitMs, bindMounts, takeOver, passphrase };
   const view = await whileAnswering(cli, 'Preparing the target', ({ signal }) =>
     client.call('setClusterBackup', { body }, { signal, deadlineMs }),
   );
   tell(['', ...recoverySheet(target, files), '']);
   cli.note(nextText(cli, view));
-  if (view.backup?.last === undefined) return await backUpNow(cli, flags);
+  const last = view.backup?.last;
+  const hasNewDirectories = plan.bindMounts?.directories.some(
+    ({ path }) => !last?.bindMounts?.saved.includes(path),
+  );
+  if (last === undefined || hasNewDirectories) return await backUpNow(cli, flags);
   if (isData(cli)) await printData(cli, view);
   return undefined;
 }
@@ -132,11 +145,30 @@ async function requestPlan(cli: Cli, place: RouteInput<'planClusterBackup'>['bod
   if (plan.retention === undefined) return { plan };
 
   const { keep } = limitsOf(flags);
-  if (plan.holds === 'empty')
+  const bindMounts = bindMountsOf(flags, plan);
+  if (plan.holds === 'empty' && bindMounts === undefined)
     return { plan: { ...plan, ...(keep !== undefined && { retention: keepSetting(keep) }) } };
   const entered = plan.holds === 'locked' ? await readPassphrase(cli, flags, 'Backup passphrase') : undefined;
-  if (keep === undefined && entered === undefined) return { plan };
-  return { plan: await request({ ...place, keep, passphrase: entered }), entered };
+  if (keep === undefined && (entered ?? bindMounts) === undefined) return { plan };
+  return { plan: await request({ ...place, keep, bindMounts, passphrase: entered }), entered };
+}
+
+function bindMountsOf({ exclude }: Flags, plan: BackupPlan): BindMountSettings | undefined {
+  if (exclude === undefined) return undefined;
+  if (plan.bindMounts === undefined)
+    throw new SkepError(
+      'InvalidStateTransition',
+      'bind mounts are backed up only once all hosts are upgraded',
+      {
+        hint: 'upgrade Skep first: skep upgrade',
+      },
+    );
+  if (exclude.some((path) => /^[^/]|\*/.test(path)))
+    throw new SkepError(
+      'InvalidRequest',
+      '--exclude must be an absolute path on the host, without wildcards',
+    );
+  return { exclude: exclude.filter(Boolean) };
 }
 
 async function prepareCredentialFiles(

@@ -7,6 +7,7 @@ import { imagePort, routeName } from '../../model/route.ts';
 import { pathOf, usesOf } from '../../model/secret-use.ts';
 import { tcpPortsOf } from '../../model/service.ts';
 import { hasOlderHost } from '../../store/core/older-hosts.ts';
+import { newBindMountNotes } from '../backups/bind-mounts/find.ts';
 import type { ApiContext, Call } from '../context.ts';
 import type { ImageOutlook } from '../images/core/image-outlook.ts';
 import { imageOutlook } from '../images/images.ts';
@@ -141,6 +142,7 @@ export async function planAnswer(
         ...ofPauses,
         ...failoverWarnings(prepared, planned),
         ...ofBinds,
+        ...(await newBindMountNotes(context, services, call)),
         ...portWarnings(context, prepared),
         ...ownerWarnings(prepared),
         ...loginWarnings(context, prepared),

@@ -181,7 +181,7 @@ describe('a cluster backup', () => {
     const plan = await world.call('planClusterBackup', { body: { target, ...login } });
     expect(plan.gaps.map(({ text }) => text)).toEqual([
       'volume shared uses a driver, so its data is stored externally',
-      'host directory /srv/uploads of web is not in a named volume',
+      "bind mount /srv/uploads of web is included once you run 'skep backup to' again",
       'VOLUME /cache of web is not in a named volume',
     ]);
     expect(plan.warnings.join()).toContain('any host can delete all backups');

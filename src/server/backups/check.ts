@@ -8,6 +8,7 @@ import { readBytes } from '../../base/file-repository.ts';
 import type { Manifest, ManifestVolume, Tagged } from '../../model/backup-manifest.ts';
 import {
   backupsIn,
+  directoryText,
   imagesPath,
   repositoryAt,
   repositoryOfVolume,
@@ -64,8 +65,19 @@ export async function readContents(
           (all) => all.map(({ id }) => id),
           messageOf,
         );
+  const directories = new Map<string, string[]>();
+  for (const entry of manifests.flatMap((manifest) => manifest.directories ?? [])) {
+    if (directories.has(entry.repository.path)) continue;
+    const listed = await snapshotsAt(context, repositoryOfVolume(target, login, entry), call.signal).catch(
+      () => [],
+    );
+    directories.set(
+      entry.repository.path,
+      listed.map(({ id }) => id),
+    );
+  }
   call.signal.throwIfAborted();
-  return { volumes, images, faults: knownFaults(context, snapshots) };
+  return { volumes, images, directories, faults: knownFaults(context, snapshots) };
 }
 
 /**
@@ -99,7 +111,7 @@ export async function recordMissing(
 }
 
 /** Volumes are skipped here, because each volume's job reads part of its data every week. */
-const readPercent = { store: 100, images: 10, volume: 0 };
+const readPercent = { store: 100, sample: 10, volume: 0 };
 /** Limits the recorded faults to keep the record small. */
 const faultsMax = 20;
 
@@ -140,7 +152,11 @@ export async function checkBackups(context: ApiContext, call: Call, target: Targ
       throw new SkepError('InvalidStateTransition', unconfirmedLock);
   });
 
-  await verify('the images', imagesPath, isDamaged(record()?.faults, imagesPath) ? 100 : readPercent.images);
+  const sample = (what: string, part: string) =>
+    verify(what, part, isDamaged(record()?.faults, part) ? 100 : readPercent.sample);
+  await sample('the images', imagesPath);
+  for (const entry of manifest?.directories ?? [])
+    await sample(`bind mount ${directoryText(entry)}`, entry.repository.path);
   for (const entry of manifest?.volumes ?? []) {
     const [what, part] = [`volume ${volumeText(entry)}`, partOfEntry(entry)];
     if ('path' in entry.repository && volumeOf(context.replica.state, entry)?.job?.kind !== 'backup')

@@ -10,6 +10,7 @@ import { refuseOlderHosts } from '../../store/core/older-hosts.ts';
 import type { ClusterState } from '../../store/core/state.ts';
 import { currentState, type Handler } from '../context.ts';
 import { decodeRecord, putEvent, write } from '../write.ts';
+import { restoreDirectory } from './bind-mounts/restore.ts';
 import { backupRows } from './check.ts';
 import { realVolumes, refuseLosingSettings } from './core/coverage.ts';
 import { lossOf } from './core/problems.ts';
@@ -81,6 +82,7 @@ export const clusterBackupHandlers = {
   removeClusterBackup,
   startClusterBackup,
   listClusterBackups,
+  restoreDirectory,
   coverVolume,
   setBackupPassphrase,
 };

@@ -10,6 +10,7 @@ import { claimTarget } from '../../base/file-repository.ts';
 import { chosenLimits, requestedLimits } from '../../model/backup-limits.ts';
 import {
   backupsIn,
+  directoryText,
   imagesPath,
   ownerIn,
   repositoryAt,
@@ -19,19 +20,21 @@ import {
 } from '../../model/backup-manifest.ts';
 import { parseTarget, targetKey } from '../../model/backup-target.ts';
 import { capabilities } from '../../model/capabilities.ts';
-import type { ClusterBackup, ClusterBackupKeys } from '../../model/cluster-backup.ts';
+import type { BindMountSettings, ClusterBackup, ClusterBackupKeys } from '../../model/cluster-backup.ts';
 import { noOwner } from '../../model/recovery.ts';
 import { faultsNote } from '../../model/restorable.ts';
 import { backupDefaults } from '../../model/volume-backup.ts';
 import { volumeText } from '../../model/volume-use.ts';
 import { clipReason } from '../../model/workload.ts';
 import { clusterBackupKey, clusterBackupKeysKey } from '../../store/core/keys.ts';
-import { refuseOlderHosts } from '../../store/core/older-hosts.ts';
+import { hasOlderHost, refuseOlderHosts } from '../../store/core/older-hosts.ts';
 import type { ClusterState } from '../../store/core/state.ts';
 import type { ApiContext, Call, Handler, HandlerInput } from '../context.ts';
 import { sealedPut } from '../records/sealed.ts';
 import { readKeyring } from '../secrets/keyring.ts';
 import { decodeRecord, endDryRun, latestState, put, putEvent, write } from '../write.ts';
+import { findDirectories, measureMs } from './bind-mounts/find.ts';
+import { wantedBindMounts } from './core/bind-mounts.ts';
 import { coveredVolumes, customSettings, lastingGaps } from './core/coverage.ts';
 import { hostsOf } from './core/manifest.ts';
 import { knownFaults } from './faults.ts';
@@ -152,7 +155,29 @@ async function planRetention(context: ApiContext, call: Call, found: Found, opti
   const { keep, hasExplicitKeep } = settingsOf(inherited, options);
   const retention = { keep, hasExplicitKeep };
   const warnings = retentionWarnings(retention, snapshots, context.clock.now());
-  return { retention, timeZone: inherited?.timeZone, warnings };
+  return { retention, timeZone: inherited?.timeZone, warnings, bindMounts: inherited?.bindMounts };
+}
+
+/** The bind mounts that backups would include. */
+async function planBindMounts(context: ApiContext, call: Call, target: string, settings: BindMountSettings) {
+  const { state } = context.replica;
+  if (hasOlderHost(state, capabilities.format7)) return { gaps: lastingGaps(state) };
+
+  const rules = { target, bindMounts: settings };
+  const mounts = wantedBindMounts(state, rules);
+  const { found, failed, gaps } = await findDirectories(
+    context,
+    mounts,
+    { measureMs: measureMs.target },
+    call.signal,
+  );
+  return {
+    bindMounts: { ...settings, directories: found.map(({ host, path, bytes }) => ({ host, path, bytes })) },
+    gaps: [...lastingGaps(state, rules), ...gaps],
+    warnings: failed.map(
+      (place) => `bind mount ${directoryText(place)} is included, but was not measured: ${place.reason}`,
+    ),
+  };
 }
 
 export const planClusterBackup: Handler<'planClusterBackup'> = async (context, { body }, call) => {
@@ -163,8 +188,15 @@ export const planClusterBackup: Handler<'planClusterBackup'> = async (context, {
   const { localTo } = fromCells;
   const images = await ownImages(context, await neededImages(context, call.signal), [], call.signal);
   const old = state.clusterBackup?.value.target;
+  const binds = await planBindMounts(
+    context,
+    call,
+    body.target,
+    body.bindMounts ?? planned.bindMounts ?? { exclude: [] },
+  );
   return {
     ...planned,
+    bindMounts: binds.bindMounts,
     holds: found.holds,
     hasPassphrase: (await readKeyring(context, call)).passphrase !== undefined,
     volumes: coveredVolumes(state).map((volume) => ({
@@ -173,9 +205,7 @@ export const planClusterBackup: Handler<'planClusterBackup'> = async (context, {
       ownTarget: volume.backup?.ofCluster === undefined ? volume.backup?.target : undefined,
     })),
     images: images.map(({ name }) => shortName(name)),
-    gaps: lastingGaps(state).flatMap(({ kind, name, text }) =>
-      kind === 'empty' ? [] : { kind, name, text },
-    ),
+    gaps: binds.gaps.flatMap(({ kind, name, text }) => (kind === 'empty' ? [] : { kind, name, text })),
     warnings: [
       ...(localTo === undefined
         ? []
@@ -185,6 +215,7 @@ export const planClusterBackup: Handler<'planClusterBackup'> = async (context, {
         : [`existing backups remain in ${old}, and retention no longer applies to them`]),
       ...planned.warnings,
       ...fromCells.warnings,
+      ...(binds.warnings ?? []),
       "all hosts share the target's credentials, so an attacker on any host can delete all backups unless the target has its own snapshots or versioning",
     ],
   };
@@ -194,7 +225,7 @@ type Options = HandlerInput<'setClusterBackup'>['body'];
 
 function settingsOf(
   old: ReturnType<typeof inheritedSettings>,
-  { target, schedule, timeZone, ...limits }: Options,
+  { target, schedule, timeZone, bindMounts, ...limits }: Options,
 ) {
   const before = old ?? backupDefaults;
   const calendar = calendarToStore(
@@ -210,6 +241,7 @@ function settingsOf(
     pauseLimitMs: before.pauseLimitMs,
     ...chosenLimits(before),
     ...requestedLimits(limits),
+    bindMounts: bindMounts ?? old?.bindMounts,
   };
 }
 

@@ -19,6 +19,7 @@ const notedSchema = clusterBackupSchema.pick({
   hasExplicitKeep: true,
   pauseLimitMs: true,
   hasExplicitPauseLimit: true,
+  bindMounts: true,
   owner: true,
 });
 type Settings = z.infer<typeof notedSchema>;

@@ -1,5 +1,6 @@
 /** Applies the cluster's retention. Nothing is deleted from a damaged repository. */
 
+import { messageOf } from '../../base/core/errors.ts';
 import { isDefaultKeep, type KeepSetting } from '../../model/backup-limits.ts';
 import type { Manifest } from '../../model/backup-manifest.ts';
 import { imagesPath, storePath } from '../../model/backup-manifest.ts';
@@ -14,7 +15,7 @@ import type { Target } from './target.ts';
 import { allManifests, changeClusterBackup, checkOwner, repositoryIn, withRepository } from './target.ts';
 
 /**
- * Removes expired store backups, then unreferenced images, so that no remaining backup refers to a missing image. Each
+ * Removes expired store backups, then unreferenced images and bind mounts, so that no backup refers to missing data. Each
  * volume's job removes its own backups.
  * @param freesSpace also prunes, which is slow and so runs once a week
  */
@@ -53,12 +54,26 @@ export async function removeOld(
   );
   await recordDeletedVolumes(context, call, manifests);
 
-  if (isDamaged(faults, imagesPath)) return;
-  const named = new Set(manifests.flatMap(({ images }) => images.map(({ snapshot }) => snapshot)));
-  await withRepository(context, repositoryIn(target, imagesPath), signal, async (images) => {
-    await images.forget((await images.snapshots()).flatMap(({ id }) => (named.has(id) ? [] : id)));
-    if (freesSpace) await images.prune();
-  });
+  const keepOnly = async (part: string, named: readonly string[]): Promise<void> => {
+    if (isDamaged(faults, part)) return;
+    await withRepository(context, repositoryIn(target, part), signal, async (open) => {
+      await open.forget((await open.snapshots()).flatMap(({ id }) => (named.includes(id) ? [] : id)));
+      if (freesSpace) await open.prune();
+    });
+  };
+  await keepOnly(
+    imagesPath,
+    manifests.flatMap(({ images }) => images.map(({ snapshot }) => snapshot)),
+  );
+
+  const directories = manifests.flatMap((manifest) => manifest.directories ?? []);
+  for (const [part, entries] of Map.groupBy(directories, ({ repository }) => repository.path))
+    await keepOnly(
+      part,
+      entries.map(({ backup }) => backup.id),
+    ).catch((error: unknown) =>
+      context.log.warn('backup.bind_mount_not_tidied', { reason: messageOf(error) }),
+    );
 }
 
 function recordDeletedVolumes(

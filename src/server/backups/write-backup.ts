@@ -1,4 +1,4 @@
-/** The step that completes a backup: writes the images, then the store and the manifest. */
+/** The step that completes a backup: writes the bind mounts and images, then the store and the manifest. */
 
 import { buffer } from 'node:stream/consumers';
 import { messageOf } from '../../base/core/errors.ts';
@@ -22,6 +22,7 @@ import { volumeText } from '../../model/volume-use.ts';
 import type { ApiContext, Call } from '../context.ts';
 import { backupsOf } from '../quorum/store.ts';
 import { latestState } from '../write.ts';
+import { backUpDirectories } from './bind-mounts/back-up.ts';
 import { coveredVolumes, lastingGaps } from './core/coverage.ts';
 import { type Contents, hostsOf, summaryOf, tagsOf, volumePart } from './core/manifest.ts';
 import { knownFaults } from './faults.ts';
@@ -42,6 +43,9 @@ export async function writeBackup(context: ApiContext, call: Call, target: Targe
   const snapshots = await checkOwner(context, call, target);
   const [newest] = backupsIn(snapshots);
   const isLockConfirmed = await syncLock(context, call, target, snapshots);
+  // A damaged backup must not prevent the next one.
+  const before = newest && (await readManifest(context, target, newest.id, signal).catch(() => undefined));
+  const directories = await backUpDirectories(context, target, run, before?.directories ?? [], signal);
 
   // Snapshot the store first, so that the manifest covers every volume and image that it refers to.
   const at = context.clock.now();
@@ -50,8 +54,6 @@ export async function writeBackup(context: ApiContext, call: Call, target: Targe
   const [hosts, gaps] = [hostsOf(state), lastingGaps(state)];
   const needed = await neededImages(context, signal);
   const volumes = await volumeEntries(context, target, run, signal);
-  // A damaged backup must not prevent the next one.
-  const before = newest && (await readManifest(context, target, newest.id, signal).catch(() => undefined));
   const own = await ownImages(context, needed, before?.images ?? [], signal);
   // The user may have moved a damaged repository away.
   if (isDamaged(knownFaults(context, snapshots), imagesPath))
@@ -64,12 +66,13 @@ export async function writeBackup(context: ApiContext, call: Call, target: Targe
     hasMesh: state.meshHosts.size > 0,
     hosts,
     volumes: volumes.entries,
+    directories: directories.entries,
     imagesPassword: repositoryIn(target, imagesPath).keys.password,
     images: images.images,
-    gaps: [...volumes.gaps, ...images.gaps, ...gaps],
+    gaps: [...volumes.gaps, ...directories.gaps, ...images.gaps, ...gaps],
   };
-  // Check again, because backing up the images may have taken a while.
-  if (own.length > 0) await checkOwner(context, call, target);
+  // Check again, because the uploads may have taken a while.
+  if (own.length > 0 || directories.entries?.length) await checkOwner(context, call, target);
   const files = { [storeFile]: store, [manifestFile]: Buffer.from(manifestText(contents)) };
   const id = await withRepository(context, repositoryIn(target, storePath), signal, (open) =>
     open.write(files, [...tagsOf(contents), `order=${nextOrder(at, newest && orderOf(newest))}`]),

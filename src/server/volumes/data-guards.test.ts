@@ -257,7 +257,7 @@ const harmless = `
   addRouteCertificate renewRouteCertificate removeRouteCertificate setHttpsSettings certificates
   addAlertChannel testAlertChannel removeAlertChannel muteAlerts unmuteAlerts alerts addSink testSink removeSink
   rekeyMeshHost setMeshHost syncMesh saveBackup setBackupPassphrase removeBackup
-  planClusterBackup setClusterBackup removeClusterBackup startClusterBackup coverVolume cluster-backups continueRecovery
+  planClusterBackup setClusterBackup removeClusterBackup startClusterBackup restoreDirectory coverVolume cluster-backups continueRecovery
   saveMigration advanceHandBack
   joinServer addServer removeServer defragServer setAutoServers promoteServer
   challenge join renewCertificate returnHost createToken revokeToken enter addUser revokeUser changeGrants renewUser

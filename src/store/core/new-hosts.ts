@@ -50,10 +50,12 @@ function movedLrp(lrp: DesiredLrp, { heirs }: Moving): DesiredLrp {
 }
 
 /** Instances that have completed or need a manual restart must not run again. */
-function movedInstance(instance: ActualLrp, { now }: Moving): ActualLrp | undefined {
+function movedInstance(instance: ActualLrp, { now, homes }: Moving): ActualLrp | undefined {
   const { home: _home, imageData: _data, ...rest } = instance;
   if (instance.presence !== 'ORDINARY') return undefined;
-  return instance.state === 'COMPLETED' || instance.isFinal === true ? rest : awaitingHome(rest, now);
+  if (instance.state === 'COMPLETED' || instance.isFinal === true) return rest;
+  const home = homes?.find(({ guid, from }) => guid === instance.guid && from === instance.home)?.to;
+  return awaitingHome({ ...rest, home }, now);
 }
 
 function movedTask(task: Task, { now }: Moving): Task {

@@ -1,4 +1,5 @@
 /** The programs that a cell runs for backups, exports and imports. The adapters are in `host/`. */
+
 import type { DownloadHeader, FileList } from '../../../api/volumes/restore-points.ts';
 import type { FileRepositories } from '../../../base/file-repository.ts';
 import type { Repository } from '../../../model/volume-backup.ts';
@@ -6,6 +7,7 @@ import type { Owner } from '../../core/isolation.ts';
 import type { ImageEngine } from '../../images/ports.ts';
 import type { Totals } from '../core/listing.ts';
 import type { Notes, Snapshot } from '../core/restic-text.ts';
+import type { LocalCopy } from '../directories.ts';
 
 export interface DownloadSink {
   begin(header: DownloadHeader): Promise<void>;
@@ -92,7 +94,22 @@ export interface VolumeFiles {
   shiftOwners(folder: string, root: Owner, signal: AbortSignal): Promise<void>;
 }
 
+/** The host directories that containers bind mount. */
+export interface BindDirectories {
+  /** The path is on a network file system, or these mount points inside it are. */
+  networkMounts(path: string): Promise<{ readonly isOnNetwork: boolean; readonly inside: string[] }>;
+  /** Whether it holds anything but directories. */
+  hasFiles(path: string, signal: AbortSignal): Promise<boolean>;
+  /** The disk usage, without other file systems. */
+  size(path: string, signal: AbortSignal): Promise<number>;
+  copyInPasses(from: string, to: string): LocalCopy;
+  /** Creates the directory if it is missing. Throws `ResourceExists` if it has files. */
+  restore(path: string, fill: (folder: string) => Promise<void>, signal: AbortSignal): Promise<void>;
+}
+
 export interface BackupTools {
+  /** Unset if this cell cannot back up bind mounts. */
+  readonly binds?: BindDirectories;
   readonly repositories: Repositories;
   readonly files: VolumeFiles;
   /** Unset if this cell cannot back up images. */

@@ -24,6 +24,7 @@ import { inAll } from '../nesting.ts';
 import { clientWriter, exportVolume, importVolume } from './archives.ts';
 import { backUp, type OpenPart, type PauseLimits, snapshotsIfAny } from './back-up.ts';
 import { backUpImage, loadBackedUpImage } from './back-up-image.ts';
+import { directoryBackup, inspectDirectories, restoreDirectory } from './bind-mounts.ts';
 import { listFiles, sendFiles, withCopy } from './browse.ts';
 import { cloneCopies, copyVolumes, measure } from './copies.ts';
 import type { BackupTools, OpenRepository } from './ports.ts';
@@ -104,6 +105,12 @@ export class BackupService implements StreamService<BackupAsk> {
         return this.#backUp(work, [ask], ask).then(([made]) => made);
       case 'backUpTogether':
         return this.#backUp(work, ask.parts, ask);
+      case 'inspectDirectories':
+        return inspectDirectories(work, ask);
+      case 'backUpDirectories':
+        return directoryBackup(work, ask).then((backup) => this.#backUp(backup.work, backup.parts, ask));
+      case 'restoreDirectory':
+        return this.#inTurn(work, ask.repository, (open) => restoreDirectory(work, open, ask));
       case 'holdChecks':
         return holdChecks(work);
       case 'backUpImage':

@@ -25,6 +25,7 @@ import { drillConsequenceLines } from './core/drill-prose.ts';
 import { ordersOf, type RestorePlan } from './core/plan.ts';
 import { choreLines, consequenceLines, faultLines, type Outcome, restoreLines } from './core/prose.ts';
 import { forgetClusterScript } from './core/scripts.ts';
+import { restoreDirectories } from './directories.ts';
 import { endDrill, saveDrillContext } from './drill.ts';
 import { followRecovery, probeFrom, replaceStore, runStep } from './host-steps.ts';
 import { type ImageLoads, imageLoads } from './images.ts';
@@ -87,7 +88,7 @@ async function bringBack(
   const server = await setUpHosts(cli, visits, prepared);
   const [targetFailures, started, isUsable] = await allEnded([
     begun?.ownsTarget === true ? [] : claimTarget(cli, server, options),
-    startServices(cli, server, prepared),
+    startServices(cli, visits, server, prepared),
     finish(cli, server, found.plan.hosts, contextName),
   ]);
   const failures = [...targetFailures, ...started.failures];
@@ -106,20 +107,26 @@ async function drill(
   const startedAt = cli.io.clock.monotonic();
   const server = await setUpHosts(cli, visits, prepared);
   const [started, context] = await allEnded([
-    startServices(cli, server, prepared),
+    startServices(cli, visits, server, prepared),
     saveDrillContext(cli, server, prepared.found.plan.hosts, contextName),
   ]);
   const tookMs = prepared.begun === undefined ? Math.round(cli.io.clock.monotonic() - startedAt) : undefined;
   return await endDrill(cli, visits, prepared, { ...started, tookMs, context });
 }
 
-/** Restores volumes and loads images in parallel, then starts the services and waits for them to settle. */
+/** Restores the data and loads images in parallel, then starts the services and waits for them to settle. */
 async function startServices(
   cli: Cli,
+  visits: Visits,
   server: Remote,
-  { images, plan }: Work,
+  { images, plan, begun }: Work,
 ): Promise<Pick<Outcome, 'view' | 'failures'>> {
-  const [failures] = await allEnded([images.finish(), orderVolumes(cli, server, plan)]);
+  const [ofImages, ofDirectories] = await allEnded([
+    images.finish(),
+    restoreDirectories(cli, visits, plan, begun !== undefined),
+    orderVolumes(cli, server, plan),
+  ]);
+  const failures = [...ofImages, ...ofDirectories];
   await runStep(cli, server, { step: 'continue', body: { volumes: [], start: true } });
   return { failures, view: await followRecovery(cli, server, progressTeller(cli)) };
 }

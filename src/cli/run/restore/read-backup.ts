@@ -54,7 +54,9 @@ interface Contents {
   readonly snapshot: string | undefined;
   readonly newer: number;
   /** Lists the repositories. */
-  find(): Promise<Pick<Saved, 'images' | 'damage'> & { dataOf(volume: Volume): SavedVolume['data'] }>;
+  find(): Promise<
+    Pick<Saved, 'images' | 'directories' | 'damage'> & { dataOf(volume: Volume): SavedVolume['data'] }
+  >;
 }
 
 export const backups: Backups = {
@@ -72,9 +74,9 @@ export const backups: Backups = {
 
 async function opened(contents: Contents, signal: AbortSignal): Promise<OpenedBackup> {
   const { records, keys, snapshot, newer } = contents;
-  const facts = factsIn(records, systemClock.now());
-  const { images, damage, dataOf } = await contents.find();
+  const { images, directories, damage, dataOf } = await contents.find();
   signal.throwIfAborted();
+  const facts = factsIn(records, systemClock.now(), directories);
   const volumes = volumesIn(records).map((volume) => {
     const { domain, name, home, isOfHost } = volume;
     return { domain, name, home, isOfHost, data: dataOf(volume) };
@@ -84,6 +86,7 @@ async function opened(contents: Contents, signal: AbortSignal): Promise<OpenedBa
     snapshot,
     newer,
     images,
+    directories,
     damage,
     volumes: volumes.sort((a, b) => (volumeText(a) < volumeText(b) ? -1 : 1)),
     lostImages: lostImagesOf(records, facts.work, images),
@@ -249,6 +252,10 @@ async function findInTarget(
 
   return {
     images: restorable.images.map((image) => ({ ...image, from })),
+    directories: manifest.directories?.map((entry) => ({
+      ...entry,
+      from: repositoryOfVolume(target, login, entry),
+    })),
     damage: [
       ...restorable.damaged.map(({ text }) => text),
       ...(typeof images === 'string' ? [`the images: their repository cannot be read: ${images}`] : []),

@@ -8,7 +8,7 @@ import { userSchema } from '../../../model/auth.ts';
 import { newestFormat } from '../../../model/capabilities.ts';
 import { cellLabels } from '../../../model/cell-labels.ts';
 import { type DesiredLrp, wantedIndexes } from '../../../model/desired-lrp.ts';
-import { boundDirectory, systemPath } from '../../../model/host-mounts.ts';
+import { boundDirectory, isWithin, systemPath } from '../../../model/host-mounts.ts';
 import { fullImageName, imagesToRun } from '../../../model/image-name.ts';
 import type { Schedule } from '../../../model/schedule.ts';
 import type { Volume } from '../../../model/volume.ts';
@@ -176,10 +176,16 @@ export function serversIn(records: SavedRecords): string[] {
   });
 }
 
-function uncoveredIn(records: SavedRecords, lrps: readonly DesiredLrp[]): string[] {
+function uncoveredIn(
+  records: SavedRecords,
+  lrps: readonly DesiredLrp[],
+  saved: Saved['directories'],
+): string[] {
   const folders = lrps.flatMap((lrp) =>
     allMounts(lrp).flatMap((mount) =>
-      mount.kind === 'host' && !systemPath.test(mount.source)
+      mount.kind === 'host' &&
+      !systemPath.test(mount.source) &&
+      !saved?.some(({ path }) => isWithin(mount.source, path))
         ? `host directory ${mount.source}, mounted by ${lrp.guid}`
         : [],
     ),
@@ -224,7 +230,7 @@ function drillLacksIn(records: SavedRecords, lrps: readonly DesiredLrp[]): strin
   });
 }
 
-export function factsIn(records: SavedRecords, now: number) {
+export function factsIn(records: SavedRecords, now: number, directories?: Saved['directories']) {
   const lrps = liveLrps(records);
   const users = records.below(userPrefix).flatMap((text) => readJson(userSchema, text) ?? []);
   return {
@@ -237,7 +243,7 @@ export function factsIn(records: SavedRecords, now: number) {
       .filter(({ expiresAt, renews }) => renews === true || expiresAt > now)
       .map(({ name, role, application }) => `${name} (${role}${application ? ` for ${application}` : ''})`),
     work: [...lrps.map(workOfLrp), ...records.all('schedule').flatMap((one) => workOfSchedule(one, lrps))],
-    uncovered: uncoveredIn(records, lrps),
+    uncovered: uncoveredIn(records, lrps, directories),
     drillLacks: drillLacksIn(records, lrps),
     siteNames: [...new Set(records.all('route').flatMap(({ host }) => host || []))],
     edgeHosts: records.all('edgeSettings')[0]?.hosts ?? [],

@@ -63,6 +63,12 @@ async function runStep(cli: Cli): Promise<undefined> {
     }
     case 'image':
       return await (await import('./load-image.ts')).loadImage(cli, await configOfHost(cli), step);
+    case 'directory':
+      return await (await import('./restore-directory.ts')).restoreDirectory(
+        cli,
+        await configOfHost(cli),
+        step,
+      );
     case 'continue':
       return void (await client.call(
         'continueRecovery',

@@ -6,6 +6,7 @@ import {
   defaultKeep,
   isDefaultKeep,
   isDefaultPauseLimit,
+  lastResortPauseMs,
 } from '../../../model/backup-limits.ts';
 import { type Gap, volumePath } from '../../../model/backup-manifest.ts';
 import { capabilities } from '../../../model/capabilities.ts';
@@ -22,6 +23,7 @@ import { volumeText } from '../../../model/volume-use.ts';
 import { parseKey } from '../../../store/core/keys.ts';
 import { hasOlderHost, refuseOlderHosts } from '../../../store/core/older-hosts.ts';
 import type { ClusterState } from '../../../store/core/state.ts';
+import { type BindRules, bindMountGaps } from './bind-mounts.ts';
 
 /** Excludes the copies made by rehearsals. */
 export const realVolumes = ({ volumes, rehearsals }: ClusterState): Volume[] =>
@@ -47,9 +49,12 @@ export const coveredVolumes = (state: ClusterState): Volume[] =>
   realVolumes(state).filter((volume) => gapOfVolume(volume) === undefined);
 
 /** Data that even a successful cluster backup does not include. */
-export const lastingGaps = (state: ClusterState): Gap[] => [
+export const lastingGaps = (
+  state: ClusterState,
+  rules: BindRules = state.clusterBackup?.value ?? {},
+): Gap[] => [
   ...realVolumes(state).flatMap((volume) => gapOfVolume(volume) ?? []),
-  ...gapsOf('host', hostPlaces(state), 'is not in a named volume'),
+  ...bindMountGaps(state, rules),
   ...gapsOf('unmounted', unmountedPlaces(state), 'is not in a named volume'),
 ];
 
@@ -68,18 +73,6 @@ const gapsOf = (kind: Gap['kind'], all: readonly UsedPlace[], why: string): Gap[
       users,
     };
   });
-
-function hostPlaces({ desired, schedules }: ClusterState): UsedPlace[] {
-  const lrps = [...desired.values()].flatMap(({ value }) =>
-    value.removedAt === undefined && value.rehearsal === undefined ? { user: value.guid, work: value } : [],
-  );
-  const jobs = [...schedules.values()].flatMap(({ value: { name, job } }) =>
-    job.kind === 'image' ? { user: `schedule ${name}`, work: job.task } : [],
-  );
-  return [...lrps, ...jobs].flatMap(({ user, work }) =>
-    dataPlaces(work).flatMap((place) => (place.kind === 'host' ? { place, user } : [])),
-  );
-}
 
 function unmountedPlaces({ counts, desired, actual }: ClusterState): UsedPlace[] {
   return [...counts.withImageData].flatMap((text) => {
@@ -162,16 +155,17 @@ export function withoutBackups(volume: Volume): Volume {
   return { ...volume, backup: undefined, suspendedBackup, lastDrill: undefined, ended };
 }
 
-/** The pause limit that the user chose, if any. Volume limits override the cluster's, and the shortest one wins. */
-export function chosenPauseLimit(
+/** Volume limits that the user chose override the cluster's, and the shortest one wins. */
+export function pauseLimitsOf(
   cluster: ClusterBackup | undefined,
   volumes: readonly Volume[],
-): number | undefined {
+): { pauseLimitMs: number; lastResortMs?: number } {
   const limits = volumes.flatMap(({ backup }) =>
     backup && !isDefaultPauseLimit(backup) ? backup.pauseLimitMs : [],
   );
-  if (limits.length > 0) return Math.min(...limits);
-  return cluster && !isDefaultPauseLimit(cluster) ? cluster.pauseLimitMs : undefined;
+  if (limits.length > 0) return { pauseLimitMs: Math.min(...limits) };
+  if (cluster && !isDefaultPauseLimit(cluster)) return { pauseLimitMs: cluster.pauseLimitMs };
+  return { pauseLimitMs: backupDefaults.pauseLimitMs, lastResortMs: lastResortPauseMs };
 }
 
 /** A volume in the cluster's target also follows a policy that the user chose for the cluster. */

@@ -3,9 +3,11 @@
 import type { ClusterBackupRow } from '../../../api/backups/cluster-backup-routes.ts';
 import {
   clusterTag,
+  directoryText,
   type Gap,
   isFailure,
   type Manifest,
+  type ManifestDirectory,
   type ManifestVolume,
   type Tagged,
   tagValue,
@@ -61,8 +63,11 @@ export function volumePart(
   };
 }
 
-const bytesIn = ({ volumes, images }: Contents): number =>
-  [...volumes.map(({ backup }) => backup), ...images].reduce((sum, { bytes }) => sum + bytes, 0);
+const bytesIn = ({ volumes, directories = [], images }: Contents): number =>
+  [...[...volumes, ...directories].map(({ backup }) => backup), ...images].reduce(
+    (sum, { bytes }) => sum + bytes,
+    0,
+  );
 
 /** These tags let backups be listed without reading their manifests. */
 export const tagsOf = (contents: Contents): string[] => [
@@ -87,17 +92,31 @@ export function rowOf(snapshot: Tagged): ClusterBackupRow {
   };
 }
 
+/** A path counts as saved only if no host's directory is without a backup. */
+function bindMountsIn(directories: readonly ManifestDirectory[], gaps: readonly Gap[]) {
+  const lacking = gaps.filter(
+    (gap) => isFailure(gap) && !directories.some((entry) => directoryText(entry) === gap.name),
+  );
+  const saved = directories.flatMap(({ path }) =>
+    lacking.some(({ name }) => name.startsWith(directoryText({ path, host: '' }))) ? [] : path,
+  );
+  return {
+    saved: [...new Set(saved)],
+    skipped: gaps.flatMap(({ kind, name }) => (kind === 'host' ? name : [])),
+  };
+}
+
 /** Limits the recorded gaps to keep the record small. */
 const gapsMax = 20;
 
 export function summaryOf(id: string, contents: Contents): NonNullable<ClusterBackup['last']> {
-  const { at, volumes, images } = contents;
+  const { at, volumes, directories = [], images } = contents;
   const gaps = contents.gaps
     .filter(({ kind }) => kind !== 'empty')
     .toSorted((a, b) => Number(isFailure(b)) - Number(isFailure(a)))
     .slice(0, gapsMax)
     .map(({ kind, name, text }) => ({ kind, name, text: clipReason(text) }));
-  const oldestAt = Math.min(at, ...volumes.map(({ backup }) => backup.at));
+  const oldestAt = Math.min(at, ...[...volumes, ...directories].map(({ backup }) => backup.at));
   return {
     id,
     at,
@@ -107,5 +126,6 @@ export function summaryOf(id: string, contents: Contents): NonNullable<ClusterBa
     bytes: bytesIn(contents),
     gaps,
     parts: partsIn(contents),
+    bindMounts: contents.directories && bindMountsIn(directories, contents.gaps),
   };
 }

@@ -14,6 +14,7 @@ import { isFuture } from '../../../model/stored-time.ts';
 import type { Volume } from '../../../model/volume.ts';
 import { volumeText } from '../../../model/volume-use.ts';
 import type { ClusterState } from '../../../store/core/state.ts';
+import { lostBindMounts } from './bind-mounts.ts';
 import { gapOfVolume, isEmpty, realVolumes } from './coverage.ts';
 import { dueRun } from './run.ts';
 
@@ -141,6 +142,9 @@ function describeMissing(volumes: readonly Volume[], broken: ReadonlySet<string>
   ];
 }
 
+const lostBindMountsText = (paths: readonly string[], { bindMounts }: ClusterBackup): string =>
+  `everything in ${someOf(paths, 3)} (${bindMounts ? 'not in the latest cluster backup' : 'to include bind mounts: skep backup to TARGET'})`;
+
 interface Loss {
   readonly text: string;
   /** Some data would be lost entirely, and the user has not opted out of backing it up. */
@@ -150,9 +154,10 @@ interface Loss {
 /** Describes how much data would be lost if all hosts failed, and which volumes have no backup. */
 export function lossOf(state: ClusterState, now: number): Loss {
   const withData = realVolumes(state).filter((one) => one.driver === undefined && !isEmpty(one));
-  const { last, localTo, foreignSince, faults } = state.clusterBackup?.value ?? {};
-  if (last === undefined || localTo !== undefined || foreignSince !== undefined)
+  const backup = state.clusterBackup?.value;
+  if (backup?.last === undefined || (backup.localTo ?? backup.foreignSince) !== undefined)
     return lossWithoutCluster(state, withData, now);
+  const { last, faults } = backup;
   const broken = new Set(faultsAffecting(faults, last).map(({ part }) => part));
   if (broken.has(storePath))
     return { text: 'possibly everything, because the backup of the cluster state is damaged', isOpen: true };
@@ -167,17 +172,24 @@ export function lossOf(state: ClusterState, now: number): Loss {
       !isIncluded(volume) ||
       broken.has(partOfVolume(volume)),
   );
-  const others = last.gaps.filter(({ kind }) => kind !== 'off' && kind !== 'volume').map(({ name }) => name);
+  const lost = lostBindMounts(state, backup);
+  const others = last.gaps.flatMap(({ kind, name }) =>
+    kind === 'off' || kind === 'volume' || lost.includes(name) ? [] : name,
+  );
   const kept = withData.length - missing.length;
   const parts = [
     `${isFuture(last.at, now) ? 'an unknown period' : upTo(now - last.oldestAt)} of changes to the cluster state${kept === 0 ? '' : ` and ${plural(kept, 'volume')}`}`,
     ...describeMissing(missing, broken, last.at),
+    ...(lost.length === 0 ? [] : [lostBindMountsText(lost, backup)]),
+    ...([...broken].some((part) => part.startsWith('directories/'))
+      ? ['the backup of a bind mount is damaged']
+      : []),
     ...(broken.has(imagesPath) ? ['the image backups are damaged'] : []),
     ...(others.length === 0 ? [] : [`not backed up: ${someOf(others, 3)}`]),
   ];
   return {
     text: parts.join('; '),
-    isOpen: broken.size > 0 || missing.some((one) => gapOfVolume(one) === undefined),
+    isOpen: broken.size + lost.length > 0 || missing.some((one) => gapOfVolume(one) === undefined),
   };
 }
 
@@ -229,6 +241,9 @@ export function lossChecks(state: ClusterState, now: number): Check[] {
 function lossRemedy(state: ClusterState): string {
   const backup = state.clusterBackup?.value;
   if (backup === undefined || (backup.localTo ?? backup.foreignSince) !== undefined)
+    return 'skep backup to TARGET';
+
+  if (backup.bindMounts === undefined && lostBindMounts(state, backup).length > 0)
     return 'skep backup to TARGET';
 
   const local = realVolumes(state).find(hasLocalTarget);

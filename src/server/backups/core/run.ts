@@ -117,7 +117,7 @@ export function activityText(state: ClusterState, run: BackupRun, now: number): 
       return texts.length === 0 ? 'finished backing up volumes' : `backing up ${someOf(texts, 3)}`;
     }
     case 'store':
-      return 'backing up images and the cluster state';
+      return `backing up ${state.clusterBackup?.value.bindMounts ? 'bind mounts, ' : ''}images and the cluster state`;
     case 'tidy':
       return 'removing old backups and running an integrity check if one is due';
   }

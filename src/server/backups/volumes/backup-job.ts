@@ -10,19 +10,13 @@ import { messageOf, SkepError } from '../../../base/core/errors.ts';
 import { randomName } from '../../../base/core/rng.ts';
 import { someOf } from '../../../base/core/text.ts';
 import { splitExclusions } from '../../../model/backup-exclusions.ts';
-import { lastResortPauseMs } from '../../../model/backup-limits.ts';
 import { capabilities, cellKnows } from '../../../model/capabilities.ts';
 import type { ClusterBackup } from '../../../model/cluster-backup.ts';
 import type { CellId, ProcessGuid } from '../../../model/ids.ts';
 import { isDamaged, partOfVolume } from '../../../model/restorable.ts';
 import { latestPast } from '../../../model/stored-time.ts';
 import type { Volume } from '../../../model/volume.ts';
-import {
-  type BackupSettings,
-  backupDefaults,
-  backupSchema,
-  type VolumeBackup,
-} from '../../../model/volume-backup.ts';
+import { type BackupSettings, backupSchema, type VolumeBackup } from '../../../model/volume-backup.ts';
 import type { JobEnd } from '../../../model/volume-job.ts';
 import { volumeText } from '../../../model/volume-use.ts';
 import { clipReason } from '../../../model/workload.ts';
@@ -35,7 +29,7 @@ import type { JobKind } from '../../volumes/jobs.ts';
 import type { RunningJob } from '../../volumes/running-job.ts';
 import { togetherWith } from '../../volumes/targets.ts';
 import { recordMissing } from '../check.ts';
-import { chosenPauseLimit, hasDefaultRetention, withClusterTarget } from '../core/coverage.ts';
+import { hasDefaultRetention, pauseLimitsOf, withClusterTarget } from '../core/coverage.ts';
 import { dueGroup } from '../core/run.ts';
 import { recordDamage } from '../faults.ts';
 import { changeClusterBackup, ensureRepository } from '../target.ts';
@@ -216,14 +210,10 @@ async function partOf({ context, signal }: Job, volume: Volume, group: string | 
 }
 
 async function backUp(job: Job, home: CellId, parts: readonly Part[]): Promise<Made[]> {
-  const chosenMs = chosenPauseLimit(
+  const limits = pauseLimitsOf(
     job.context.replica.state.clusterBackup?.value,
     parts.map(({ volume }) => volume),
   );
-  const limits =
-    chosenMs === undefined
-      ? { pauseLimitMs: backupDefaults.pauseLimitMs, lastResortMs: lastResortPauseMs }
-      : { pauseLimitMs: chosenMs };
   const [first, second] = parts;
 
   return await holdingChecks(job, async (asker) => {

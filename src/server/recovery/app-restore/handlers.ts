@@ -6,6 +6,7 @@ import { SkepError } from '../../../base/core/errors.ts';
 import { withParts } from '../../../base/core/with-parts.ts';
 import { capabilities } from '../../../model/capabilities.ts';
 import { defaultDomain } from '../../../model/defaults.ts';
+import type { CellId } from '../../../model/ids.ts';
 import { mapUses } from '../../../model/secret-use.ts';
 import type { Volume } from '../../../model/volume.ts';
 import { volumeKey } from '../../../store/core/keys.ts';
@@ -16,6 +17,7 @@ import { hasCompleted } from '../../applications/completed.ts';
 import { planAnswer } from '../../applications/plan.ts';
 import type { Prepared } from '../../applications/prepare.ts';
 import { prepareFor, requireGrants } from '../../applications/prepare-for.ts';
+import { planDirectories, restoreDirectories } from '../../backups/bind-mounts/restore.ts';
 import { shortName } from '../../backups/images.ts';
 import { refuseItem, startRestore } from '../../backups/volumes/restore.ts';
 import type { ApiContext, Call, Handler, HandlerInput } from '../../context.ts';
@@ -60,7 +62,8 @@ function withRestoredVolumes(state: ClusterState, volumes: readonly Volume[]): C
   return withParts(state, { volumes: withParts(state.volumes, { all }) });
 }
 
-async function planInPlace(context: ApiContext, call: Call, { definition, items, images }: Found) {
+async function planInPlace(context: ApiContext, call: Call, found: Found, cell: CellId | undefined) {
+  const { saved, definition, items, images } = found;
   const { name } = definition.spec;
   for (const item of items) refuseItem(context.replica.state, item);
 
@@ -75,7 +78,14 @@ async function planInPlace(context: ApiContext, call: Call, { definition, items,
   const replaced = prepared.services.filter(
     ({ guid, action, update }) => (action === 'remove' || update !== undefined) && !hasCompleted(state, guid),
   );
-  return { projected, prepared, stops: items.length === 0 ? [] : replaced.map(({ guid }) => guid) };
+  const services = definition.spec.services.map(({ lrp }) => lrp.guid);
+  const directories = await planDirectories(context, saved.manifest, { services, cell }, call.signal);
+  return {
+    projected,
+    prepared,
+    directories,
+    stops: items.length === 0 ? [] : replaced.map(({ guid }) => guid),
+  };
 }
 
 function inPlaceWarnings(
@@ -188,8 +198,13 @@ const planAppRestore: Handler<'planAppRestore'> = async (context, input, call) =
   };
   if (as !== undefined) return { ...plan, copy: (await planCopy(context, call, found, as)).plan };
 
-  const { projected, prepared, stops } = await planInPlace(context, call, found);
-  plan.warnings.push(...inPlaceWarnings(context.replica.state, found, prepared, stops));
+  const { projected, prepared, stops, directories } = await planInPlace(
+    context,
+    call,
+    found,
+    input.body.cell,
+  );
+  plan.warnings.push(...directories.notes, ...inPlaceWarnings(context.replica.state, found, prepared, stops));
   const restore = { replacesData: items.length > 0 };
   return { ...plan, deployment: await planAnswer(projected, prepared, call, restore) };
 };
@@ -213,8 +228,9 @@ const restoreAppData: Handler<'restoreAppData'> = async (context, input, call) =
     };
   }
 
-  const { stops } = await planInPlace(context, call, found);
+  const { stops, directories } = await planInPlace(context, call, found, body.cell);
   await loadImages(context, call, saved, images);
+  await restoreDirectories(context, call, saved.target, directories.restores);
   await pauseFollowing(context, call, params.name, 'rollback');
   // The definition is restored with the data, so allow a VOLUME of the current image to be missing from the backup.
   return items.length === 0

@@ -49,6 +49,7 @@ export async function findSavedData(
   const manifest = {
     ...saved.manifest,
     images: located,
+    directories: [],
     volumes: saved.manifest.volumes.filter(({ domain }) => domain === spec.name),
   };
   const until = request.at ?? (request.backup === undefined ? Infinity : -Infinity);

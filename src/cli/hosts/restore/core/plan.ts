@@ -1,4 +1,5 @@
 /** Maps old hosts to their replacements and decides where each volume and image goes. */
+
 import type { RecoveryView, VolumeOrder } from '../../../../api/recovery/recovery-routes.ts';
 import { SkepError } from '../../../../base/core/errors.ts';
 import { formatBytes, someOf } from '../../../../base/core/text.ts';
@@ -7,6 +8,7 @@ import type { CellId } from '../../../../model/ids.ts';
 import { fullImageName, isExact } from '../../../../model/image-name.ts';
 import { type Heirs, heirOf, type Move } from '../../../../model/recovery.ts';
 import { volumeText } from '../../../../model/volume-use.ts';
+import { homesOf, planDirectories, type SavedDirectory } from './directories.ts';
 import type { Saved, SavedVolume, SavedWork } from './saved.ts';
 
 /** Disk space reserved for Skep, Docker and registry images. */
@@ -46,6 +48,8 @@ export interface RestorePlan {
   /** Volumes, under their new names. */
   readonly volumes: readonly VolumePlan[];
   readonly images: readonly { readonly image: Saved['images'][number]; readonly hosts: readonly NewHost[] }[];
+  /** Empty in a drill, whose containers have no bind mounts. */
+  readonly directories: readonly { readonly directory: SavedDirectory; readonly host: NewHost }[];
   readonly misfits: readonly Misfit[];
   /** Workloads whose constraints now refer to a different host. */
   readonly remapped: readonly string[];
@@ -68,10 +72,15 @@ export function planRestore(input: PlanInput): RestorePlan {
   const fits = (work: SavedWork) => (host: NewHost) => unmetRule(saved, move, work, host) === undefined;
   const free = new Map(hosts.map((host) => [host, host.freeBytes - reserveBytes]));
   const images = planImages(input, free);
+  const volumes = planVolumes(input, move, fits, free);
+  const directories = input.isDrill
+    ? []
+    : planDirectories(saved, { hosts, heirs: move.heirs, volumes, fits });
   return {
-    move,
+    move: directories.length === 0 ? move : { ...move, homes: homesOf(directories) },
     images,
-    volumes: planVolumes(input, move, fits, free),
+    volumes,
+    directories,
     misfits: saved.work.filter((work) => !hosts.some(fits(work))).map((work) => misfitOf(input, move, work)),
     remapped: saved.work
       .filter(({ constraints }) => constraints.some((text) => withHeirs(text, move.heirs) !== text))

@@ -42,10 +42,16 @@ function placeOf({ hosts, state }: Part): string {
 }
 
 /** Lists what will be restored. */
-export function partsOf(saved: Saved, { volumes, images }: RestorePlan): Part[] {
+export function partsOf(saved: Saved, { volumes, directories, images }: RestorePlan): Part[] {
   return [
     { part: 'cluster state', at: saved.at, bytes: undefined, hosts: [] },
     ...volumes.flatMap(volumePart),
+    ...directories.map(({ directory: { path, backup }, host }) => ({
+      part: `bind mount ${path}`,
+      at: backup.at,
+      bytes: backup.bytes,
+      hosts: [host.name],
+    })),
     ...images.map(({ image: { names, bytes }, hosts }) => ({
       part: `image ${names[0]?.replace(/@.*/, '')}`,
       at: undefined,
@@ -56,7 +62,7 @@ export function partsOf(saved: Saved, { volumes, images }: RestorePlan): Part[] 
 }
 
 /** Lists what will not be restored. */
-export function missingOf(saved: Saved, { volumes }: RestorePlan): string[] {
+export function missingOf(saved: Saved, { volumes, move }: RestorePlan): string[] {
   return [
     ...volumes.flatMap(({ data, state, ...id }) =>
       state === 'waiting' && 'lack' in data
@@ -68,6 +74,9 @@ export function missingOf(saved: Saved, { volumes }: RestorePlan): string[] {
     ...volumes.flatMap(({ data }) => ('backup' in data ? backupCaveats(data.backup) : [])),
     ...saved.revertedSettings,
     ...saved.uncovered,
+    ...(move.drillOf === undefined
+      ? []
+      : (saved.directories ?? []).map(({ path }) => `bind mount ${path}: drills do not use bind mounts`)),
     "logs, metrics and the old hosts' settings in /etc/skep",
   ];
 }

@@ -1,5 +1,5 @@
 /** The backup information needed to restore on new hosts. */
-import type { ManifestImage, TargetLogin } from '../../../../model/backup-manifest.ts';
+import type { ManifestDirectory, ManifestImage, TargetLogin } from '../../../../model/backup-manifest.ts';
 import type { Backup, Repository } from '../../../../model/volume-backup.ts';
 
 /** A target configured with `skep backup to`, or a file from `skep backup save`. */
@@ -48,6 +48,7 @@ export interface Saved {
   /** Only volumes that contained data. */
   readonly volumes: readonly SavedVolume[];
   readonly images: readonly (ManifestImage & { readonly from: Repository })[];
+  readonly directories?: readonly (ManifestDirectory & { readonly from: Repository })[] | undefined;
   /** Known damage in the repositories that the restore reads. */
   readonly damage?: readonly string[] | undefined;
   /** Required images that are in neither a registry nor the backup. */

@@ -2,10 +2,12 @@
  * The steps that `skep host add --restore` sends to `skep backup step` on a host. They are passed on stdin because they
  * contain keys.
  */
+
 import { z } from 'zod';
 import { type RecoveryView, recoveryRoutes } from '../../../../api/recovery/recovery-routes.ts';
 import { SkepError } from '../../../../base/core/errors.ts';
 import { targetLoginSchema } from '../../../../model/backup-manifest.ts';
+import { dataDirectorySchema } from '../../../../model/mount.ts';
 import { moveSchema } from '../../../../model/recovery.ts';
 import { repositorySchema } from '../../../../model/volume-backup.ts';
 
@@ -33,6 +35,13 @@ export const stepSchema = z.discriminatedUnion('step', [
     snapshot: z.string(),
     id: z.string(),
     names: z.array(z.string()),
+  }),
+  /** Restores a bind-mounted directory. Prints `kept` instead if it has files. */
+  z.object({
+    step: z.literal('directory'),
+    from: repositorySchema,
+    backup: z.string(),
+    path: dataDirectorySchema,
   }),
   z.object({ step: z.literal('continue'), body: recoveryRoutes.continueRecovery.body }),
 ]);
