@@ -65,6 +65,8 @@ export const applySchema = z.object({
   preferredHost: cellIdSchema.optional(),
   /** One-shot services that had completed in the backup being restored, and must not run again. */
   completed: z.array(z.object({ guid: processGuidSchema, at: z.number() })).optional(),
+  /** Schedules that were paused in the backup being restored, and are created paused. */
+  pausedSchedules: z.array(z.string()).optional(),
   /** Omitted while in progress. */
   endedAt: z.number().optional(),
 });

@@ -24,6 +24,7 @@ const droppableFields: readonly Field[] = [
   // Copies
   //
   // Backups
+  ['application', 'apply.pausedSchedules'],
   ['clusterBackup', 'bindMounts'],
   ['clusterBackup', 'last.bindMounts'],
   ['clusterBackup', 'hasExplicitKeep'],

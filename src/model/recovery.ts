@@ -1,5 +1,7 @@
 /** A recovery brings a cluster back on new hosts, after all old ones are lost: `skep host add --restore`. */
+
 import { z } from 'zod';
+import { revocationSchema } from './auth.ts';
 import { cellLabelsSchema } from './cell-spec.ts';
 import { clusterBackupSchema } from './cluster-backup.ts';
 import { cellIdSchema } from './ids.ts';
@@ -17,6 +19,8 @@ export const moveSchema = z.object({
   renames: z.record(z.string(), z.string()),
   /** Where the instances go whose bind mounts are restored. */
   homes: z.array(z.object({ guid: z.string(), from: z.string(), to: cellIdSchema })).optional(),
+  /** The certificates and users that were revoked after the backup. */
+  revoked: z.object({ revocations: z.array(revocationSchema), users: z.array(z.string()) }).optional(),
   /** The backup being restored, which its own store snapshot predates. Omitted when restoring from a file. */
   backup: clusterBackupSchema.shape.last,
   /** In a drill, the ID of the live cluster. */

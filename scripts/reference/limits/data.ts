@@ -23,10 +23,12 @@ import { retainedMax } from '../../../src/api/volumes/retained-copies.ts';
 import { restFactor } from '../../../src/api/volumes/standby.ts';
 import { pauseBytesPerSecond } from '../../../src/api/volumes/standby-pause.ts';
 import { oldCopiesMax } from '../../../src/api/volumes/volume-jobs.ts';
+import { lastResortPauseMs } from '../../../src/model/backup-limits.ts';
 import { keptDays, keptMax } from '../../../src/model/image-data.ts';
 import { rehearsalLimits } from '../../../src/model/rehearsal.ts';
 import { foundSetsMax } from '../../../src/model/volume-disk.ts';
 import { earlyPullTimeoutMs } from '../../../src/server/applications/early-pulls.ts';
+import { directoriesDeadlineMs } from '../../../src/server/backups/bind-mounts/back-up.ts';
 import { repeatedForwardMs } from '../../../src/server/copy-forward.ts';
 import { fallbackAfterMs } from '../../../src/server/failover/mirror/fallback.ts';
 import { recoveredAfterMs } from '../../../src/server/failover/mirror/restarts.ts';
@@ -92,6 +94,8 @@ export const dataTopics: readonly Topic[] = [
       ['Maximum wait for `skep cp` before a pause', time(copyWaitMs)],
       ['Direct connection timeout, before relaying through the leader', time(dialDeadlineMs)],
       ['Period of relaying after a direct connection fails', time(avoidMs)],
+      ['Longest backup pause, unless you set a limit', time(lastResortPauseMs)],
+      ["Timeout for backing up a host's bind mounts", time(directoriesDeadlineMs)],
       ['Timeout for each backup hook', time(backupCommandMs)],
       ['Timeout for measuring, copying or deleting a volume', time(treeDeadlineMs)],
       ['Retention of orphaned anonymous volumes', `${keptDays} days, up to ${keptMax} per host`],

@@ -2,6 +2,7 @@
  * Fetches the secrets and files of this cell's containers from the servers. They are kept for the container's lifetime,
  * so a crashed instance can restart while the servers are unreachable.
  */
+
 import type { InstanceActivity } from '../../api/workloads/instance-activity.ts';
 import type { Clock } from '../../base/clock.ts';
 import { messageOf, SkepError } from '../../base/core/errors.ts';
@@ -20,6 +21,7 @@ import type { Container, ContainerIdentity, ContainerSpec } from '../core/contai
 import { optionHider, type WithOptions } from '../core/hide-options.ts';
 import { type Hide, spelledIn, type Work } from '../core/hide-secrets.ts';
 import type { InstanceView } from '../core/instance-step.ts';
+import { lrpOfPart } from '../core/sidecars.ts';
 import { isDefinite, type Links } from '../links/links.ts';
 import type { Runtime } from '../runtime.ts';
 import type { SecretDirectory } from './directory.ts';
@@ -163,6 +165,13 @@ export class CellSecrets {
     if (usesOf(work).every(({ ref }) => ref === undefined)) return (text) => text;
     await this.ensure(owner, work, signal);
     return this.#heldBy(owner).filler(usesOf(work), sidecar);
+  }
+
+  /** The arguments of an instance's container, with the values of their secret references. */
+  async argsOf(owner: string, sidecar: string | undefined, signal: AbortSignal): Promise<string[]> {
+    const desired = this.#options.units()[0].get(owner)?.desired;
+    if (desired === undefined) return [];
+    return lrpOfPart(desired, sidecar).action.args.map(await this.filler(owner, desired, signal, sidecar));
   }
 
   #noteSpelled(owner: string, work: Work): void {

@@ -4,7 +4,6 @@ import { advice } from '../../base/core/advice.ts';
 import { SkepError } from '../../base/core/errors.ts';
 import { roughSpan } from '../../base/core/words.ts';
 import { isDefaultKeep, type KeepSetting } from '../../model/backup-limits.ts';
-import { directoryText } from '../../model/backup-manifest.ts';
 import { parseTarget } from '../../model/backup-target.ts';
 import { capabilities, cellKnows } from '../../model/capabilities.ts';
 import type { CellPresence } from '../../model/cell.ts';
@@ -15,7 +14,6 @@ import { type VolumeId, volumeText } from '../../model/volume-use.ts';
 import { rebuildWarnings } from '../mirror/text.ts';
 import { atText, sinceText } from '../moments.ts';
 import type { VolumeProblem } from './volume-routes.ts';
-import { sizeText } from './volume-text.ts';
 
 const failureOf = ({ backup, ended }: Volume): string | undefined =>
   backup !== undefined && ended?.['backup']?.outcome === 'failed' ? ended['backup'].text : undefined;
@@ -32,14 +30,6 @@ export function backupCell(volume: Volume, now: number): string {
 
 export const restorableWarning = (id: VolumeId): string =>
   `volume ${volumeText(id)} is new, but a deleted volume with that name has a backup. To use that data instead, first run: skep volume restore ${volumeText(id)}`;
-
-/** A bind mount in a plan. A directory that could not be measured in time is probably large. */
-export const directorySizeText = (directory: {
-  host: string;
-  path: string;
-  bytes?: number | undefined;
-}): string =>
-  `${directoryText(directory)} (${directory.bytes === undefined ? 'too large to measure quickly' : sizeText(directory.bytes)})`;
 
 export const keepText = (keep: Retention): string =>
   Object.entries(keep)
@@ -205,31 +195,6 @@ export function restoreBehindCrash(volume: Volume, lrp: string, writers: readonl
       : []),
   ];
   return { text: `Its volume ${text} ${what} ${atText(at)}.${other ? ` ${imagesText(other)}` : ''}`, ways };
-}
-
-const dumps: readonly [image: RegExp, file: string, command: string][] = [
-  [/^(postgres(ql)?|postgis|timescaledb|pgvector)/, 'sql', 'pg_dumpall -U "${POSTGRES_USER:-postgres}"'],
-  [
-    /^mariadb/,
-    'sql',
-    'MYSQL_PWD="${MARIADB_ROOT_PASSWORD:-$MYSQL_ROOT_PASSWORD}" mariadb-dump -uroot -A --single-transaction',
-  ],
-  [/^(mysql|percona)/, 'sql', 'MYSQL_PWD="$MYSQL_ROOT_PASSWORD" mysqldump -uroot -A --single-transaction'],
-  [/^mongo(db)?$/, 'archive', 'mongodump --archive'],
-];
-
-/**
- * Suggests commands that write a database dump to the volume for the duration of the backup.
- * @param path the volume's mount path in the container
- */
-export function proposalFor(image: string, path: string): { before: string; after?: string } | undefined {
-  const name = (image.split('@')[0]?.split('/').at(-1) ?? '').replace(/:.*/, '');
-  // The Redis and Valkey images save their data in /data.
-  if ((name === 'redis' || name === 'valkey') && path === '/data') return { before: `${name}-cli save` };
-  const [, ending, command] = dumps.find(([pattern]) => pattern.test(name)) ?? [];
-  if (command === undefined || !/^[\w./-]+$/.test(path)) return undefined;
-  const file = `${path}/skep-dump.${ending}`;
-  return { before: `${command} > ${file}`, after: `rm -f ${file}` };
 }
 
 /**

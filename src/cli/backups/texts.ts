@@ -1,7 +1,8 @@
 /** Output of the cluster backup commands. The caller escapes it. */
 
 import type { BackupPlan } from '../../api/backups/cluster-backup-routes.ts';
-import { directorySizeText, proposalCommand, retentionText } from '../../api/volumes/backup-text.ts';
+import { directorySizeText } from '../../api/backups/directory-text.ts';
+import { proposalCommand, retentionText } from '../../api/volumes/backup-text.ts';
 import { plural, shellWord, someLines, someOf } from '../../base/core/text.ts';
 import { parseTarget } from '../../model/backup-target.ts';
 

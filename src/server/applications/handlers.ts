@@ -166,6 +166,7 @@ export async function applyCommit(
     ...authorOf(context, call),
     ...(body.noSnapshot === true && { noSnapshot: true }),
     completed: body.restored?.completed,
+    pausedSchedules: body.restored?.pausedSchedules,
     preferredHost: body.preferredHost,
   };
   const { revision } = await write(

@@ -73,7 +73,7 @@ function kept(history: readonly RevisionFacts[]): RevisionFacts[] {
 
 export function afterApply(
   prepared: Prepared,
-  author: Author & Pick<Apply, 'noSnapshot' | 'completed' | 'preferredHost'>,
+  author: Author & Pick<Apply, 'noSnapshot' | 'completed' | 'pausedSchedules' | 'preferredHost'>,
   { message, from, commit }: Pick<RevisionFacts, 'message' | 'from' | 'commit'>,
 ): Application {
   const { application, target, services, routes, secrets } = prepared;

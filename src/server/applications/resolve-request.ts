@@ -28,7 +28,7 @@ import { withWholeSidecars } from './sidecars.ts';
 
 export type PlanRequest = HandlerInput<'planApplication'>['body'] & {
   /** Set by a restore: the images and the completed one-shot services in the backup. */
-  readonly restored?: Pick<Revision, 'digests'> & Pick<Apply, 'completed'>;
+  readonly restored?: Pick<Revision, 'digests'> & Pick<Apply, 'completed' | 'pausedSchedules'>;
   /** Skips the port checks on this host, where the containers that are being migrated still hold the ports. */
   readonly releasesPortsOn?: CellId;
 };

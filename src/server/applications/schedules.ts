@@ -176,8 +176,9 @@ export async function applySchedules(
     if (!isDown && (step === undefined ? service !== undefined : !isItsTurn(step))) continue;
     try {
       const check = (before: Schedule | undefined): void => refuseForeign(application, before);
+      const startsPaused = apply.pausedSchedules?.includes(name);
       if (spec === undefined) await deleteSchedule(context, name, call);
-      else await storeSchedule(context, { name, spec, application, check }, call);
+      else await storeSchedule(context, { name, spec, application, check, startsPaused }, call);
     } catch (error) {
       const isRefusal = error instanceof SkepError && ['ResourceExists', 'TooLarge'].includes(error.code);
       if (!isRefusal || step === undefined) throw error;

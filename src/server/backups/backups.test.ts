@@ -181,7 +181,6 @@ describe('a cluster backup', () => {
     const plan = await world.call('planClusterBackup', { body: { target, ...login } });
     expect(plan.gaps.map(({ text }) => text)).toEqual([
       'volume shared uses a driver, so its data is stored externally',
-      "bind mount /srv/uploads of web is included once you run 'skep backup to' again",
       'VOLUME /cache of web is not in a named volume',
     ]);
     expect(plan.warnings.join()).toContain('any host can delete all backups');
@@ -189,8 +188,10 @@ describe('a cluster backup', () => {
     await world.backUpTo();
     await world.backUpNow();
     const gaps = plan.gaps.map((gap) => (gap.kind === 'driver' ? gap : { ...gap, users: ['web'] }));
-    expect((await world.manifests())[0]?.gaps).toEqual(gaps);
-    expect(loss(world)).toContain('not backed up: shared, /srv/uploads, /cache');
+    const bindMount = expect.objectContaining({ kind: 'host', name: '/srv/uploads', users: ['web'] });
+    expect((await world.manifests())[0]?.gaps).toEqual(gaps.toSpliced(1, 0, bindMount));
+    expect(loss(world)).toContain('not backed up: shared, /cache');
+    expect(loss(world)).toContain('everything in /srv/uploads');
   });
 
   test('resumes after a leader change', async () => {

@@ -15,6 +15,7 @@ import { type LeaderLoop, leaderLoop } from '../leader-loop.ts';
 import { checkBackups } from './check.ts';
 import { awaitedVolumes, awaitsRestore, dueRun, isCheckDue } from './core/run.ts';
 import { refreshStatus } from './faults.ts';
+import { followRevocations } from './revocations.ts';
 import { syncSettings } from './settings.ts';
 import { changeClusterBackup, checkOwner, ForeignTarget, storedTarget } from './target.ts';
 import { removeOld } from './tidy.ts';
@@ -30,6 +31,7 @@ export const clusterBackups: LeaderLoop = leaderLoop({
   wakesOn: ({ clusterBackup, volumes, cells }, state) =>
     clusterBackup || (state.clusterBackup?.value.run?.step === 'volumes' && volumes.size + cells.size > 0),
   begin(context, { call }) {
+    followRevocations(context, call);
     const lookAtOwner = ownerLook(context, call);
     return async () => {
       const backup = context.replica.state.clusterBackup?.value;

@@ -111,6 +111,8 @@ interface Setting {
   readonly spec: ScheduleSpec;
   /** If omitted, the current value is kept. */
   readonly application?: string;
+  /** Applies only if the schedule is new. */
+  readonly startsPaused?: boolean | undefined;
   /** Throws when the stored schedule must not be replaced. */
   readonly check: (before: Schedule | undefined) => void;
 }
@@ -132,7 +134,7 @@ export function storeSchedule(context: ApiContext, setting: Setting, call: Call)
       application: setting.application ?? before?.application,
       changedAt: now,
       changedBy: call.actor,
-      paused,
+      paused: before === undefined && setting.startsPaused ? { at: now, by: call.actor } : paused,
       runs,
       doneUntil: hasSameTimes ? doneUntil : Math.max(doneUntil, now),
     };

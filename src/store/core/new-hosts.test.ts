@@ -13,9 +13,18 @@ import type { Move } from '../../model/recovery.ts';
 import type { Volume } from '../../model/volume.ts';
 import { backupDefaults } from '../../model/volume-backup.ts';
 import { decode, encode } from './codec.ts';
-import { certificatePrefix, edgeSettingsKey, hostPrefix, keyOf, volumeKey } from './keys.ts';
+import {
+  actualKey,
+  certificatePrefix,
+  edgeSettingsKey,
+  hostPrefix,
+  keyOf,
+  revokedKey,
+  userPrefix,
+  volumeKey,
+} from './keys.ts';
 import type { Kind, RecordOf } from './kinds.ts';
-import { onNewHosts } from './new-hosts.ts';
+import { onNewHosts, recordsOfMove } from './new-hosts.ts';
 
 const [old, heir] = ['old', 'new'] as [CellId, CellId];
 const move: Move = { heirs: { old: heir }, labels: {}, renames: { 'cache.old': 'cache.new' } };
@@ -126,4 +135,26 @@ test('only suggests available remedies, and does not call a host lost in a drill
   const drilled = onNewHosts(put, { ...move, drillOf: 'living' }, 1)?.value;
   expect(drilled).toContain('the restore drill has no data for this volume');
   expect(drilled).not.toMatch(/lost|Restore it|Retry the restore|skep volume/);
+});
+
+test('drops a user who was revoked after the backup, and revokes their certificate', () => {
+  const revocation = { v: 1, serial: 'A1', name: 'ann', at: 1, by: 'a restore' } as const;
+  const revoking = { ...move, revoked: { revocations: [revocation], users: ['ann'] } };
+  const isKept = (name: string) =>
+    onNewHosts({ key: userPrefix + name, value: '{}' }, revoking, 1) !== undefined;
+  expect(['ann', 'anna'].map(isKept)).toEqual([false, true]);
+
+  const restored = { v: 1, from: 'backup', at: 2, asOf: 1, revision: 1, keepUntil: 0 } as const;
+  expect(recordsOfMove(revoking, restored)).toContainEqual({
+    key: revokedKey('A1'),
+    value: encode('revoked', revocation),
+  });
+});
+
+test('an instance follows its restored bind mount', () => {
+  const instance = { ...buildActual({ guid: 'web' }), home: old };
+  const put = { key: actualKey(instance.guid, 0), value: encode('actual', instance) };
+  const homeAfter = (homes: Move['homes']) =>
+    JSON.parse(onNewHosts(put, { ...move, homes }, 1)?.value ?? '').home;
+  expect([homeAfter([{ guid: 'web', from: old, to: heir }]), homeAfter([])]).toEqual([heir, undefined]);
 });

@@ -26,7 +26,9 @@ import {
   hostPrefix,
   memberPrefix,
   recoveryKey,
+  revokedKey,
   trustConfirmationPrefix,
+  userPrefix,
   volumeKey,
 } from './keys.ts';
 import type { Kind, RecordOf } from './kinds.ts';
@@ -187,16 +189,25 @@ function changed<K extends Kind>(kind: K, put: Put, moving: Moving): Put | undef
 
 /** Returns the record to write to the recovered store, or undefined to drop it. */
 export const onNewHosts = (put: Put, move: Move, now: Millis): Put | undefined =>
-  isOfHost(put) ? undefined : changed(kindOf(put.key) as Kind, put, { ...move, now });
+  isOfHost(put) || move.revoked?.users.some((name) => put.key === userPrefix + name)
+    ? undefined
+    : changed(kindOf(put.key) as Kind, put, { ...move, now });
 
 /** Returns the additional records that a recovered store needs. */
-export function recordsOfMove({ heirs, labels, backup, drillOf }: Move, { at, asOf }: Restored): Put[] {
+export function recordsOfMove(
+  { heirs, labels, backup, drillOf, revoked }: Move,
+  { at, asOf }: Restored,
+): Put[] {
   const specs = Object.entries(labels).map(([name, own]) => {
     const cellId = name as CellId;
     return { key: cellSpecKey(cellId), value: encode('cellSpec', { v: 1, cellId, labels: own }) };
   });
   return [
     ...specs,
+    ...(revoked?.revocations ?? []).map((record) => ({
+      key: revokedKey(record.serial),
+      value: encode('revoked', record),
+    })),
     { key: recoveryKey, value: encode('recovery', { v: 1, at, asOf, heirs, snapshot: backup?.id, drillOf }) },
   ];
 }

@@ -204,6 +204,12 @@ describe('a backup', () => {
     );
   });
 
+  test('fails if Redis refuses the hook, although redis-cli exits with 0', async () => {
+    cell.commandOutput = 'NOAUTH Authentication required.\n';
+    const failing = backUp({ commands: { instanceGuid: 'i', before: 'redis-cli save' } });
+    await expect(failing).rejects.toThrow('Redis requires a password');
+  });
+
   test('is saved as partial when its dump pipeline fails', async () => {
     const { backup, dumpFailure } = await backUp({ commands: { instanceGuid: 'i', before: 'false | gzip' } });
     expect(dumpFailure).toContain('exit status 1');

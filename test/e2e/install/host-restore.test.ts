@@ -19,7 +19,15 @@ import { backupDefaults } from '../../../src/model/volume-backup.ts';
 import { writeBackupFile } from '../../../src/store/backup-file.ts';
 import { backupBytes } from '../../../src/store/backup-writer.ts';
 import { encode } from '../../../src/store/core/codec.ts';
-import { backupKeysKey, caSetKey, keyringKey, sealedKey, serverKey } from '../../../src/store/core/keys.ts';
+import {
+  backupKeysKey,
+  caSetKey,
+  certificatePrefix,
+  keyringKey,
+  sealedKey,
+  serverKey,
+  userPrefix,
+} from '../../../src/store/core/keys.ts';
 import { buildDesired, clusterRecords } from '../../kit/builders.ts';
 import { run } from '../../kit/e2e-cluster.ts';
 import { sshHosts } from '../../kit/install/ssh-hosts.ts';
@@ -94,6 +102,7 @@ async function writeStore(
 
 interface Change {
   readonly manifest?: object;
+  readonly records?: Record<string, string>;
   readonly bytes?: number;
   readonly clusterId?: string;
 }
@@ -101,7 +110,7 @@ interface Change {
 /** Adds a backup to the target, and returns its id. */
 async function backUp(name: string, change: Change = {}): Promise<string> {
   const folder = mkdtempSync(join(top, 'files-'));
-  await writeStore(join(folder, storeFile), {}, change.clusterId);
+  await writeStore(join(folder, storeFile), change.records, change.clusterId);
   const backup = {
     id: backUpVolume(`${name}/volumes/v`, change.bytes),
     at: 1,
@@ -148,6 +157,49 @@ describe.skipIf(because(noRoot))('skep host add --restore', () => {
     });
     expect((await restore('good', ['--at', 'ffffffff'])).text).toMatch(
       new RegExp(`backup not found in the backup target\\n.*${second} .*${first} `),
+    );
+  });
+
+  it("plans the backup's bind mounts, and omits users whose revocation is in the target", async () => {
+    const expiry = Date.now() + 86_400_000;
+    const userRecords = (name: string) => ({
+      [userPrefix + name]: JSON.stringify({
+        v: 1,
+        name,
+        role: 'admin',
+        console: false,
+        createdAt: 0,
+        createdBy: '',
+        expiresAt: expiry,
+      }),
+      [certificatePrefix + name]: JSON.stringify({
+        v: 1,
+        serial: name,
+        name,
+        roles: ['admin'],
+        notAfter: expiry,
+        issuedAt: 0,
+        issuedBy: '',
+        keyHash: '',
+      }),
+    });
+    const backup = { id: 'aaaaaaaa', at: 1, volume: 'a', bytes: 5, writers: [] };
+    const directory = {
+      host: 'old',
+      path: '/srv/www',
+      users: ['db'],
+      repository: { path: 'directories/a', password },
+      backup,
+    };
+    await backUp('binds', {
+      manifest: { directories: [directory] },
+      records: { ...userRecords('ann'), ...userRecords('bob') },
+    });
+    const note = Buffer.from(JSON.stringify([{ serial: 'ann', at: 1 }])).toString('base64url');
+    snapshot('binds/store', top, `--tag=skep-revocations,value=${note}`, 'binds/store/config');
+
+    expect((await restore('binds', ['--plan'])).text).toMatch(
+      /bind mount \/srv\/www .* binds\d+\n[^]*will regain access: bob \(admin\)\./,
     );
   });
 

@@ -59,7 +59,7 @@ test('bind mounts are backed up from one instant, and restored only where there 
   expect(await skep(`${to} --yes`)).toMatch(
     /2 bind mounts.*srv\/www on cell-1 \(\d.*contains the cluster state, 0 volumes, 2 bind mounts/s,
   );
-  expect(await skep(`${writeProject(...mounts, `${at('films')}:/films`)} --plan`)).toMatch(
+  expect(await skep(`${writeProject(...mounts, `${at('films')}:/films`)} --plan`, 11)).toMatch(
     /backups will include \S+films on cell-1 \(3/,
   );
 

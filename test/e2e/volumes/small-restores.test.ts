@@ -81,6 +81,9 @@ test('restores files from a backup, a standby copy and an old copy', async () =>
   await skep('volume restore up@standby --yes');
   await inWeb('test -e /up/cache/x');
 
+  expect(await skep('volume backup-config up --exclude /up/cache', { code: 2 })).toContain(
+    'use --exclude /cache',
+  );
   await skep('volume backup-config up --exclude /cache --before pg_dumpall|gzip>/up/dump.gz');
   expect(await skep('volume backup up', { code: 9 })).toMatch(/is partial .*pg_dumpall: not found/);
   expect(await skep('volume files up -o name')).toMatch(

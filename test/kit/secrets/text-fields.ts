@@ -82,7 +82,7 @@ export const shownFields = words({
   'socket:volumeDownload': 'path',
   setEdge: 'proxyFrom',
   backup: 'target schedule timeZone s3.region ssh.hostKeys backup exclude bindMounts.exclude',
-  restoreDirectory: 'path from to backup',
+  restoreDirectory: 'path to backup',
   planAppRestore: 'as backup',
   restoreAppData: 'as backup volumes',
   deployRestoredApp: 'backup',

@@ -38,6 +38,7 @@ export const cell = {
   /** A hook that runs just before the container is paused. */
   lastWrite: (): void => undefined,
   commands: [] as string[],
+  commandOutput: '',
   isPaused: false,
   canSnapshot: false,
   freeBytes: 0,
@@ -59,6 +60,7 @@ export async function beginCellOn(disk: string): Promise<() => void> {
   cell.data = directories().pathOf(volume.data);
   cell.freeBytes = 2 ** 40;
   cell.remappedTo = undefined;
+  cell.commandOutput = 'it said so';
   write('ledger', 'first');
   Object.assign(cell, { lastWrite: () => undefined, commands: [], isPaused: false, canSnapshot: false });
   return () => fs.rmSync(cell.root, { recursive: true, force: true });
@@ -84,7 +86,7 @@ const runtime = {
   async exec(_id: string, { args }: { args: string[] }) {
     cell.commands.push(args[2] ?? '');
     return {
-      output: [{ data: Buffer.from('it said so') }],
+      output: [{ data: Buffer.from(cell.commandOutput) }],
       exitCode: Promise.resolve(args.some((arg) => /^false\b/.test(arg)) ? 1 : 0),
     };
   },
@@ -121,7 +123,7 @@ function createService(options: Partial<ResticOptions>): BackupService {
     rng,
     ...options,
   });
-  const secrets = { hider: () => (text: string) => text };
+  const secrets = { hider: () => (text: string) => text, argsOf: async () => [] };
   return new BackupService(
     { volumes, runtime, config: {}, engine: { status: cell }, secrets, clock, rng, log, signal },
     { repositories, files },

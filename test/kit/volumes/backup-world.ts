@@ -7,7 +7,7 @@ import { backupsAmong, latestSettings } from '../../../src/agent/volumes/core/re
 import { parseManifest } from '../../../src/api/backups/parse-manifest.ts';
 import type { StreamRequest } from '../../../src/api/cells/cell-protocol.ts';
 import { type RouteInput, type RouteName, type RouteOutput, routes } from '../../../src/api/endpoints.ts';
-import type { BackupAsk, BackupPart } from '../../../src/api/volumes/backup-asks.ts';
+import type { BackupAsk, BackupPart, DirectoryFacts } from '../../../src/api/volumes/backup-asks.ts';
 import { SkepError } from '../../../src/base/core/errors.ts';
 import { seededRng } from '../../../src/base/core/rng.ts';
 import { readText } from '../../../src/base/file-repository.ts';
@@ -66,6 +66,8 @@ export class BackupWorld {
   readonly dumpFailures = new Map<string, string>();
   /** Targets that are on the volume's own host. */
   readonly localTargets = new Set<string>();
+  /** The host directories that exist, keyed by `CELL PATH`. */
+  readonly directories = new Map<string, DirectoryFacts['kind']>();
   /** Called before a cell answers. It may throw. */
   beforeAsk: (ask: BackupAsk, cellId: string) => Promise<void> | void = () => undefined;
 
@@ -211,13 +213,24 @@ export class BackupWorld {
     const ask = request.ask.backup;
     this.asks.push({ ...ask, cellId });
     await this.beforeAsk(ask, cellId);
-    return (await this.#work(ask)) ?? {};
+    if (ask.action !== 'inspectDirectories') return (await this.#work(ask)) ?? {};
+    return ask.paths.map((realPath) => ({
+      kind: this.directories.get(`${cellId} ${realPath}`) ?? 'missing',
+      realPath,
+    }));
   }
 
   async #work(ask: BackupAsk): Promise<unknown> {
     if (ask.action === 'backUp') return await this.#backUp(ask);
     if (ask.action === 'backUpTogether')
       return await Promise.all(ask.parts.map((part) => this.#backUp(part)));
+    if (ask.action === 'backUpDirectories')
+      return await Promise.all(
+        ask.directories.map(({ id, repository }) => {
+          const volume = { id, data: id, domain: 'default', name: id, epoch: 0 };
+          return this.#backUp({ volume, repository, writers: [], mayCreate: false });
+        }),
+      );
     if (ask.action === 'backUpImage')
       return void (await this.target
         .open(ask.repository)

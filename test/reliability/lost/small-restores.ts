@@ -23,7 +23,7 @@ export const smallRestores: Playable = {
   fault:
     'An upload, a table and an application are deleted while a shop takes orders. The SFTP target limits connections',
   outcome:
-    'They return with one, three and one commands, and no order fails. The commands in the [database guide](../guides/databases.md) work',
+    'They return with one, four and one commands, and no order fails. The commands in the [database guide](../guides/databases.md) work',
   headline: /orders, failed/,
   async play(notes) {
     await makeHosts(3);
@@ -45,7 +45,7 @@ export const smallRestoresFromRelease: Playable = {
   name: 'small-restores-from-release',
   fault:
     'An upload, a table and an application are deleted after an upgrade, and the only backup is from 0.3.0',
-  outcome: 'They return with one, three and one commands, and no order fails',
+  outcome: 'They return with one, four and one commands, and no order fails',
   headline: /orders, failed/,
   packages: ['git'],
   async play(notes) {
@@ -98,8 +98,8 @@ async function restoreAll(notes: Notes): Promise<void> {
   );
   notes.holds('the upload is back with its owner', upload === 'invoice\n33\n', upload);
 
-  await sql('DROP TABLE coupons');
-  await followSection(notes, 'Restore a table', 3);
+  await sql('DELETE FROM coupons WHERE id > 1');
+  await followSection(notes, 'Restore a table', 4);
   notes.holds('the table is back', (await sql('SELECT count(*) FROM coupons')) === '100');
 
   const before = await readWiki();

@@ -77,6 +77,7 @@ export async function deployShopAndWiki(notes: Notes): Promise<void> {
   await type(notes, 'skep up --yes && cd wiki && skep up --yes');
 
   await sql('CREATE TABLE orders (id serial); CREATE TABLE coupons AS SELECT generate_series(1, 100) AS id');
+  await sql('ALTER TABLE coupons ADD PRIMARY KEY (id)');
   await must(
     'h1',
     "skep exec shop_web -- sh -c 'cd /srv/uploads; mkdir 2026; echo invoice >2026/a.pdf; chown 33:33 2026/a.pdf'",

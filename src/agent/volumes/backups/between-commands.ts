@@ -1,6 +1,7 @@
 /** Runs the user's commands `--before` and `--after` around a backup. */
 
 import type { BackupPart as Ask, Made } from '../../../api/volumes/backup-asks.ts';
+import { requirePassIn } from '../../../api/volumes/dump-commands.ts';
 import { messageOf, SkepError } from '../../../base/core/errors.ts';
 import { hasPipeline, hidesFailures, noPipefailMark } from '../../../model/pipeline.ts';
 import { commandHider } from '../../core/hide-options.ts';
@@ -62,7 +63,11 @@ async function runCommand(work: Work, ask: Ask, when: 'before' | 'after', signal
   work.report(`running the --${when} command`);
   const id = await findContainer(cell, ask, signal);
   if (id === undefined) throw new SkepError('NotRunning', 'the instance is no longer running');
-  const { status, output } = await runBackupCommand(cell, id, { command, volumeId: volume.id }, signal);
+  const env = await redisLogin(work, commands, command);
+  const { status, output } = await runBackupCommand(cell, id, { command, volumeId: volume.id, env }, signal);
+  // redis-cli exits with 0 when the server refuses a command.
+  if (status === 0 && redisClient.test(command) && /^(\(error\) )?NOAUTH /m.test(output))
+    throw new SkepError('Unavailable', 'Redis requires a password. Set REDISCLI_AUTH in the command');
   if (status === 0 && output.includes(noPipefailMark))
     return `the container's shell does not support pipefail, so Skep cannot detect a failure inside the --${when} pipeline. Avoid the pipe, or add bash to the image`;
   if (status === 0)
@@ -73,6 +78,15 @@ async function runCommand(work: Work, ask: Ask, when: 'before' | 'after', signal
   const withoutSecrets = commandHider(command)(cell.secrets.hider(commands.instanceGuid)(output));
   const lastLines = withoutSecrets.trim().split('\n').slice(-2).join(' ').slice(-300);
   throw new SkepError('Unavailable', `exit status ${status ?? 'unknown'}${lastLines && `: ${lastLines}`}`);
+}
+
+const redisClient = /\b(redis|valkey)-cli\b/;
+
+/** Redis hides its command line, so a hook could not find the password of `--requirepass` by itself. */
+async function redisLogin({ cell, signal }: Work, where: NonNullable<Ask['commands']>, command: string) {
+  if (!redisClient.test(command)) return [];
+  const value = requirePassIn(await cell.secrets.argsOf(where.instanceGuid, where.sidecar, signal));
+  return value === undefined ? [] : [{ name: 'REDISCLI_AUTH', value }];
 }
 
 /** Asks the watchdog to run the command after the backup if the agent dies. Returns the function that cancels this. */

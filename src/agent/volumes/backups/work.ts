@@ -13,7 +13,7 @@ export type BackupCell = Pick<
   readonly config: Pick<CellContext['config'], 'allowAdopting'>;
   readonly runtime: Pick<CellContext['runtime'], 'exec'>;
   readonly engine: { readonly status: Pick<CellContext['engine']['status'], 'remappedTo'> };
-  readonly secrets: Pick<CellContext['secrets'], 'hider'>;
+  readonly secrets: Pick<CellContext['secrets'], 'hider' | 'argsOf'>;
 };
 
 export interface Work extends BackupTools {

@@ -26,6 +26,7 @@ import {
 import { isWithin } from '../../../model/host-mounts.ts';
 import type { BackupFault } from '../../../model/restorable.ts';
 import { faultsNote, partOfEntry, restorableFrom } from '../../../model/restorable.ts';
+import { revocationsNote, type SavedRevocation } from '../../../model/saved-revocations.ts';
 import type { Volume } from '../../../model/volume.ts';
 import { type Backup, type Repository, repositorySchema } from '../../../model/volume-backup.ts';
 import { volumeText } from '../../../model/volume-use.ts';
@@ -53,6 +54,7 @@ interface Contents {
   readonly keys: Keys;
   readonly snapshot: string | undefined;
   readonly newer: number;
+  readonly revocations?: SavedRevocation[] | undefined;
   /** Lists the repositories. */
   find(): Promise<
     Pick<Saved, 'images' | 'directories' | 'damage'> & { dataOf(volume: Volume): SavedVolume['data'] }
@@ -73,10 +75,10 @@ export const backups: Backups = {
 };
 
 async function opened(contents: Contents, signal: AbortSignal): Promise<OpenedBackup> {
-  const { records, keys, snapshot, newer } = contents;
+  const { records, keys, snapshot, newer, revocations } = contents;
   const { images, directories, damage, dataOf } = await contents.find();
   signal.throwIfAborted();
-  const facts = factsIn(records, systemClock.now(), directories);
+  const facts = factsIn(records, systemClock.now(), { directories, revocations });
   const volumes = volumesIn(records).map((volume) => {
     const { domain, name, home, isOfHost } = volume;
     return { domain, name, home, isOfHost, data: dataOf(volume) };
@@ -193,7 +195,7 @@ async function ofTarget(source: Target, reading: Reading, restic: RemoteRestic):
   const { target } = source;
   const { moment, scratch, signal } = reading;
   const store = await storeOf(source, reading);
-  const { all, faults } = await backupsAt(target, store, restic);
+  const { all, faults, revocations } = await backupsAt(target, store, restic);
   const { id: snapshot } = chosen(all, moment);
   const fetch = async (id: string, file: string): Promise<string> => {
     const path = join(scratch, `${id}-${file}`);
@@ -227,6 +229,7 @@ async function ofTarget(source: Target, reading: Reading, restic: RemoteRestic):
     keys,
     snapshot,
     newer: all.findIndex(({ id }) => id === snapshot),
+    revocations,
     find: () => found,
   };
 }
@@ -317,8 +320,14 @@ async function backupsAt(target: string, store: Repository, restic: RemoteRestic
       hint: 'specify the same target you passed to \'skep backup to\'. It contains a directory named "store"',
     });
   });
-  const all = backupsIn(taggedIn(listed));
-  if (all.length > 0) return { all, faults: noteIn(faultsNote, taggedIn(listed)) ?? [] };
+  const snapshots = taggedIn(listed);
+  const all = backupsIn(snapshots);
+  if (all.length > 0)
+    return {
+      all,
+      faults: noteIn(faultsNote, snapshots) ?? [],
+      revocations: noteIn(revocationsNote, snapshots),
+    };
   throw new SkepError(
     'ResourceNotFound',
     `${target} has no complete backup because the first backup did not finish`,

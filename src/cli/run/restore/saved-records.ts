@@ -1,15 +1,17 @@
 /** Extracts the information for a restore plan from a store backup. */
+
 import { z } from 'zod';
 import { revertedSettings } from '../../../api/volumes/backup-text.ts';
 import { SkepError } from '../../../base/core/errors.ts';
 import { readJson } from '../../../base/core/read-json.ts';
 import { splitPort, withPort } from '../../../model/address.ts';
-import { userSchema } from '../../../model/auth.ts';
+import { certificateSchema, userSchema } from '../../../model/auth.ts';
 import { newestFormat } from '../../../model/capabilities.ts';
 import { cellLabels } from '../../../model/cell-labels.ts';
 import { type DesiredLrp, wantedIndexes } from '../../../model/desired-lrp.ts';
 import { boundDirectory, isWithin, systemPath } from '../../../model/host-mounts.ts';
 import { fullImageName, imagesToRun } from '../../../model/image-name.ts';
+import { revokedAmong, type SavedRevocation } from '../../../model/saved-revocations.ts';
 import type { Schedule } from '../../../model/schedule.ts';
 import type { Volume } from '../../../model/volume.ts';
 import { allMounts, type Mounting, volumesOf, volumeText } from '../../../model/volume-use.ts';
@@ -22,7 +24,14 @@ import {
   verifyBackup,
 } from '../../../store/backup-file.ts';
 import { decode } from '../../../store/core/codec.ts';
-import { caSetKey, parseKey, pushedImagePrefix, sealedPrefix, userPrefix } from '../../../store/core/keys.ts';
+import {
+  caSetKey,
+  certificatePrefix,
+  parseKey,
+  pushedImagePrefix,
+  sealedPrefix,
+  userPrefix,
+} from '../../../store/core/keys.ts';
 import type { Kind, RecordOf } from '../../../store/core/kinds.ts';
 import { hadData } from '../../../store/core/new-hosts.ts';
 import type { Saved, SavedWork } from '../../hosts/restore/core/saved.ts';
@@ -57,7 +66,11 @@ export class SavedRecords {
   #add(key: string, value: string): void {
     const kind = parseKey(key)?.kind;
     if (kind === undefined) {
-      if ([caSetKey, userPrefix, pushedImagePrefix, sealedPrefix].some((one) => key.startsWith(one)))
+      if (
+        [caSetKey, userPrefix, certificatePrefix, pushedImagePrefix, sealedPrefix].some((one) =>
+          key.startsWith(one),
+        )
+      )
         this.#others.set(key, value);
     } else if (kind !== 'event' && (kind !== 'actual' || value.includes('"imageData"'))) {
       const known = this.#byKind.get(kind) ?? [];
@@ -230,7 +243,18 @@ function drillLacksIn(records: SavedRecords, lrps: readonly DesiredLrp[]): strin
   });
 }
 
-export function factsIn(records: SavedRecords, now: number, directories?: Saved['directories']) {
+export function factsIn(
+  records: SavedRecords,
+  now: number,
+  {
+    directories,
+    revocations = [],
+  }: Pick<Saved, 'directories'> & { revocations?: SavedRevocation[] | undefined } = {},
+) {
+  const certificates = records
+    .below(certificatePrefix)
+    .flatMap((text) => readJson(certificateSchema, text) ?? []);
+  const revoked = revokedAmong(certificates, revocations, now);
   const lrps = liveLrps(records);
   const users = records.below(userPrefix).flatMap((text) => readJson(userSchema, text) ?? []);
   return {
@@ -239,7 +263,9 @@ export function factsIn(records: SavedRecords, now: number, directories?: Saved[
     hosts: hostsIn(records),
     servers: serversIn(records),
     meshRange: records.all('meshHost')[0]?.range,
+    revoked,
     users: users
+      .filter(({ name }) => !revoked.users.includes(name))
       .filter(({ expiresAt, renews }) => renews === true || expiresAt > now)
       .map(({ name, role, application }) => `${name} (${role}${application ? ` for ${application}` : ''})`),
     work: [...lrps.map(workOfLrp), ...records.all('schedule').flatMap((one) => workOfSchedule(one, lrps))],

@@ -67,7 +67,8 @@ export async function backUpDirectories(
       const isNew = (group: readonly Place[]) => Number(!group.every(earlierOf));
       for (const group of due.toSorted((a, b) => isNew(a) - isNew(b))) await backUpOrSplit(session, group);
     }).catch((error: unknown) => {
-      for (const place of own) if (!results.has(partOf(place))) results.set(partOf(place), messageOf(error));
+      for (const place of own)
+        if (!results.has(partOf(place)) && !isDone(place)) results.set(partOf(place), messageOf(error));
     });
   await Promise.all([...Map.groupBy(found, ({ host }) => host).values()].map(backUpHost));
   signal.throwIfAborted();

@@ -1,8 +1,8 @@
 /** Asks the hosts where bind-mounted directories are, and how large. */
 
 import { z } from 'zod';
+import { directorySizeText } from '../../../api/backups/directory-text.ts';
 import { type DirectoryFacts, directoryFactsSchema } from '../../../api/volumes/backup-asks.ts';
-import { directorySizeText } from '../../../api/volumes/backup-text.ts';
 import { withDeadline } from '../../../base/clock.ts';
 import { messageOf, SkepError } from '../../../base/core/errors.ts';
 import { someOf } from '../../../base/core/text.ts';

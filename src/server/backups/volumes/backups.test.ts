@@ -1,4 +1,5 @@
 /** Tests backup scheduling and user-facing backup messages. */
+
 import { expect, test } from 'vitest';
 import { buildDesired, buildState } from '../../../../test/kit/builders.ts';
 import { buildVolume, mountOf, volumeCell, volumeTexts } from '../../../../test/kit/volumes/volume-play.ts';
@@ -7,11 +8,11 @@ import {
   chosenBackup,
   imageWarnings,
   oldCopyText,
-  proposalFor,
   refuseOlderCell,
   restoreBehindCrash,
   targetWarning,
 } from '../../../api/volumes/backup-text.ts';
+import { proposalFor } from '../../../api/volumes/dump-commands.ts';
 import { withoutValues } from '../../../api/workloads/hidden-values.ts';
 import { wordsOf } from '../../../model/capabilities.ts';
 import type { CellId } from '../../../model/ids.ts';
@@ -147,11 +148,13 @@ test.each([
   ['mongo-express', undefined],
   ['nginx', undefined],
 ])('proposes a dump command, if any, for %s', (image, command) => {
-  expect(proposalFor(image, '/data')?.before).toEqual(command && expect.stringContaining(command));
+  expect(proposalFor({ image, path: '/data', variables: [], args: [] })?.before).toEqual(
+    command && expect.stringContaining(command),
+  );
 });
 
 test('proposes no Redis dump for a volume that Redis does not save to', () => {
-  expect(proposalFor('redis:7', '/conf')).toBeUndefined();
+  expect(proposalFor({ image: 'redis:7', path: '/conf', variables: [], args: [] })).toBeUndefined();
 });
 
 test('hides backup commands from viewers', () => {

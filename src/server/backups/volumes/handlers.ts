@@ -4,7 +4,8 @@ import { authorize } from '../../../api/access.ts';
 import { calendarToStore, nextRun } from '../../../api/schedules/calendar.ts';
 import { refuseUnclearZone } from '../../../api/schedules/time-zone.ts';
 import { validate } from '../../../api/validation.ts';
-import { proposalFor, targetWarning } from '../../../api/volumes/backup-text.ts';
+import { targetWarning } from '../../../api/volumes/backup-text.ts';
+import { proposalFor } from '../../../api/volumes/dump-commands.ts';
 import { withJob, withoutJob } from '../../../api/volumes/volume-jobs.ts';
 import { withDeadline } from '../../../base/clock.ts';
 import { messageOf, SkepError } from '../../../base/core/errors.ts';
@@ -38,6 +39,7 @@ import { decodeRecord, put, putEvent, write } from '../../write.ts';
 import { customSettings, refuseLosingSettings, withBackups, withoutBackups } from '../core/coverage.ts';
 import { writerOf } from '../settings.ts';
 import { commandsLrp } from './backup-job.ts';
+import { refuseContainerPaths } from './exclusions.ts';
 import { listVolumeFiles } from './files.ts';
 import { listVolumeBackups } from './list.ts';
 import { syncWithTarget } from './ownership.ts';
@@ -243,6 +245,7 @@ export const setVolumeBackup: Handler<'setVolumeBackup'> = async (context, { par
   nextRun(wanted, since);
   if (wanted.before || wanted.after) commandsLrp(state, volume, wanted);
   refuseSharedTarget(state, volume, target);
+  await refuseContainerPaths(context, volume, given.exclude ?? [], call);
 
   const tried = hasKeys
     ? await tryRepository(context, volume, target, { password, s3, ssh }, call)
@@ -300,7 +303,11 @@ export function proposalOf(state: ClusterState, volume: Volume) {
     const lrp = kind === 'lrp' ? state.desired.get(guid as ProcessGuid)?.value : undefined;
     // The commands run in this container.
     const [writer] = lrp === undefined ? [] : containersMounting(lrp, volume);
-    return (writer?.readOnly === false ? proposalFor(writer.image, writer.mount.path) : undefined) ?? [];
+    if (lrp === undefined || writer?.readOnly !== false) return [];
+
+    const { env, secrets = [], action } = lrp.sidecars?.find(({ name }) => name === writer.sidecar) ?? lrp;
+    const variables = [...env.map(({ name }) => name), ...secrets.flatMap((secret) => secret.env ?? [])];
+    return proposalFor({ image: writer.image, path: writer.mount.path, variables, args: action.args }) ?? [];
   })[0];
 }
 

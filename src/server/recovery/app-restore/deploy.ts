@@ -12,11 +12,16 @@ import type { RestoredDefinition } from './saved-application.ts';
 export const deployerOf = ({ replica }: ApiContext, name: string, call: Call): Call =>
   replica.state.grants.has(name) ? asUserOf(name, call) : call;
 
-export const requestOf = ({ spec, digests, completed }: RestoredDefinition): PlanRequest => ({
+export const requestOf = ({
+  spec,
+  digests,
+  completed,
+  pausedSchedules,
+}: RestoredDefinition): PlanRequest => ({
   spec,
   pull: false,
   refill: [],
-  restored: { digests, completed },
+  restored: { digests, completed, pausedSchedules },
 });
 
 export async function deployDefinition(

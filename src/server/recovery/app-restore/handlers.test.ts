@@ -51,11 +51,17 @@ const shopWith = (value: string, more = {}) =>
     { secrets: [buildSecret('shop_own', value), buildSecret('shop_shared', value)] },
   );
 
-async function backedUpShop(more = {}, gaps: Manifest['gaps'] = [], image?: string) {
+async function backedUpShop(
+  more = {},
+  gaps: Manifest['gaps'] = [],
+  image?: string,
+  prepare?: (world: ApplicationWorld) => Promise<void>,
+) {
   const world = await ApplicationWorld.begin();
   const { clock, bbs, life } = world.server;
   world.registry.set('web:1.0', { digest: `sha256:${'a'.repeat(64)}` });
   await world.up(shopWith('old', more));
+  await prepare?.(world);
 
   const memory = new MemoryTarget(clock);
   Object.assign(world.context, memory.serverParts());
@@ -295,4 +301,22 @@ test("the plan reports only the gaps of the application's own services", async (
     expect.stringMatching(/own$/),
     expect.stringMatching(/older backup$/),
   ]);
+});
+
+test('a schedule that was paused in the backup returns paused', async () => {
+  const schedules = ['night', 'noon'].map((name) => ({ name, cron: 'daily', command: ['report'] }));
+  const { world, backup } = await backedUpShop({}, [], undefined, async (before) => {
+    await before.up(buildShop([{ ...buildService('web', { image: 'web:1.0' }), schedules }]));
+    await before.call('pauseSchedule', { params: { name: 'shop_web_night' } });
+  });
+  await world.up(shopWith('new'));
+  expect(world.state.schedules.size).toBe(0);
+
+  await world.call('deployRestoredApp', { params, body: { backup } });
+  await world.ended();
+  const paused = [...world.state.schedules.values()].map(({ value }) => [
+    value.name,
+    value.paused !== undefined,
+  ]);
+  expect(Object.fromEntries(paused)).toEqual({ shop_web_night: true, shop_web_noon: false });
 });

@@ -4,6 +4,7 @@ import { SkepError } from '../../../base/core/errors.ts';
 import { readBytes } from '../../../base/file-repository.ts';
 import type { ApplicationSecret, ApplicationService, ApplicationSpec } from '../../../model/application.ts';
 import type { Application, Apply, Revision } from '../../../model/application-record.ts';
+import { schedulesOf } from '../../../model/application-schedule.ts';
 import type { Tagged } from '../../../model/backup-manifest.ts';
 import { backupsIn, storeFile, storePath } from '../../../model/backup-manifest.ts';
 import { wantedIndexes } from '../../../model/desired-lrp.ts';
@@ -27,6 +28,7 @@ import { specOf } from '../../applications/resolve-request.ts';
 import type { NamedManifest, Target } from '../../backups/target.ts';
 import { openTarget, readManifest, repositoryIn, withRepository } from '../../backups/target.ts';
 import type { ApiContext } from '../../context.ts';
+import { scheduleKey } from '../../schedules/records.ts';
 import { openValue } from '../../secrets/values.ts';
 import { decodeRecord } from '../../write.ts';
 
@@ -101,6 +103,7 @@ export interface RestoredDefinition {
   readonly completed: NonNullable<Apply['completed']>;
   /** Services whose automatic updates were removed from the spec. */
   readonly paused: readonly string[];
+  readonly pausedSchedules: Apply['pausedSchedules'];
   /** Secrets and files that keep their current values. */
   readonly shared: readonly string[];
 }
@@ -137,7 +140,11 @@ export async function restoredDefinition(
   // Drops `fill`, because the directories that populated the volumes are on a client.
   const volumes = revision.volumes.map(({ fill: _fill, ...volume }) => volume);
   const shared = secrets.filter(({ base64 }) => base64 === undefined).map(secretText);
-  return { spec: { ...specOf(revision), services, volumes, secrets }, digests, completed, paused, shared };
+  const pausedSchedules = services
+    .flatMap(schedulesOf)
+    .flatMap(({ name }) => (savedRecord(records, 'schedule', scheduleKey(name))?.paused ? name : []));
+  const spec = { ...specOf(revision), services, volumes, secrets };
+  return { spec, digests, completed, paused, pausedSchedules, shared };
 }
 
 /** A secret is restored only if it came with the application, and nothing else uses it today. */

@@ -46,12 +46,8 @@ export async function findSavedData(
   const located = await locateImages(context, saved, needed, call.signal);
   const warnings = gapWarnings(saved, needed);
 
-  const manifest = {
-    ...saved.manifest,
-    images: located,
-    directories: [],
-    volumes: saved.manifest.volumes.filter(({ domain }) => domain === spec.name),
-  };
+  const entries = saved.manifest.volumes.filter(({ domain }) => domain === spec.name);
+  const manifest = { ...saved.manifest, images: located, directories: [], volumes: entries };
   const until = request.at ?? (request.backup === undefined ? Infinity : -Infinity);
   const contents = await readContents(context, call, target, [manifest], snapshots);
   // An image that a host still has does not need to be in the target.

@@ -139,7 +139,7 @@ function moveOf(saved: Saved, heirs: Heirs): Move {
     taken.add(volumeText(next));
     renames[volumeText(volume)] = next.name;
   }
-  return { heirs, labels, renames, backup: summaryOf(saved) };
+  return { heirs, labels, renames, backup: summaryOf(saved), revoked: saved.revoked };
 }
 
 function summaryOf({ snapshot: id, at, volumes, images }: Saved): Move['backup'] {

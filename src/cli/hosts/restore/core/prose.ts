@@ -159,7 +159,7 @@ export function consequenceLines(saved: Saved): string[] {
     `The old hosts must be powered off: ${oldNamesOf(saved)}. Otherwise, they will keep running their services and jobs.`,
     'The restored cluster rejects the old hosts until you add them again. Their data is not affected.',
     saved.users.length > 0 &&
-      `These users will regain access, even if it was revoked after the backup: ${saved.users.join(', ')}.`,
+      `These users will regain access${saved.snapshot === undefined ? ', even if it was revoked after the backup' : ''}: ${saved.users.join(', ')}.`,
     saved.snapshot !== undefined &&
       'The new cluster takes ownership of the backup target and stores the credentials you provided for future backups.',
     saved.newer > 0 &&

@@ -1,5 +1,7 @@
 /** The backup information needed to restore on new hosts. */
+
 import type { ManifestDirectory, ManifestImage, TargetLogin } from '../../../../model/backup-manifest.ts';
+import type { Move } from '../../../../model/recovery.ts';
 import type { Backup, Repository } from '../../../../model/volume-backup.ts';
 
 /** A target configured with `skep backup to`, or a file from `skep backup save`. */
@@ -44,6 +46,8 @@ export interface Saved {
   readonly meshRange: string | undefined;
   /** Users and their roles, such as `ann (admin)`. */
   readonly users: readonly string[];
+  /** What the target says was revoked after the backup. `users` above omits these users. */
+  readonly revoked?: Move['revoked'];
   readonly work: readonly SavedWork[];
   /** Only volumes that contained data. */
   readonly volumes: readonly SavedVolume[];
