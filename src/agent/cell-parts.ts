@@ -48,7 +48,7 @@ import type { SecretDirectory } from './secrets/directory.ts';
 import type { ServerRole } from './server-role.ts';
 import type { StepHost } from './steps/ports.ts';
 import type { BackupTools } from './volumes/backups/ports.ts';
-import type { CellVolumes } from './volumes/cell-volumes.ts';
+import type { CellVolumes, FindStrayWrites } from './volumes/cell-volumes.ts';
 import type { Copier } from './volumes/copier.ts';
 import type { VolumeDirectories } from './volumes/directories.ts';
 import type { HostPaths } from './volumes/host-paths.ts';
@@ -120,6 +120,8 @@ export interface CellOptions {
   readonly volumeDirectories?: VolumeDirectories | undefined;
   /** If omitted, containers that this agent leaves paused resume only when the next agent starts. */
   readonly watchdog?: Watchdog | undefined;
+  /** If omitted, copies do not check where the containers write. */
+  readonly findStrayWrites?: FindStrayWrites | undefined;
   /** Required for volume moves and standby copies. */
   readonly copier?: Copier | undefined;
   /** Absent on a host that cannot fence containers. */

@@ -52,7 +52,8 @@ export function createContext(options: CellOptions, images: ImageSupply, running
   const secrets = new CellSecrets({ ...parts, links, units });
   const gather = (volumeId: string) => imageVolumes.joinAll(volumeId);
   const isHandedOver = (volumeId: string) => cell.handover.hasStopped(volumeId);
-  const volumes = new CellVolumes({ ...options, owner, gather, isHandedOver });
+  const isEngineUp = () => engine.status.ok;
+  const volumes = new CellVolumes({ ...options, owner, gather, isHandedOver, isEngineUp });
   const shared = sharedImages(images, clock, links);
   const addressOf = (instanceGuid: string) => cell.network.addressOf(instanceGuid);
   const failover = new CellFailover({

@@ -34,6 +34,7 @@ import { rsyncCopier } from '../agent/host/rsync-copier.ts';
 import { runFile } from '../agent/host/run-file.ts';
 import { secretDirectory } from '../agent/host/secret-directory.ts';
 import { stepHost } from '../agent/host/step-host.ts';
+import { findStrayWrites } from '../agent/host/stray-writes.ts';
 import { volumeDirectories } from '../agent/host/volume-directories.ts';
 import { volumeFiles } from '../agent/host/volume-files.ts';
 import type { EngineUsage, Installer } from '../agent/host.ts';
@@ -195,6 +196,7 @@ function mountParts({ config, clock, log }: AgentContext, live: Reloadable) {
     foreign: foreignEngine({ dockerHost: config.dockerHost || undefined, clock, log }),
     imageFiles: imageFiles(dataDir, clock, log),
     copier: rsyncCopier(clock),
+    findStrayWrites,
     directSockets: directSockets(),
     hostPaths: hostPaths(() => ({ ...live, dockerHost, own })),
   };

@@ -22,6 +22,7 @@ const guardedFields: readonly Field[] = [
 /** Fields that 0.5.0 can safely drop, such as those that a host reports again. */
 const droppableFields: readonly Field[] = [
   // Copies
+  ['volume', 'standby.failed.missesWrites'],
   //
   // Backups
   ['application', 'apply.pausedSchedules'],

@@ -56,6 +56,8 @@ export const standbySchema = z.object({
       expectedMs: z.number().optional(),
       /** The last sync failed because the pause reached its limit. */
       ranOut: z.boolean().optional(),
+      /** A sync found that a container writes to another directory than the one that is copied. */
+      missesWrites: z.boolean().optional(),
     })
     .optional(),
   /** The time of the host loss for which an event has already suggested a takeover. */

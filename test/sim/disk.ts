@@ -20,6 +20,8 @@ export class SimDisk {
   readonly folders: FakeVolumeDirectories;
   /** The running agent's copier, for injecting faults. */
   copier: FakeCopier | undefined;
+  /** Set it to have every container write there instead of to its volume. */
+  strayDirectory: string | undefined;
   readonly #world: World;
   readonly #rng: Rng;
 
@@ -32,7 +34,7 @@ export class SimDisk {
 
   portsFor(
     process: SimProcess,
-  ): Pick<CellOptions, 'volumeDirectories' | 'hostPaths' | 'copier' | 'backupTools'> {
+  ): Pick<CellOptions, 'volumeDirectories' | 'hostPaths' | 'copier' | 'backupTools' | 'findStrayWrites'> {
     const { folders } = this;
     const slow =
       <A extends unknown[], R>(work: (...all: A) => Promise<R>) =>
@@ -85,7 +87,14 @@ export class SimDisk {
       open: (repository, _signal, use) => use(this.#withFiles(this.#world.target.openVolume(repository))),
     };
     const backupTools = { files, repositories };
-    return { volumeDirectories, hostPaths: fakeHostPaths({ writable: ['/srv'] }), copier, backupTools };
+    const hostPaths = fakeHostPaths({ writable: ['/srv'] });
+    return {
+      volumeDirectories,
+      hostPaths,
+      copier,
+      backupTools,
+      findStrayWrites: async () => this.strayDirectory,
+    };
   }
 
   /** Makes a repository store and restore the files of this disk. */

@@ -167,6 +167,14 @@ export const isBound = ({
 
 export type ContainerState = 'created' | 'running' | 'exited';
 
+/** A mount as the engine reports it. */
+export interface WritableMount {
+  readonly source: string;
+  readonly target: string;
+  /** The engine's name for it, unless it is a bind mount. */
+  readonly volume?: string | undefined;
+}
+
 export interface Container {
   readonly id: string;
   readonly identity: ContainerIdentity;
@@ -190,6 +198,8 @@ export interface Container {
   readonly network?: string | undefined;
   /** The IDs of its devices, if any. */
   readonly deviceIds?: readonly string[] | undefined;
+  /** Listed only if the container has volumes. */
+  readonly writableMounts?: readonly WritableMount[];
   /** Any anonymous volumes that the engine created for the image's `VOLUME`s, with their host paths. */
   readonly imageVolumes?: readonly {
     readonly name: string;

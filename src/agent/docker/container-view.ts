@@ -1,7 +1,7 @@
 /** Maps between engine containers and Skep containers using labels and names. */
 
 import type Docker from 'dockerode';
-import { containerKey, type MountedSet } from '../core/container.ts';
+import { containerKey, type MountedSet, type WritableMount } from '../core/container.ts';
 import type { Container, ContainerIdentity, ContainerSpec, ContainerState } from '../runtime.ts';
 import { imageVolumesOf } from './image-volumes.ts';
 
@@ -219,8 +219,14 @@ export function containerFrom(info: Docker.ContainerInspectInfo, identity: Conta
     ...ownNetwork(info),
     ...(deviceIds && { deviceIds }),
     ...imageVolumesOf(info),
+    ...(identity.volumes && { writableMounts: writableMounts(info) }),
   };
 }
+
+const writableMounts = ({ Mounts }: Docker.ContainerInspectInfo): WritableMount[] =>
+  (Mounts ?? [])
+    .filter(({ RW, Source }) => RW && Source)
+    .map(({ Source: source, Destination: target, Name }) => ({ source, target, volume: Name || undefined }));
 
 /** The engine reports an unset time as the year 1. */
 function millis(time: string): number | undefined {

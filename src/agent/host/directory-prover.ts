@@ -11,11 +11,12 @@ import { eachDirectory } from '../volumes/each-directory.ts';
 import { digestFiles } from './digest-files.ts';
 import { mountIdOf } from './mount-id.ts';
 import { digestsFile, trustDigests } from './saved-digests.ts';
+import { directoryIdentity } from './stray-writes.ts';
 
 export const directoryProver =
   (clock: Clock): Copier['prover'] =>
   async (path, setDirectory, isAnew) => {
-    const mountId = await mountIdOf(path);
+    const [mountId, identity] = [await mountIdOf(path), await directoryIdentity(path)];
     const saved = isAnew ? undefined : await readFile(digestsFile(setDirectory)).catch(() => undefined);
     const digests = new Digests(new NumberTable(saved));
     let memory: NumberTable | undefined;
@@ -48,8 +49,8 @@ export const directoryProver =
         return digests.isUnchanged(listing);
       },
       async prove(listing, settledAt, signal) {
-        if ((await mountIdOf(path)) !== mountId)
-          throw new SkepError('ResourceConflict', `the disk of ${path} was remounted during the copy`);
+        if ((await mountIdOf(path)) !== mountId || (await directoryIdentity(path)) !== identity)
+          throw new SkepError('ResourceConflict', `${path} was replaced or remounted during the copy`);
         await read(listing, { settledAt, isLive: false }, signal);
         await prepare(listing, signal);
         const proof = digests.prove(listing);

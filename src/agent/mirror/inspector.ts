@@ -39,7 +39,7 @@ export class DatabaseInspector {
     isFresh: boolean,
   ): Promise<PrimaryStatus> {
     const { ports, volumes, clock } = this.#host;
-    const root = await volumes.dataPath({ ...record, id: record.volumeId });
+    const root = await volumes.activePath({ ...record, id: record.volumeId });
     // Keep the mirror even if the database has disappeared from the primary.
     const isKnown =
       instance?.container.identity.mirrored === record.volumeId || outdatedFollower(record.mirror);

@@ -1,18 +1,36 @@
 /** Coordinates access to a cell's volumes by containers, transfers, backups and snapshots. */
 
 import { createPoolFix, spaceOf } from '../../api/volumes/storage-pool.ts';
+import { strayWritesError } from '../../api/volumes/stray-writes.ts';
 import type { Clock } from '../../base/clock.ts';
 import { type Way } from '../../base/core/advice.ts';
 import { SkepError } from '../../base/core/errors.ts';
 import type { Log } from '../../base/log.ts';
 import type { SpecOwner } from '../core/container-spec.ts';
 import type { Container, Runtime } from '../runtime.ts';
+import type { SetLabel } from './core/set-label.ts';
 import type { VolumeDirectories } from './directories.ts';
 import { VolumeLeases } from './lease.ts';
 import { type Paused, type PauseLimit, Pauses } from './pauses.ts';
 import type { Watchdog } from './watchdog.ts';
 
+/** Returns the directory that the container writes to, if that is not the copy at `path`. */
+export type FindStrayWrites = (
+  container: Container,
+  label: Pick<SetLabel, 'id' | 'docker'>,
+  path: string,
+) => Promise<string | undefined>;
+
+interface ActiveCopy {
+  readonly id: string;
+  readonly data: string;
+  readonly epoch: number;
+}
+
 interface Options {
+  readonly findStrayWrites?: FindStrayWrites | undefined;
+  /** Assumed if omitted. */
+  isEngineUp?(): boolean;
   readonly volumeDirectories?: VolumeDirectories | undefined;
   readonly watchdog?: Watchdog | undefined;
   readonly runtime: Runtime;
@@ -135,15 +153,25 @@ export class CellVolumes {
     return this.#users.has(setId);
   }
 
-  /**
-   * Returns the directory of the active copy, for reading. Throws if the copy is missing, incomplete or from a later
-   * epoch.
-   */
-  async dataPath(volume: {
-    readonly id: string;
-    readonly data: string;
-    readonly epoch: number;
-  }): Promise<string> {
+  /** Like `activePath`, for copying the data. Also throws if a container writes to another directory. */
+  async dataPath(volume: ActiveCopy): Promise<string> {
+    const { findStrayWrites, isEngineUp, signal } = this.#options;
+    const path = await this.activePath(volume);
+    const label = await this.folders.read(volume.data);
+    // Without Docker, a volume is copied only after its processes have exited.
+    if (findStrayWrites === undefined || label === undefined || isEngineUp?.() === false) return path;
+
+    for (const container of await this.mounting(volume.id, signal)) {
+      const { guid, volumes = [] } = container.identity;
+      const isWriter = volumes.some(({ setId, isReadOnly }) => setId === label.id && !isReadOnly);
+      const stray = isWriter ? await findStrayWrites(container, label, path) : undefined;
+      if (stray !== undefined) throw strayWritesError(guid, stray, path);
+    }
+    return path;
+  }
+
+  /** Returns the directory of the active copy. Throws if the copy is missing, incomplete or from a later epoch. */
+  async activePath(volume: ActiveCopy): Promise<string> {
     const { cellId } = this.#options.owner();
     const label = await this.folders.read(volume.data);
     const path = this.folders.pathOf(volume.data);

@@ -78,6 +78,8 @@ function copyObstacle(
   const hint = showHint(volume);
   const pending = isPairing && !periodicSyncOf(volume)?.failed && ({ isPending: true } as const);
 
+  if (periodicSyncOf(volume)?.failed?.missesWrites)
+    return { text: `the standby copy is out of date: ${volume.ended?.['copy']?.text ?? 'syncs fail'}`, hint };
   if (copy?.epoch !== volume.epoch)
     return { text: 'the standby copy has not finished syncing', hint, ...pending };
   if (!hasSet(state, copy)) return { text: `the standby copy on ${copy.cellId} is unavailable`, hint };

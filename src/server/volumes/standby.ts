@@ -5,6 +5,7 @@ import { atText } from '../../api/moments.ts';
 import { damageText } from '../../api/volumes/copy-checks.ts';
 import { refreshAt, refreshed, secondsText, standbyCopyOf, withStandby } from '../../api/volumes/standby.ts';
 import { declinedText, type PauseFacts, pauseAdvice, ranOutText } from '../../api/volumes/standby-pause.ts';
+import { isStrayWrites } from '../../api/volumes/stray-writes.ts';
 import type { VolumeView } from '../../api/volumes/volume-routes.ts';
 import { setName } from '../../api/volumes/volume-text.ts';
 import { advice, type Way } from '../../base/core/advice.ts';
@@ -95,6 +96,7 @@ export const standbyKind: JobKind<'copy'> = {
       cellId,
       expectedMs,
       ...(error instanceof PauseRanOut && { ranOut: true }),
+      ...((isStrayWrites(error) || standby.failed?.missesWrites) && { missesWrites: true }),
     };
     return { ...volume, standby: { ...standby, failed }, spares: isFull ? undefined : spares };
   },

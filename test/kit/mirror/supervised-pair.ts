@@ -211,7 +211,7 @@ export class SupervisedPair {
       secrets: { hider: () => String },
       volumes: {
         folders: this.#folders,
-        dataPath: async () => this.#folders.pathOf(this.id),
+        activePath: async () => this.#folders.pathOf(this.id),
         mounting: async () => [],
         isUsed: (id: string) => id === this.follower,
         using: runLast,

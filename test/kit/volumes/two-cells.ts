@@ -4,6 +4,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, onTestFinished, vi } from 'vitest';
 import { rsyncCopier } from '../../../src/agent/host/rsync-copier.ts';
+import { findStrayWrites } from '../../../src/agent/host/stray-writes.ts';
 import { volumeDirectories } from '../../../src/agent/host/volume-directories.ts';
 import type { Runtime } from '../../../src/agent/runtime.ts';
 import { CellCopies } from '../../../src/agent/volumes/cell-copies.ts';
@@ -32,7 +33,15 @@ function cellOn(disk: string, engine: Partial<Runtime> = {}) {
   const users: object[] = [];
   const runtime = { list: async () => users, ...engine } as unknown as Runtime;
   const owner = () => ({}) as never;
-  const volumes = new CellVolumes({ volumeDirectories: folders, runtime, clock, log, signal, owner });
+  const volumes = new CellVolumes({
+    volumeDirectories: folders,
+    runtime,
+    clock,
+    log,
+    signal,
+    owner,
+    findStrayWrites,
+  });
   const images = { ensure: async () => undefined };
   const sockets = directSockets(0);
   const copies = new CellCopies(

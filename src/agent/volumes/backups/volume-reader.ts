@@ -89,6 +89,8 @@ export class VolumeReader {
   async finish(): Promise<Backup & { addedBytes: number }> {
     if (this.#whole === undefined)
       throw new SkepError('Internal', 'could not read the volume in a consistent state');
+    // The directory may have been replaced since the backup began.
+    await this.#work.cell.volumes.dataPath(this.ask.volume);
     await this.repository.finish(this.#whole);
 
     const before = new Set(backupsAmong(this.#known).map(({ id }) => id));
