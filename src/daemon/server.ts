@@ -33,6 +33,7 @@ import { localTickets } from '../server/http/local-tickets.ts';
 import { meteredAccept, serveMetrics } from '../server/http/metrics.ts';
 import { type ApiOptions } from '../server/http/options.ts';
 import { groupIdOf, socketGroup } from '../server/http/unix-socket.ts';
+import { CellImageLookup, type Asking as LookupContext } from '../server/images/images.ts';
 import { leaderLoops } from '../server/leader-loops.ts';
 import { LiveMetrics } from '../server/live-metrics.ts';
 import { meshLinks } from '../server/mesh/path-handlers.ts';
@@ -310,9 +311,9 @@ class Server implements RunningServer {
     this.#stand({ store, ear: dispatcher, context: options });
   }
 
-  #monitor(options: Omit<MonitorOptions, 'authorities'>): Monitor {
+  #monitor(options: Omit<MonitorOptions, 'authorities' | 'images'> & LookupContext): Monitor {
     const authorities = () => this.#context.certificates?.authorities;
-    const monitor = new Monitor({ ...options, authorities });
+    const monitor = new Monitor({ ...options, authorities, images: new CellImageLookup(options) });
     void this.#guard(this.ready.then(() => monitor.run(this.#signal)));
     return monitor;
   }

@@ -101,6 +101,8 @@ interface ProblemMonitor {
   problems(state: ClusterState, now: Millis): FoundProblem[];
   /** Why none of the route's ready instances accepts connections. */
   whyUnreachable?(state: ClusterState, route: string): string | undefined;
+  /** Takes into account the images that too few hosts have. */
+  withImageRisks?(survives: Survives): Survives;
 }
 
 // The API must not import the scheduler, so it gets placement explanations and dry runs through `Explainer` and

@@ -64,6 +64,7 @@ it('status reports the fault tolerance', async () => {
   await eventually('it is worked out', async () => {
     const { survives } = await cluster.client().call('status', {}, call());
     expect(survives).toMatchObject({ cellCount: 3, cell: true, zoneCount: 1, zone: false });
+    expect(survives?.unchecked).toBeUndefined();
   });
   const { stdout } = await cluster.skep(['status']);
   expect(stdout).toMatch(

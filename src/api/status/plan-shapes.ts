@@ -173,5 +173,7 @@ export const survivesSchema = z.object({
   /** True if the cluster can lose any one zone. False if it has only one. */
   zone: z.boolean(),
   worstZones: z.array(lossSchema),
+  /** Why `cell` and `zone` are not certain, even if they are true. */
+  unchecked: z.string().optional(),
 });
 export type Survives = z.infer<typeof survivesSchema>;

@@ -43,7 +43,7 @@ type Servers = readonly (LinkedServer & { readonly health: string })[];
 
 /** `can lose any one host; single point of failure: zone b, where 12 instances could not be rescheduled (memory)`. */
 export function survivesText(survives: Survives, servers: Servers = []): string {
-  const { cell, cellCount, worstCells, zone, zoneCount, worstZones } = survives;
+  const { cell, cellCount, worstCells, zone, zoneCount, worstZones, unchecked } = survives;
   if (cellCount === 0) return 'none: no hosts are connected';
   if (cellCount === 1) return 'none: there is only one host';
 
@@ -52,12 +52,15 @@ export function survivesText(survives: Survives, servers: Servers = []): string 
   // A failed server counts as a host until its lease expires, but is not one that the cluster can still lose.
   const down = servers.filter(({ health }) => health === 'unknown').length;
   const safe = [cell && 'host', zone && 'zone'].filter(Boolean).join(' or ');
+  const doubt = unchecked && `unknown: ${unchecked}`;
   const parts =
     essential.length === 0
-      ? [safe && (unknownTolerance(servers) ?? `can lose any one ${safe}`)]
+      ? [safe && (unknownTolerance(servers) ?? doubt ?? `can lose any one ${safe}`)]
       : [
           `cannot lose ${essential.join(' or ')} (needed for quorum)`,
-          cellCount > essential.length + down && 'can tolerate the failure of any other single host',
+          cellCount > essential.length + down &&
+            !doubt &&
+            'can tolerate the failure of any other single host',
         ];
 
   if (!cell) parts.push(failurePointText('host', worstCells));

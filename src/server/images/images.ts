@@ -66,7 +66,7 @@ export interface OfApplication {
   readonly domain?: string | undefined;
 }
 
-type Asking = Pick<ApiContext, 'clock' | 'dispatcher' | 'bbs' | 'vault'>;
+export type Asking = Pick<ApiContext, 'clock' | 'dispatcher' | 'bbs' | 'vault'>;
 
 /**
  * Returns the digest to pin for an image name, or undefined to leave it unpinned.
@@ -235,7 +235,10 @@ export function runningImages(
 }
 
 /** Returns cells with a working engine. Docker comes first, because older Podman cannot query a registry. */
-export function askable({ dispatcher }: Asking, { cells }: ClusterState): readonly CellId[] {
+export function askable(
+  { dispatcher }: Pick<Asking, 'dispatcher'>,
+  { cells }: ClusterState,
+): readonly CellId[] {
   const all = [...cells.values()]
     .map(({ value }) => value)
     .filter(({ cellId, engine }) => engine.ok && dispatcher.isConnected(cellId))

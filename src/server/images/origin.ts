@@ -5,6 +5,8 @@ import { splitImage } from '../../model/image-name.ts';
 import type { ApiContext } from '../context.ts';
 import { askable, isPodman } from './images.ts';
 
+export type OriginContext = Pick<ApiContext, 'replica' | 'images' | 'dispatcher'>;
+
 const registryDeadlineMs = 8_000;
 
 /**
@@ -12,7 +14,7 @@ const registryDeadlineMs = 8_000;
  * digest is the image ID) also give one to local builds, so there the registry must confirm it.
  */
 export async function isProvenInRegistry(
-  context: ApiContext,
+  context: OriginContext,
   { cellId, image, held }: { readonly cellId: CellId; readonly image: string; readonly held: HeldImage },
   signal: AbortSignal,
 ): Promise<boolean> {

@@ -1,19 +1,20 @@
 /** Pushes an image from a client to cells. The push is recorded if at least one cell receives it. */
 
 import type { Caller } from '../../api/access.ts';
-import { type PushCell, type PushQuery, pushTargets } from '../../api/images/image-copies.ts';
-import { messageOf } from '../../base/core/errors.ts';
+import { doubtAbout, type PushCell, type PushQuery, pushTargets } from '../../api/images/image-copies.ts';
+import { messageOf, SkepError } from '../../base/core/errors.ts';
 import { engineDeadlineMs, ImageWire, offered, pieceDeadlineMs } from '../../base/image-wire.ts';
 import type { Socket } from '../../base/socket.ts';
 import { capabilities } from '../../model/capabilities.ts';
 import type { CellId } from '../../model/ids.ts';
 import type { ImageContent } from '../../model/image-content.ts';
-import { repositoryOf } from '../../model/image-name.ts';
+import { imageIdOf, repositoryOf } from '../../model/image-name.ts';
 import { refuseOlderHosts } from '../../store/core/older-hosts.ts';
+import type { ClusterState } from '../../store/core/state.ts';
 import { type ApiContext, type Call, currentState } from '../context.ts';
 import { noSuchCell } from '../lookup.ts';
 import { batchesOf, cellsRunning } from './holders.ts';
-import { notePushed } from './pushed.ts';
+import { notePushed, readPushed } from './pushed.ts';
 import { type Receiver, relay } from './relay.ts';
 
 /** Never throws. Errors are sent to the client. */
@@ -66,12 +67,7 @@ export async function pushFromCell(
 ): Promise<void> {
   const { signal } = call;
   const query = { image, cell: [], all: false };
-  const socket = await context.dispatcher.openStream(
-    cellId,
-    { kind: 'imageCopy', action: 'send', images: [imageId] },
-    { signal },
-  );
-  const sender = new ImageWire(socket, `host ${cellId}`, context.clock, signal);
+  const sender = await openSender(context, cellId, imageId, signal);
 
   await sender.use(async () => {
     const content = offered(await sender.receive(['offer'], engineDeadlineMs));
@@ -91,7 +87,40 @@ export async function pushFromCell(
   });
 }
 
-/** Sorted by name, so a retried push picks the cells that already have part of the image. */
+/** Copies an image from one cell to another under its exact name, so that no tag changes. */
+export async function copyBetweenCells(
+  context: Pick<ApiContext, 'dispatcher' | 'clock' | 'bbs'>,
+  { image, from, to }: { readonly image: string; readonly from: CellId; readonly to: CellId },
+  signal: AbortSignal,
+): Promise<void> {
+  const [pushed] = await readPushed(context.bbs, [image], signal);
+  const sender = await openSender(context, from, image, signal);
+
+  await sender.use(async () => {
+    const content = offered(await sender.receive(['offer'], engineDeadlineMs));
+    const doubt = doubtAbout(content, pushed?.id ?? imageIdOf(image), []);
+    if (doubt !== undefined) throw new SkepError('ResourceConflict', `host ${from}: ${doubt}`);
+
+    const failure = new Map(await pushTo(context, [to], sender, image, content)).get(to)?.error;
+    if (failure !== undefined) throw failure;
+    await sender.send({ kind: 'done' }, pieceDeadlineMs);
+  });
+}
+
+async function openSender(
+  { dispatcher, clock }: Pick<ApiContext, 'dispatcher' | 'clock'>,
+  cellId: CellId,
+  image: string,
+  signal: AbortSignal,
+): Promise<ImageWire> {
+  const socket = await dispatcher.openStream(
+    cellId,
+    { kind: 'imageCopy', action: 'send', images: [image] },
+    { signal },
+  );
+  return new ImageWire(socket, `host ${cellId}`, clock, signal);
+}
+
 async function pushCells(context: ApiContext, query: PushQuery, signal: AbortSignal): Promise<PushCell[]> {
   const state = await currentState(context, signal);
   refuseOlderHosts(state, capabilities.definitions, 'pushed images');
@@ -99,6 +128,15 @@ async function pushCells(context: ApiContext, query: PushQuery, signal: AbortSig
   if (unknown !== undefined) throw noSuchCell(state, unknown);
   const repository = repositoryOf(query.image);
   const running = await cellsRunning(context, (image) => repositoryOf(image) === repository, signal);
+  return describeCells(context, state, running);
+}
+
+/** Sorted by name, so a retried push picks the cells that already have part of the image. */
+export function describeCells(
+  context: Pick<ApiContext, 'dispatcher'>,
+  state: ClusterState,
+  running: ReadonlySet<CellId>,
+): PushCell[] {
   return [...state.cells.values()]
     .map(({ value }) => {
       const { cellId, engine, troubles = [] } = value;
@@ -114,7 +152,7 @@ async function pushCells(context: ApiContext, query: PushQuery, signal: AbortSig
 }
 
 async function pushTo(
-  { dispatcher, clock }: ApiContext,
+  { dispatcher, clock }: Pick<ApiContext, 'dispatcher' | 'clock'>,
   cells: readonly CellId[],
   client: ImageWire,
   image: string,

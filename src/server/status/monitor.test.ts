@@ -145,6 +145,7 @@ test('reports expiring CA and host certificates until they are renewed', async (
     log: silentLog,
     server: 'a',
     dispatcher: {} as never,
+    images: {} as never,
     figures: { ofHost: () => undefined },
   };
   const monitor = new Monitor({ ...parts, authorities: () => ({ endsAt, hashes: [] }) });

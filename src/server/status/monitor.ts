@@ -3,6 +3,7 @@
  * certificates. Runs on every server, so a new leader already has the history.
  */
 
+import type { Survives } from '../../api/status/plan-shapes.ts';
 import type { FoundProblem } from '../../api/status/problem.ts';
 import { pause } from '../../base/clock.ts';
 import type { Millis } from '../../model/ids.ts';
@@ -11,13 +12,14 @@ import { type ExpiryOptions, ExpiryWatch } from '../auth/expiry-watch.ts';
 import type { Dispatcher } from '../context.ts';
 import { diskSampleMs } from '../hosts/core/disk-trend.ts';
 import { DiskTrends } from '../hosts/disk-trends.ts';
-import { type CensusContext, ImageCensus } from '../images/census.ts';
+import { ImageCensus } from '../images/census.ts';
+import { SecondCopies, type SpreadContext } from '../images/second-copies.ts';
 import type { LiveMetrics } from '../live-metrics.ts';
 import { BackendWatch } from '../routes/backend-watch.ts';
 import { RouteErrors } from './route-errors.ts';
 
-export interface MonitorOptions extends CensusContext, Pick<ExpiryOptions, 'authorities'> {
-  readonly dispatcher: CensusContext['dispatcher'] & Pick<Dispatcher, 'edge'>;
+export interface MonitorOptions extends SpreadContext, Pick<ExpiryOptions, 'authorities'> {
+  readonly dispatcher: SpreadContext['dispatcher'] & Pick<Dispatcher, 'edge'>;
   readonly figures: Pick<LiveMetrics, 'ofHost'>;
 }
 
@@ -27,12 +29,14 @@ export class Monitor {
   readonly #routes = new RouteErrors();
   readonly #backends: BackendWatch;
   readonly #images: ImageCensus;
+  readonly #secondCopies: SecondCopies;
   readonly #expiry: ExpiryWatch;
 
   constructor(options: MonitorOptions) {
     this.#options = options;
     this.#backends = new BackendWatch(options);
     this.#images = new ImageCensus(options);
+    this.#secondCopies = new SecondCopies(options);
     this.#expiry = new ExpiryWatch(options);
   }
 
@@ -44,6 +48,10 @@ export class Monitor {
       ...this.#images.problems,
       ...this.#expiry.problems(state, now),
     ];
+  }
+
+  withImageRisks(survives: Survives): Survives {
+    return this.#secondCopies.correct(survives);
   }
 
   whyUnreachable(state: ClusterState, route: string): string | undefined {
@@ -60,6 +68,7 @@ export class Monitor {
     const others = Promise.all([
       this.#backends.run(signal),
       this.#images.run(signal),
+      this.#secondCopies.run(signal),
       this.#expiry.run(signal),
     ]);
     do {

@@ -101,7 +101,8 @@ function verdictOf(
 /** Computed periodically, so the cached result may predate the first cell. */
 function survivesOf(context: ApiContext, state: ClusterState): Status['survives'] {
   const last = context.survives?.();
-  return last?.cellCount === 0 && state.cells.size > 0 ? undefined : last;
+  if (last === undefined || (last.cellCount === 0 && state.cells.size > 0)) return undefined;
+  return context.monitor?.withImageRisks?.(last) ?? last;
 }
 
 function rebalanceOf(state: ClusterState): Status['rebalance'] {

@@ -20,6 +20,7 @@ import type { CellId } from '../../../src/model/ids.ts';
 import type { Dispatcher } from '../../../src/server/context.ts';
 import { confirmClaims } from '../../../src/server/dispatcher/cell-confirm.ts';
 import { ImageCensus } from '../../../src/server/images/census.ts';
+import { SecondCopies } from '../../../src/server/images/second-copies.ts';
 import { encode } from '../../../src/store/core/codec.ts';
 import { presenceKey, taskKey } from '../../../src/store/core/keys.ts';
 import { type ApiServer, startApiServer } from '../api-server.ts';
@@ -127,11 +128,16 @@ export async function imageWorld() {
     const task = buildTask({ guid: `on-${cellId}`, image, cellId });
     await server.seed({ puts: [{ key: taskKey(task.guid), value: encode('task', task) }] });
   }
+  let skippedMs = 0;
+  const skipping = { ...clock, monotonic: () => clock.monotonic() + skippedMs };
   return {
     ...cells,
     server,
     assign,
     census: new ImageCensus({ ...server, server: 'host-a', dispatcher, clock, log }),
+    secondCopies: new SecondCopies({ ...server.context, server: 'host-a', dispatcher, clock: skipping, log }),
+    /** Advances the clock of `secondCopies`. */
+    skipTime: (ms: number) => void (skippedMs += ms),
     async load(archive: Buffer, ...flags: string[]) {
       const file = join(files, 'image.tar');
       writeFileSync(file, archive);

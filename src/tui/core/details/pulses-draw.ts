@@ -182,7 +182,7 @@ function drawSafety(canvas: Canvas, y: number, { status, theme, now, skewMs }: D
   const said = [lead, quorum, ...(stale === '' ? [] : [stale])].join(', ');
   drawLabelled(canvas, y, 'servers', said, theme, isGood ? 'ok' : 'bad');
   const text = survives === undefined ? 'no data yet' : survivesText(survives, servers);
-  const role = survives === undefined ? 'dim' : survives.cell ? 'ok' : 'warn';
+  const role = survives === undefined ? 'dim' : survives.cell && !survives.unchecked ? 'ok' : 'warn';
   drawLabelled(canvas, y + 1, 'tolerance', text, theme, role);
   return y + 2;
 }

@@ -102,7 +102,8 @@ export function survivesLines(status: Status | undefined, needsRoom = false): re
 const lossesMax = 3;
 
 /** Describes which failures are tolerated, such as `the loss of any host except host-e`. */
-function lossText({ cell, cellCount, worstCells, zone, worstZones }: Survives): string {
+function lossText({ cell, cellCount, worstCells, zone, worstZones, unchecked }: Survives): string {
+  if (cell && unchecked !== undefined) return `unknown: ${unchecked}`;
   const [worstZone] = worstZones;
   const zones = zone ? ' or zone' : worstZone === undefined ? '' : `, but not of zone ${worstZone.name}`;
   if (cell) return `the loss of any one host${zones}`;

@@ -159,6 +159,7 @@ function survivalFacts({ survives }: Status): readonly Fact[] {
   const { cell, zone, worstCells, worstZones, cellCount, zoneCount } = survives;
   const said = (what: string, count: number, isFine: boolean, worst: typeof worstCells): Fact => {
     const [first] = worst;
+    if (isFine && survives.unchecked) return fact(`lose a ${what}`, `unknown: ${survives.unchecked}`, 'warn');
     if (isFine)
       return fact(`lose a ${what}`, `any one of ${count}: all workloads could be rescheduled`, 'ok');
     if (first === undefined) return fact(`lose a ${what}`, `there is only one ${what}`, 'warn');
