@@ -116,7 +116,7 @@ test('a broken route fails only the command that changes it', async () => {
 
 test("skep up fails when one of the application's routes cannot be served", async () => {
   const file = 'services: { web: { image: "web:1", expose: [80], x-skep: { routes: [":5432"] } } }';
-  const up = skep('up -f - shop --yes', file);
+  const up = skep('up -f - shop --yes --delete-data', file);
   const stored = await until(() => api.replica.state.applications.get('shop')?.value);
   // Act as the leader: create the route and finish the deployment.
   await skep('route add :5432 web');
@@ -136,7 +136,7 @@ test.each([
     await api.seed({ puts: [edge(first, 'gone')] });
     const routes = `[{ name: ${name}, allowFrom: [10.9.9.9] }]`;
     const file = `services: { web: { image: "web:1", expose: [80], x-skep: { routes: ${routes} } } }`;
-    const up = skep('up -f - shop --yes', file);
+    const up = skep('up -f - shop --yes --delete-data', file);
     const stored = await until(() => api.replica.state.applications.get('shop')?.value);
     await skep(`route add ${name} web --allow-from 10.9.9.9`);
     const apply = { ...stored.apply, steps: [], endedAt: stored.apply.at };

@@ -82,7 +82,7 @@ export const dataTopics: readonly Topic[] = [
       ['Delay before a database that rejects Skep continues without its mirror', time(lockedOutMs)],
       ['Delay before a disqualified database switches to periodic copies', time(fallbackAfterMs.usual)],
       ['The same delay during a deployment', time(fallbackAfterMs.deploying)],
-      ['Timeout for pulling an image before a plan with failover', time(earlyPullTimeoutMs)],
+      ['Timeout for pulling an image before a plan', time(earlyPullTimeoutMs)],
       ['Delay before blocked writes are reported', time(outageAfterMs)],
       ["Uptime that resets a mirrored database's crash count", time(recoveredAfterMs)],
       ['Databases in a mirrored server', count(databasesMax)],

@@ -132,6 +132,7 @@ const servicePlanSchema = z.object({
   ...planSchema.pick({ snapshots: true, snapshotsEarly: true }).shape,
   /** Image directories whose data is removed with the old containers. */
   deletes: z.array(z.string()),
+  ...planSchema.pick({ uncheckedHosts: true }).shape,
   /**
    * Image `VOLUME`s whose data is kept, but where the new instances will not find it. The client asks the user to
    * confirm by typing the name.

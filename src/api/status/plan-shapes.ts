@@ -90,6 +90,8 @@ const updatePlanShape = {
    * name.
    */
   deletes: z.array(z.string()).optional(),
+  /** The hosts that did not respond, so `deletes` may be incomplete. The client refuses to continue unless overridden. */
+  uncheckedHosts: z.array(z.string()).optional(),
   /**
    * Image `VOLUME`s whose data is kept, but where the new instances will not find it. The client asks the user to
    * confirm by typing the name.

@@ -20,3 +20,15 @@ test('the prompt says that anonymous volume data is left behind and kept, not de
     ),
   ]);
 });
+
+test('--yes does not continue past a host that could not be checked for data', async () => {
+  const cli = { flags: { yes: true } } as Cli;
+  const services = [{ name: 'db', deletes: [], uncheckedHosts: ['h2'] }];
+  const plan = { name: 'shop', services } as unknown as ApplicationPlan;
+
+  await expect(askAboutPlan(cli, plan, {})).rejects.toMatchObject({
+    code: 'Unavailable',
+    hint: expect.stringContaining('--delete-data'),
+  });
+  await expect(askAboutPlan(cli, plan, { deleteData: true }, 'Deploy?')).resolves.toBeUndefined();
+});

@@ -4,6 +4,7 @@ import type { ApplicationPlan } from '../../api/applications/application-shapes.
 import type { RouteInput } from '../../api/endpoints.ts';
 import { obstacleLines } from '../../api/failover/verdict.ts';
 import { startsWithoutText } from '../../api/volumes/kept-data.ts';
+import { refuseUncheckedData } from '../../api/volumes/unchecked-data.ts';
 import { SkepError } from '../../base/core/errors.ts';
 import { keptDays } from '../../model/image-data.ts';
 import { type Cli, isData, printData } from '../cli.ts';
@@ -216,6 +217,7 @@ export async function askAboutPlan(
   { deleteData }: ApplyFlags,
   question?: string,
 ): Promise<void> {
+  if (deleteData !== true) refuseUncheckedData(plan.services);
   const losing = plan.services.filter(({ deletes }) => deletes.length > 0);
   const missing = plan.services.flatMap(({ name, startsWithout }) =>
     startsWithout ? startsWithoutText(name, startsWithout) : [],

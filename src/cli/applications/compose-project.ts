@@ -4,6 +4,7 @@ import { realpath } from 'node:fs/promises';
 import { hostname } from 'node:os';
 import { join } from 'node:path';
 import type { ApplicationPlan } from '../../api/applications/application-shapes.ts';
+import { uncheckedDataHint } from '../../api/volumes/unchecked-data.ts';
 import { SkepError } from '../../base/core/errors.ts';
 import { someOf } from '../../base/core/text.ts';
 import {
@@ -52,7 +53,7 @@ const migratedContainers = ({ own, engine }: TakeOverFacts): HostedContainer[] =
     directories: old.mounts.filter((mount) => !mount.isVolume && holdsData(mount)),
   }));
 
-/** Throws if a volume would start without the data of the directory that it replaces. Returns the plan with any warnings. */
+/** Throws if a volume would start without the data of a directory that it replaces, or might. Returns the plan with any warnings. */
 export async function checkDirectories(
   cli: Cli,
   move: Move,
@@ -75,10 +76,15 @@ export async function checkDirectories(
   for (const one of replaced)
     if (!isSuperseded(one, deployed)) refuseReplaced(one, await isCopied(move, one));
 
+  if (silent.length > 0 && volumes.length > 0 && move.flags.deleteData !== true)
+    throw new SkepError(
+      'Unavailable',
+      `could not check whether Docker Compose has data for ${spec.name}, because ${someOf(silent, 5)} did not respond`,
+      { hint: uncheckedDataHint },
+    );
+
   const duplicated = migration ? [] : containers.filter(({ service }) => created.includes(service));
   const warnings = secondCopyWarnings(spec.name, duplicated, plan.revision === undefined);
-  if (silent.length > 0 && volumes.length > 0)
-    warnings.push(`could not check whether Docker Compose has data for ${spec.name} on ${someOf(silent, 5)}`);
   return { ...plan, warnings: [...plan.warnings, ...warnings] };
 }
 

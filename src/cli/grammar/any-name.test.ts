@@ -36,7 +36,7 @@ const clock = virtualClock(Date.now());
 beforeEach(async () => {
   inDirectory({ 'compose.yml': 'services: {web: {image: "web:1"}, db: {image: "db:1"}}' });
   await fixture.seed({ cells: [knowingCell('c-1')], ...lostHosts(['h3'], ['c-1', 'x', 'y']) });
-  expect(await skep('up -d --yes')).toMatchObject({ code: 0 });
+  expect(await skep('up -d --yes --delete-data')).toMatchObject({ code: 0 });
   const record = state().applications.get('shop')!.value;
   const steps = record.apply.steps.map((step) => ({ ...step, state: 'done' as const }));
   const value = encode('application', { ...record, apply: { ...record.apply, steps, endedAt: 1 } });

@@ -3,6 +3,7 @@
 import type { RouteInput } from '../../api/endpoints.ts';
 import type { Plan } from '../../api/status/plan-shapes.ts';
 import { savingText, startsWithoutText } from '../../api/volumes/kept-data.ts';
+import { refuseUncheckedData } from '../../api/volumes/unchecked-data.ts';
 import { SkepError } from '../../base/core/errors.ts';
 import type { ProcessGuid } from '../../model/ids.ts';
 import { type Cli, isData, printData } from '../cli.ts';
@@ -105,7 +106,8 @@ function show(cli: Cli, guid: string, plan: Plan, print: Cli['print']): void {
 }
 
 async function ask(cli: Cli, guid: string, plan: Plan, flags: PolicyFlags): Promise<void> {
-  const { deletes = [], startsWithout = [], unplaced } = plan;
+  const { deletes = [], startsWithout = [], uncheckedHosts, unplaced } = plan;
+  if (flags.deleteData !== true) refuseUncheckedData([{ name: guid, uncheckedHosts }]);
   const question =
     unplaced.length === 0 ? `Update ${guid}?` : `The update is expected to fail. Update ${guid} anyway?`;
   if (deletes.length + startsWithout.length === 0 || flags.deleteData === true)

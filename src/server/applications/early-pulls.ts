@@ -1,20 +1,19 @@
-/** With failover, a host pulls new images before the plan, so that the data in their `VOLUME` paths is covered. */
+/** A host pulls new images before the plan, so that their `VOLUME` paths get volumes before the first start. */
 
 import { withDeadline } from '../../base/clock.ts';
 import { SkepError } from '../../base/core/errors.ts';
 import { someOf } from '../../base/core/text.ts';
 import type { Revision } from '../../model/application-record.ts';
-import type { DesiredLrpSpec } from '../../model/desired-lrp.ts';
-import { imageToRun, isBuiltName, isExact, repositoryOf } from '../../model/image-name.ts';
-import { isLossless } from '../../model/volume-failover.ts';
-import { volumeMounts } from '../../model/volume-use.ts';
+import type { CellId } from '../../model/ids.ts';
+import { imagesToRun, imageToRun, isBuiltName, isExact, repositoryOf } from '../../model/image-name.ts';
+import { originalOf } from '../../model/tool.ts';
 import type { ClusterState } from '../../store/core/state.ts';
 import { askCell } from '../ask-cell.ts';
 import type { ApiContext } from '../context.ts';
-import { askable, runningImages } from '../images/images.ts';
+import { askable, runningInstances } from '../images/images.ts';
 import type { ImageLookup } from '../images/lookup.ts';
 import { sourcesOf } from '../images/registry-sources.ts';
-import { withVolumeFailover } from './failover.ts';
+import { findImage } from './image-volumes.ts';
 
 /** One request waits this long. `skep up` repeats it until the pull has ended. */
 const waitMs = 35_000;
@@ -22,80 +21,115 @@ export const earlyPullTimeoutMs = 15 * 60_000;
 /** The deployment that follows a plan does not wait for the same failure again. */
 const retryAfterMs = 120_000;
 const pullsMax = 256;
+/** Hosts differ in their credentials, free space and access to the registry. */
+const pullingHostsMax = 3;
 /** A pull outlives the request that started it. */
 const detached = new AbortController().signal;
 
-/** Each server's current and recently failed pulls, by image. */
-const pullsOf = new WeakMap<ImageLookup, Map<string, Promise<void>>>();
+interface Outcome {
+  readonly isPulled?: boolean;
+  /** The hosts that kept Skep from finding or pulling the image, because they did not respond. */
+  readonly silent?: readonly CellId[];
+}
 
-/** Throws `Busy` while a pull is running. After a failed pull, the plan warns that the image is unknown. */
+/** Each server's current and recently failed pulls, by image. */
+const pullsOf = new WeakMap<ImageLookup, Map<string, Promise<Outcome>>>();
+
+export interface EarlyPulls {
+  /** Sidecars get their volumes when the request is resolved, so that step must be repeated. */
+  readonly hasPulledSidecar: boolean;
+  /** By service GUID. */
+  readonly uncheckedHosts: ReadonlyMap<string, readonly CellId[]>;
+}
+
+/**
+ * Throws `Busy` while a pull is running. After a failed pull, the plan warns that the image is unknown.
+ * @param pendingImages the images that a migration loads before it deploys
+ */
 export async function pullUnknownImages(
   context: ApiContext,
   target: Revision,
+  pendingImages: readonly string[] | undefined,
   signal: AbortSignal,
-): Promise<void> {
-  const { state } = context.replica;
-  const pending = new Set(
-    coveredServices(state, target).flatMap((lrp) => {
-      const image = imageToRun({ image: lrp.image, imageDigest: target.digests[lrp.guid] });
-      const isRunning = runningImages(state, lrp).some(([, running]) => running === image);
-      return isRunning || lrp.pull === 'never' || isBuiltName(lrp.image) ? [] : image;
-    }),
+): Promise<EarlyPulls> {
+  const uses = newImages(context.replica.state, target).filter(
+    ({ image }) => !pendingImages?.includes(image),
   );
-  if (pending.size === 0) return;
-
+  const pending = new Set(uses.map(({ image }) => image));
   const late = () =>
-    new SkepError(
-      'Busy',
-      `still pulling ${someOf([...pending], 3)}, to find the data that failover must cover`,
-      {
-        hint: 'the pull continues in the background. Try again in a minute',
-      },
-    );
-  await withDeadline(context.clock, waitMs, signal, late, () =>
-    Promise.all([...pending].map((image) => sharePull(context, image).then(() => pending.delete(image)))),
+    new SkepError('Busy', `still pulling ${someOf([...pending], 3)}, to find the paths that need volumes`, {
+      hint: 'the pull continues in the background. Try again in a minute',
+    });
+  const pullOne = async (use: (typeof uses)[number]) => {
+    const outcome = await sharePull(context, use.image, use.hosts);
+    pending.delete(use.image);
+    return { ...use, ...outcome };
+  };
+
+  const results = await withDeadline(context.clock, waitMs, signal, late, () =>
+    Promise.all(uses.map(pullOne)),
   );
+  return {
+    hasPulledSidecar: results.some(({ isSidecar, isPulled }) => isSidecar && isPulled),
+    uncheckedHosts: new Map(results.flatMap(({ guid, silent }) => (silent ? [[guid, silent] as const] : []))),
+  };
 }
 
-/** The services for which an additional volume could fail over. For the others, it would only stop the plan. */
-function coveredServices(state: ClusterState, target: Revision): DesiredLrpSpec[] {
-  if (!target.failover || isLossless(target.failover)) return [];
+/** The images that a service does not run yet, with its current hosts. Jobs get no volumes, so they are skipped. */
+function newImages(state: ClusterState, { services, digests }: Revision) {
+  return services.flatMap(({ lrp }) => {
+    if (lrp.completes === 'must' || originalOf(lrp) !== undefined) return [];
 
-  const { volumes } = withVolumeFailover(state, target);
-  const allowsCopies = (name: string) =>
-    volumes.some((one) => one.name === name && one.failover && !isLossless(one.failover));
-  return target.services
-    .map(({ lrp }) => lrp)
-    .filter(
-      ({ completes, everyCell, networkMode }) => completes !== 'must' && !everyCell && networkMode !== 'host',
-    )
-    .filter((lrp) => volumeMounts(lrp).every(({ volume }) => allowsCopies(volume)));
+    const { guid, sidecars = [] } = lrp;
+    const instances = runningInstances(state, lrp);
+    const running = instances.flatMap(({ definition }) => imagesToRun(definition));
+    const hosts = instances.map(({ cellId }) => cellId);
+    return [{ ...lrp, imageDigest: digests[guid] }, ...sidecars]
+      .map((container, place) => ({ container, image: imageToRun(container), isSidecar: place > 0 }))
+      .filter(({ container: { pull, completes } }) => pull !== 'never' && completes !== 'must')
+      .filter(({ container, image }) => !running.includes(image) && !isBuiltName(container.image))
+      .map(({ image, isSidecar }) => ({ guid, image, isSidecar, hosts }));
+  });
 }
 
-async function sharePull(context: ApiContext, image: string): Promise<void> {
-  const pulls = pullsOf.get(context.images) ?? new Map<string, Promise<void>>();
+async function sharePull(context: ApiContext, image: string, preferred: readonly CellId[]): Promise<Outcome> {
+  const pulls = pullsOf.get(context.images) ?? new Map<string, Promise<Outcome>>();
   pullsOf.set(context.images, pulls);
 
-  if (!pulls.has(image) && pulls.size < pullsMax) {
-    const forget = () => void pulls.delete(image);
-    pulls.set(
-      image,
-      pull(context, image).then(forget, () => void context.clock.after(retryAfterMs, forget)),
-    );
-  }
-  await pulls.get(image);
+  const known = pulls.get(image);
+  if (known !== undefined) return await known;
+  if (pulls.size >= pullsMax) return {};
+
+  const forget = () => void pulls.delete(image);
+  const remember = (): Outcome => {
+    context.clock.after(retryAfterMs, forget);
+    return {};
+  };
+  const pulling = pull(context, image, preferred).then((outcome) => {
+    forget();
+    return outcome;
+  }, remember);
+  pulls.set(image, pulling);
+  return await pulling;
 }
 
-async function pull(context: ApiContext, image: string): Promise<void> {
+async function pull(context: ApiContext, image: string, preferred: readonly CellId[]): Promise<Outcome> {
   const hosts = askable(context, context.replica.state);
-  const held = await context.images.held(hosts, image, detached);
-  const [host] = held.keys();
+  const { volumes, silent } = await findImage(context, image, hosts, detached);
+  if (volumes !== undefined || hosts.length === 0) return {};
+
   // A host that did not respond may have a local image of that name, which a pull must not replace.
-  const isMissing = (held.size === hosts.length || isExact(image)) && ![...held.values()].some(Boolean);
-  if (host === undefined || !isMissing) return;
+  const responding = hosts.filter((host) => !silent.includes(host));
+  if (responding.length === 0 || (silent.length > 0 && !isExact(image))) return { silent };
 
   const sources = await sourcesOf(context, repositoryOf(image), detached);
   const needs = { images: [{ image, sources }], hostPaths: [] };
-  const { failure } = await askCell(context, host, 'prepare', needs, detached, earlyPullTimeoutMs);
-  if (failure !== undefined) throw new SkepError('Unavailable', failure);
+  const candidates = new Set([...preferred.filter((host) => responding.includes(host)), ...responding]);
+  for (const host of [...candidates].slice(0, pullingHostsMax)) {
+    const answer = await askCell(context, host, 'prepare', needs, detached, earlyPullTimeoutMs).catch(
+      () => undefined,
+    );
+    if (answer !== undefined && answer.failure === undefined) return { isPulled: true };
+  }
+  throw new SkepError('Unavailable', `no host could pull ${image}`);
 }

@@ -24,12 +24,24 @@ export function withVolumeFailover(state: ClusterState, target: Revision): Revis
 
   const entries = new Map<string, ApplicationVolume>(target.volumes.map((entry) => [entry.name, entry]));
   for (const { volume: name } of target.services.flatMap(({ lrp }) => volumeMounts(lrp))) {
+    if (!entries.has(name) && !couldFailOver(target, name)) continue;
+
     const entry = entries.get(name) ?? { name };
     if (whyIneligible(state, target, entry) === undefined)
       entries.set(name, { ...entry, failover: entry.failover ?? failover });
   }
   return { ...target, volumes: [...entries.values()] };
 }
+
+/** A volume that Skep adds for an image's `VOLUME` stays unprotected if failover for it would be refused. */
+const couldFailOver = (target: Revision, name: string): boolean =>
+  servicesMounting(target, name).every(
+    (lrp) =>
+      lrp.networkMode !== 'host' &&
+      !volumeMounts(lrp).some(({ volume }) =>
+        target.volumes.some((one) => one.name === volume && one.failover === false),
+      ),
+  );
 
 export function whyIneligible(
   state: Pick<ClusterState, 'volumes'>,

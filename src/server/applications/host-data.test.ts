@@ -86,12 +86,41 @@ test('an unpinned service is not replaced just to pin it, but is pinned at its n
 
 test.each([
   ['do not fit on one cell', { app: `${data}, mem_limit: 1500m`, cron: `${data}, mem_limit: 1500m` }],
-  ['have several instances', { app: `${data}, scale: 2`, cron: data }],
+  [
+    'ask to be spread',
+    { app: `${data}, scale: 2, deploy: {placement: {preferences: [{spread: node.labels.rack}]}}` },
+  ],
 ])('services that %s still start, with a warning', async (_why, services) => {
   const world = await begin('a', 'b');
   const { warnings } = await world.plan(fileOf(services));
   expect(warnings).toContainEqual(expect.stringMatching(/^each host has its own \/srv\/data/));
   expect((await world.up(fileOf(services))).state).toBe('up');
+});
+
+test.each([
+  ['its own constraints', 'deploy: {placement: {constraints: [node.id != c]}}', ['node.id != c']],
+  ['replicas', 'scale: 2', []],
+])('a service with %s is pinned too, also after skep down', async (_what, keys, own) => {
+  const world = await begin('b');
+  const file = fileOf({ app: `${data}, ${keys}` });
+  await world.up(file);
+  await allow(world, 'a');
+  expect(await world.plan(file)).toMatchObject({ hasChanges: false });
+
+  await down(world);
+  await world.up(file);
+  expect(world.lrp('app')?.placement.constraints).toEqual([...own, 'node.id == b']);
+});
+
+test('a constraint that rules out the pinned cell removes the pin, and the plan names the data that stays', async () => {
+  const world = await begin('b');
+  await world.up(fileOf({ app: data }));
+  await allow(world, 'a');
+
+  const { services } = await world.plan(
+    fileOf({ app: `${data}, deploy: {placement: {constraints: [node.id != b]}}` }),
+  );
+  expect(services).toMatchObject([{ leavesData: [expect.stringContaining('/srv/data')] }]);
 });
 
 test('a directory that is only mounted read-only does not pin a service', async () => {

@@ -8,9 +8,10 @@ import { listed } from '../../api/applications/application-text.ts';
 import type { Plan } from '../../api/status/plan-shapes.ts';
 import type { Revision } from '../../model/application-record.ts';
 import type { DesiredLrpSpec } from '../../model/desired-lrp.ts';
-import { hostMountRefusal, isWithin, systemPath } from '../../model/host-mounts.ts';
+import { isWithin, systemPath } from '../../model/host-mounts.ts';
 import { allMounts } from '../../model/volume-use.ts';
 import type { ClusterState } from '../../store/core/state.ts';
+import { hostNamedBy, isRuledOut, possibleCells } from '../mounts/data-places.ts';
 import { ownLrp } from '../records/applications.ts';
 import { type Comparing, type ServiceChange, startsAnew } from './compare-services.ts';
 
@@ -46,14 +47,13 @@ function groupBySharedData(services: readonly Service[]): Service[][] {
 
 const pinText = (cellId: string): string => `node.id == ${cellId}`;
 
-function pinOf(lrp: DesiredLrpSpec | undefined): string | undefined {
-  const [only = '', second] = lrp?.placement.constraints ?? [];
-  return second === undefined ? /^node\.id == (\S+)$/.exec(only)?.[1] : undefined;
-}
+/** Skep adds its pin after the service's own constraints. */
+const pinOf = (lrp: DesiredLrpSpec | undefined): string | undefined =>
+  /^node\.id == (\S+)$/.exec(lrp?.placement.constraints?.at(-1) ?? '')?.[1];
 
-/** Whether Skep may choose the cell: the service has at most one instance and no placement rules. */
-const isFree = ({ lrp: { placement, instances, autoscale } }: Service): boolean =>
-  (placement.constraints ?? placement.sameCellAs ?? autoscale) === undefined && instances <= 1;
+/** Whether Skep may choose the cell: the service neither names one nor asks to be spread over several. */
+const isFree = ({ lrp }: Service): boolean =>
+  (hostNamedBy(lrp) ?? lrp.placement.sameCellAs ?? lrp.placement.spreadBy) === undefined;
 
 const withPins = (target: Revision, pins: Pins): Revision => ({
   ...target,
@@ -61,17 +61,23 @@ const withPins = (target: Revision, pins: Pins): Revision => ({
     const { lrp } = service;
     const cellId = pins.get(lrp.guid);
     if (cellId === undefined) return service;
-    return { ...service, lrp: { ...lrp, placement: { ...lrp.placement, constraints: [pinText(cellId)] } } };
+    const constraints = [...(lrp.placement.constraints ?? []), pinText(cellId)];
+    return { ...service, lrp: { ...lrp, placement: { ...lrp.placement, constraints } } };
   }),
 });
 
-/** The current pins, or those from before `skep down`. Ignores forgotten cells, which have no data to return to. */
+/**
+ * The current pins, or those from before `skep down`. Ignores forgotten cells, which have no data to return to, and cells
+ * that the service's new constraints rule out.
+ */
 function earlierPins({ state, current, target, kept }: Comparing, members: readonly Service[]): Pins {
   return new Map(
-    members.flatMap(({ lrp: { guid } }) => {
+    members.flatMap(({ lrp: wanted }) => {
+      const { guid } = wanted;
       const ran = current?.services.find(({ lrp }) => lrp.guid === guid)?.lrp;
       const cellId = kept.lrps.has(guid) ? undefined : pinOf(ownLrp(state, target.name, guid) ?? ran);
-      return cellId !== undefined && isKnown(state, cellId) ? [[guid, cellId] as const] : [];
+      const isUsable = cellId !== undefined && isKnown(state, cellId) && !isRuledOut(state, wanted, cellId);
+      return isUsable ? [[guid, cellId] as const] : [];
     }),
   );
 }
@@ -79,20 +85,17 @@ function earlierPins({ state, current, target, kept }: Comparing, members: reado
 const isKnown = ({ cells, roster }: ClusterState, cellId: string): boolean =>
   [...cells.keys(), ...Object.keys(roster?.value.cells ?? {})].some((one) => one === cellId);
 
-function homeOf(state: ClusterState, { lrp }: Service): string | undefined {
-  const { ordinary, suspect } = state.actual.get(lrp.guid)?.get(0) ?? {};
-  const record = (ordinary ?? suspect)?.value;
-  return record?.home ?? record?.cellId;
+/** The cells on which the service's instances run or last ran. */
+function homesOf(state: ClusterState, { lrp }: Service): string[] {
+  const records = [...(state.actual.get(lrp.guid)?.values() ?? [])].map(
+    ({ ordinary, suspect }) => (ordinary ?? suspect)?.value,
+  );
+  return [...new Set(records.flatMap((record) => record?.home ?? record?.cellId ?? []))];
 }
 
-/** The cells that allow the host directories of at least one service of the group. */
+/** The cells on which at least one service of the group could run. */
 const cellsFor = (state: ClusterState, group: readonly Service[]): string[] =>
-  [...state.cells]
-    .filter(([, { value }]) =>
-      group.some(({ lrp }) => hostMountsOf(lrp).every((one) => !hostMountRefusal(one, value.hostMounts))),
-    )
-    .map(([cellId]) => cellId)
-    .sort();
+  [...new Set(group.flatMap(({ lrp }) => possibleCells(state, lrp)))].sort();
 
 interface Steps<Compared> {
   compare(target: Revision): Promise<Compared>;
@@ -137,7 +140,7 @@ export async function compareOnOneCell<Compared extends WithChanges>(
 
   const hostWarnings: string[] = [];
   for (const members of groups) {
-    const unpinned = members.filter((one) => needsPin(plan, one));
+    const unpinned = members.filter((one) => needsPin(plan, one) && canStayOnOneCell(state, one));
     if (unpinned.length === 0) continue;
 
     const [dataCell] = members.flatMap((one) => dataCellOf(state, plan.pins, one) ?? []);
@@ -153,10 +156,16 @@ const needsPin = ({ pins, compared }: Pinned<WithChanges>, service: Service): bo
   isFree(service) &&
   !pins.has(service.lrp.guid);
 
+/** False if its instances already write on several cells, or its constraints move it away. */
+function canStayOnOneCell(state: ClusterState, service: Service): boolean {
+  const [home, second] = service.lrp.placement.sticky ? homesOf(state, service) : [];
+  return second === undefined && (home === undefined || !isRuledOut(state, service.lrp, home));
+}
+
 /** The cell that holds a service's data. A read-only service has no data of its own, so it follows the writers. */
 function dataCellOf(state: ClusterState, pins: Pins, service: Service): string | undefined {
   const { lrp } = service;
-  return lrp.placement.sticky ? (pins.get(lrp.guid) ?? pinOf(lrp) ?? homeOf(state, service)) : undefined;
+  return lrp.placement.sticky ? (pins.get(lrp.guid) ?? pinOf(lrp) ?? homesOf(state, service)[0]) : undefined;
 }
 
 /** Pins a group to the cell that has its data, or to one that the auction would choose for a member. */

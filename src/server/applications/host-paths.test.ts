@@ -22,10 +22,11 @@ const warningsOf = async (world: ApplicationWorld, services: string) =>
   (await world.plan(fileOf(services))).warnings.filter(
     (text) => text.includes('its own') && !text.includes('--sticky'),
   );
-const db = 'db: {image: db, scale: 2, volumes: ["/srv/db:/data"]}';
+const spread = 'deploy: {placement: {preferences: [{spread: node.labels.rack}]}}';
+const db = `db: {image: db, scale: 2, volumes: ["/srv/db:/data"], ${spread}}`;
 const on = (cell: string) => `deploy: {placement: {constraints: [node.hostname == ${cell}]}}`;
 
-test('warns on every fresh start of a two-instance service that writes to a path allowed on two cells', async () => {
+test('warns on every fresh start of a spread service that writes to a path allowed on two cells', async () => {
   const world = await worldWhere('a', 'b');
   const warning =
     /^each host has its own \/srv\/db \(a, b\), so db may start without its data\. Use a volume/;
@@ -51,7 +52,11 @@ test.each([
   ['one cell allows the path', ['a'], db],
   ['no service writes to the path', ['a', 'b'], db.replace('/data', '/data:ro')],
   ['it is a system path', ['a', 'b'], db.replace('/srv/db', '/tmp/x')],
-  ['it runs on every cell', ['a', 'b'], db.replace('scale: 2', 'deploy: {mode: global}')],
+  [
+    'it runs on every cell',
+    ['a', 'b'],
+    db.replace('scale: 2, ', '').replace(spread, 'deploy: {mode: global}'),
+  ],
 ])('does not warn about host paths: %s', async (_why, cells, services) => {
   expect(await warningsOf(await worldWhere(...cells), services)).toEqual([]);
 });

@@ -202,24 +202,24 @@ async function askImage(
   const { state } = context.replica;
   const image = imageToRun({ image: lrp.image, imageDigest: digests[lrp.guid] });
   const runner = runningImages(state, lrp).find(([, running]) => running === image)?.[0];
-  return await declaredBy(context, image, runner ? [runner] : askable(context, state), signal);
+  return (await findImage(context, image, runner ? [runner] : askable(context, state), signal)).volumes;
 }
 
 /** Queries `cells` for an image's `VOLUME`s. Retries unresponsive cells as long as no cell has reported the image. */
-export async function declaredBy(
+export async function findImage(
   context: ApiContext,
   image: string,
   cells: readonly CellId[],
   signal: AbortSignal,
-): Promise<Declared> {
+): Promise<{ readonly volumes: Declared; readonly silent: readonly CellId[] }> {
   let silent = cells;
   for (let tries = 0; tries < triesMax && silent.length > 0; tries++) {
     const held = await context.images.held(silent, image, signal);
     const found = [...held.values()].filter((one) => one !== undefined);
-    if (found.length > 0) return found.flatMap(({ volumes }) => volumes);
     silent = silent.filter((cellId) => !held.has(cellId));
+    if (found.length > 0) return { volumes: found.flatMap(({ volumes }) => volumes), silent };
   }
-  return undefined;
+  return { volumes: undefined, silent };
 }
 
 /** Whether the directory has its own volume, either mounted or left over from an earlier mount. */

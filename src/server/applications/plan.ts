@@ -2,6 +2,7 @@
 
 import type { ApplicationPlan, ServicePlan } from '../../api/applications/application-shapes.ts';
 import { lostLoginTexts } from '../../api/routes/route-text.ts';
+import { uncheckedDataText } from '../../api/volumes/unchecked-data.ts';
 import { capabilities } from '../../model/capabilities.ts';
 import { imagePort, routeName } from '../../model/route.ts';
 import { pathOf, usesOf } from '../../model/secret-use.ts';
@@ -9,10 +10,9 @@ import { tcpPortsOf } from '../../model/service.ts';
 import { hasOlderHost } from '../../store/core/older-hosts.ts';
 import { newBindMountNotes } from '../backups/bind-mounts/find.ts';
 import type { ApiContext, Call } from '../context.ts';
-import type { ImageOutlook } from '../images/core/image-outlook.ts';
-import { imageOutlook } from '../images/images.ts';
+import { imageWarnings } from '../images/images.ts';
 import { leftDataWarning } from '../mounts/data-places.ts';
-import { directoriesAtStake, leavingNotes } from '../mounts/image-data.ts';
+import { dataAtStake, leavingNotes } from '../mounts/image-data.ts';
 import { snapshotOutlook } from '../mounts/undo-plan.ts';
 import { awayEdgeWarnings } from '../routes/host-state.ts';
 import { sortedRoutes } from '../routes/list.ts';
@@ -108,7 +108,7 @@ export async function planAnswer(
     hasChanges,
     services: services.map((service, place): ServicePlan => {
       const { before: _before, next: _next, update: _update, ...told } = service;
-      const { snapshots, snapshotsEarly } = outlooks[place] ?? {};
+      const { snapshots, snapshotsEarly, uncheckedHosts } = outlooks[place] ?? {};
       return {
         ...told,
         moves: of(played?.moves, service),
@@ -118,6 +118,7 @@ export async function planAnswer(
         snapshots,
         snapshotsEarly,
         deletes: [...(outlooks[place]?.deletes ?? [])],
+        uncheckedHosts,
         leavesData: leftData[place],
         removesSidecars: removedSidecars(service),
         reloads: reloadsOf(service, prepared),
@@ -154,25 +155,37 @@ export async function planAnswer(
   };
 }
 
+interface Outlook extends Pick<ServicePlan, 'deletes' | 'uncheckedHosts' | 'snapshots' | 'snapshotsEarly'> {
+  readonly warnings: readonly string[];
+}
+
 async function outlookOf(
   context: ApiContext,
-  { action, before, next, update }: ServiceChange,
+  { name, guid, action, before, next, update }: ServiceChange,
   { signal }: Call,
-  { pendingImages, replacesData }: Pick<Prepared, 'pendingImages'> & Partial<Restore>,
-): Promise<(ImageOutlook & Pick<ServicePlan, 'snapshots' | 'snapshotsEarly'>) | undefined> {
-  if (next === undefined || (action !== 'create' && update === undefined)) return undefined;
-  const { warnings, deletes } = await imageOutlook(
-    context,
-    context.replica.state,
-    next,
-    next,
-    signal,
+  {
     pendingImages,
-  );
-  if (before === undefined) return { warnings, deletes: [] };
+    replacesData,
+    uncheckedHosts,
+  }: Pick<Prepared, 'pendingImages' | 'uncheckedHosts'> & Partial<Restore>,
+): Promise<Outlook | undefined> {
+  if (next === undefined || (action !== 'create' && update === undefined)) return undefined;
+  const [ofImages, data] = await Promise.all([
+    imageWarnings(context, context.replica.state, next, next, signal, pendingImages),
+    before && dataAtStake(context, before, signal),
+  ]);
+  // A restore is how users leave a failed host behind.
+  const silent = replacesData
+    ? []
+    : [...new Set([...(data?.uncheckedHosts ?? []), ...(uncheckedHosts?.get(guid) ?? [])])];
+  const unchecked = silent.length > 0 && { uncheckedHosts: silent };
+  const warnings = [...ofImages, ...(unchecked ? [uncheckedDataText(name, silent)] : [])];
+  if (before === undefined) return { warnings, deletes: [], ...unchecked };
+
   const { warnings: ofData, ...snapshots } = snapshotOutlook(context.replica.state, before, next);
   return {
     ...snapshots,
+    ...unchecked,
     warnings: [
       ...warnings,
       // A restored volume keeps its previous data as an old copy, so it needs no snapshot.
@@ -180,7 +193,7 @@ async function outlookOf(
       ...awayEdgeWarnings(context.replica.state, before.guid),
       ...endedJobWarnings(context.replica.state, before.guid),
     ],
-    deletes: unkept(await directoriesAtStake(context, before, deletes, signal), before),
+    deletes: unkept(data?.directories ?? [], before),
   };
 }
 

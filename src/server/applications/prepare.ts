@@ -27,7 +27,7 @@ import { refusalOf, type ServiceChange } from './compare-services.ts';
 import { idleWarnings, rerunWarnings, sparingCompleted } from './completed.ts';
 import { checkConvertedBinds } from './converted-binds.ts';
 import { withRestartNotes } from './dependant-restarts.ts';
-import { pullUnknownImages } from './early-pulls.ts';
+import { type EarlyPulls, pullUnknownImages } from './early-pulls.ts';
 import { handoverWarnings } from './handover.ts';
 import { compareOnOneCell } from './host-data.ts';
 import { hostPathWarnings } from './host-paths.ts';
@@ -73,6 +73,7 @@ export interface Prepared {
   readonly warnings: readonly string[];
   readonly preferredHost?: PlanRequest['preferredHost'];
   readonly pendingImages?: PlanRequest['pendingImages'];
+  readonly uncheckedHosts?: EarlyPulls['uncheckedHosts'] | undefined;
   readonly hasChanges: boolean;
   /** A fingerprint of the plan's inputs, to detect changes between planning and deploying. */
   readonly basis: string;
@@ -93,9 +94,8 @@ export async function prepare(
   signal: AbortSignal,
 ): Promise<Prepared> {
   const deployed = await readDeployed(context, name, request, signal);
-  const resolved = await resolveRequest(context, deployed, request, signal);
+  const { resolved, uncheckedHosts } = await resolveWithImages(context, deployed, request, signal);
 
-  if (request.restored === undefined) await pullUnknownImages(context, resolved.revision, signal);
   const { projected, ...changes } = await computeChanges(context, deployed, resolved, request, signal);
   const { target, services, adoptions, schedules } = changes;
   const portWarnings = await checkPorts(
@@ -132,6 +132,7 @@ export async function prepare(
   return {
     ...changes,
     pendingImages,
+    uncheckedHosts,
     application,
     current,
     kept,
@@ -140,6 +141,23 @@ export async function prepare(
     warnings,
     hasChanges,
     basis,
+  };
+}
+
+/** Pulls the images that no host has. A restore brings its own. */
+async function resolveWithImages(
+  context: ApiContext,
+  deployed: Deployed,
+  request: PlanRequest,
+  signal: AbortSignal,
+) {
+  const resolved = await resolveRequest(context, deployed, request, signal);
+  if (request.restored !== undefined) return { resolved };
+
+  const pulls = await pullUnknownImages(context, resolved.revision, request.pendingImages, signal);
+  return {
+    resolved: pulls.hasPulledSidecar ? await resolveRequest(context, deployed, request, signal) : resolved,
+    uncheckedHosts: pulls.uncheckedHosts,
   };
 }
 

@@ -15,7 +15,7 @@ import type { ApiContext } from '../context.ts';
 import { askable } from '../images/images.ts';
 import { pinSidecars, sidecarNotes } from '../images/sidecars.ts';
 import type { ServiceChange } from './compare-services.ts';
-import { declaredBy, unkept } from './image-volumes.ts';
+import { findImage, unkept } from './image-volumes.ts';
 import type { Kept } from './kept.ts';
 
 /** @param last the running or last-run definition of each LRP */
@@ -32,7 +32,12 @@ export async function withWholeSidecars(
     const { sidecars = [] } = await pinSidecars(context, before, lrp, signal, { pull });
     const whole = sidecars.map(async (sidecar) => {
       const image = imageToRun(sidecar);
-      const declared = await declaredBy(context, image, askable(context, context.replica.state), signal);
+      const { volumes: declared } = await findImage(
+        context,
+        image,
+        askable(context, context.replica.state),
+        signal,
+      );
       return withImageVolumes(
         sidecar,
         before?.sidecars?.find(({ name }) => name === sidecar.name),

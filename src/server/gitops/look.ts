@@ -1,8 +1,10 @@
 /** Polls a repository once, from resolving its latest commit to deploying it. */
+
 import type { ApplicationPlan } from '../../api/applications/application-shapes.ts';
 import type { CheckoutRequest } from '../../api/gitops/checkout.ts';
 import { headNews, ignoredFilesText } from '../../api/gitops/follow-text.ts';
 import { personOf } from '../../api/status/event-text.ts';
+import { refuseUncheckedData } from '../../api/volumes/unchecked-data.ts';
 import { cleanLine } from '../../base/core/clean-text.ts';
 import { messageOf, SkepError } from '../../base/core/errors.ts';
 import type { ApplicationSpec } from '../../model/application.ts';
@@ -236,6 +238,7 @@ async function carryOut(looking: Looking, request: CheckoutRequest, read: Usable
   const plan = await planOf(context, name, spec, call);
   // Another change may have started during the fetch. The plan's basis guards against later ones.
   if (isBusy(context.replica.state, name)) return;
+  refuseUncheckedData(plan.services, 'Skep retries automatically');
   const found = await judge(looking, request, read, plan);
   if (found.state === 'waiting' || found.state === 'refused') return void (await conclude(looking, found));
   await takeOverValues(context, call, read.spec, plan);

@@ -12,7 +12,7 @@ import { newFields } from '../../model/cell.ts';
 import type { Defined } from '../../model/definition.ts';
 import type { CellId } from '../../model/ids.ts';
 import type { ApiContext } from '../context.ts';
-import { CellImageLookup, cellsWithout, imageOutlook, pinImage, pinNotes, pinRequested } from './images.ts';
+import { CellImageLookup, cellsWithout, imageWarnings, pinImage, pinNotes, pinRequested } from './images.ts';
 
 const digest = (letter: string): string => `sha256:${letter.repeat(64)}`;
 const x64 = { os: 'linux', arch: 'x64' };
@@ -161,9 +161,9 @@ test('warns that the tag is not pinned when no cell responds', async () => {
   const told = [expect.stringMatching(/no host responded .* not pinned.* skep update NAME --image hub/)];
   expect(pinNotes(context, image, undefined)).toEqual(told);
   const lrp = buildDesired({ image });
-  const outlook = imageOutlook(context, state(), lrp, lrp, never);
+  const outlook = imageWarnings(context, state(), lrp, lrp, never);
   await clock.advance(1_000);
-  expect((await outlook).warnings).toEqual(told);
+  expect(await outlook).toEqual(told);
   cells['a'] = { held: loaded };
   await pin();
   expect(pinNotes(context, image, undefined)).toEqual([]);
@@ -184,21 +184,18 @@ test.each([
   const value = JSON.stringify({ v: 1, image: 'web:1', id: digest('a'), platform: 'linux/x64', cells: [] });
   const bbs = { read: async () => ({ records: [{ value }] }) };
   const lrp = { ...buildDesired({ image: 'web:1' }), imageDigest: digest('a') };
-  const look = imageOutlook({ ...context, bbs } as never, state(), lrp, lrp, never);
+  const look = imageWarnings({ ...context, bbs } as never, state(), lrp, lrp, never);
   await clock.advance(60_000);
-  expect((await look).warnings).toEqual(warnings);
+  expect(await look).toEqual(warnings);
 });
 
-test('the outlook lists directories that will lose data, and cells with different images', async () => {
+test('a plan warns about cells with different images', async () => {
   const database = { ...pulled, volumes: ['/var/lib/db'] };
   const { state, context } = desk({ a: { held: database }, b: { held: { ...database, id: 'i2' } } });
   const before = buildDesired({ image });
   const actual = [buildActual({ state: 'RUNNING', cellId: 'a' })];
-  const look = imageOutlook(context, state({ desired: [before], actual }), before, before, never);
-  expect(await look).toEqual({
-    warnings: [`hosts have different images named ${image}: a | b`],
-    deletes: ['/var/lib/db'],
-  });
+  const look = imageWarnings(context, state({ desired: [before], actual }), before, before, never);
+  expect(await look).toEqual([`hosts have different images named ${image}: a | b`]);
 });
 
 test.each([
@@ -236,8 +233,8 @@ test('a plan does not report an unpinned image as missing while a host is not re
   const { state, context, clock, pin } = desk({ a: {}, b: { held: 'silence' } });
   await pin();
   const lrp = buildDesired({ image });
-  const look = imageOutlook(context, state(), lrp, lrp, never);
+  const look = imageWarnings(context, state(), lrp, lrp, never);
   await clock.advance(60_000);
 
-  expect((await look).warnings).toEqual([expect.stringMatching(/^could not check .*: b did not respond/)]);
+  expect(await look).toEqual([expect.stringMatching(/^could not check .*: b did not respond/)]);
 });

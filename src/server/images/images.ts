@@ -30,11 +30,10 @@ import { sharedQuestions } from '../shared-questions.ts';
 import {
   digestToPin,
   type Held,
-  type ImageOutlook,
   type InRegistry,
   isOnlyOnHosts,
   notPinned,
-  outlookOf,
+  warningsOf,
 } from './core/image-outlook.ts';
 import { locatePushed } from './holders.ts';
 import type { ImageLookup } from './lookup.ts';
@@ -157,20 +156,20 @@ export async function cellsWithout(
 }
 
 /**
- * Predicts an update's effect on images and data.
+ * Warns about a definition's images.
  * @param after the new definition, with its digest
  * @param pendingImages images that a restore or migration loads first, so they do not count as missing
  */
-export async function imageOutlook(
+export async function imageWarnings(
   context: ApiContext,
   state: ClusterState,
   before: Pick<DesiredLrp, 'guid'>,
   after: Defined,
   signal: AbortSignal,
   pendingImages: readonly string[] = [],
-): Promise<ImageOutlook> {
+): Promise<string[]> {
   const { images } = context;
-  if (hasOlderHost(state, capabilities.definitions)) return { warnings: [], deletes: [] };
+  if (hasOlderHost(state, capabilities.definitions)) return [];
   const platforms = [...state.cells.values()].map(({ value: { os, arch } }) => ({ os, arch }));
   const factsOf = async (named: Pick<Defined, 'image' | 'imageDigest'>) => {
     const isFree = named.imageDigest === undefined && !isExact(named.image);
@@ -181,7 +180,6 @@ export async function imageOutlook(
     const said = isPending ? undefined : images.lastAnswer(named.image);
     const isAbout = said === undefined || !('digest' in said) || said.digest === named.imageDigest;
     return {
-      guid: before.guid,
       after: named,
       held,
       silent,
@@ -190,7 +188,7 @@ export async function imageOutlook(
       platforms,
     };
   };
-  const [lost, main, sidecars, running] = await Promise.all([
+  const [lost, main, sidecars] = await Promise.all([
     lostImageWarnings(
       context,
       state,
@@ -200,39 +198,30 @@ export async function imageOutlook(
     ),
     factsOf(after),
     Promise.all((after.sidecars ?? []).map(factsOf)),
-    Promise.all(
-      runningImages(state, before).map(async ([cellId, image]) =>
-        (await images.held([cellId], image, signal)).get(cellId),
-      ),
-    ),
   ]);
-  const { warnings, deletes } = outlookOf({ ...main, running });
-  return {
-    warnings: [
-      ...lost,
-      ...warnings,
-      ...sidecars.flatMap((facts) => outlookOf({ ...facts, running: [] }).warnings),
-    ],
-    deletes,
-  };
+  return [...lost, ...[main, ...sidecars].flatMap(warningsOf)];
 }
 
-/** Returns the cells running an LRP's instances, each with its image. */
-export function runningImages(
-  state: ClusterState,
-  { guid }: Pick<DesiredLrp, 'guid'>,
-): readonly (readonly [CellId, string])[] {
-  const images = new Map<string, readonly [CellId, string]>();
+/** Returns the cells running an LRP's instances, once for each definition that they run. */
+export function runningInstances(state: ClusterState, { guid }: Pick<DesiredLrp, 'guid'>) {
+  const found = new Map<string, { readonly cellId: CellId; readonly definition: DesiredLrp }>();
   for (const { ordinary, suspect, evacuating } of state.actual.get(guid)?.values() ?? []) {
     for (const record of [ordinary, suspect, evacuating]) {
       const { cellId, state: phase } = record?.value ?? {};
-      const lrp = record && lrpOf(state, record.value);
-      if (cellId === undefined || phase !== 'RUNNING' || lrp === undefined) continue;
-      images.set(`${cellId} ${imageToRun(lrp)}`, [cellId, imageToRun(lrp)]);
+      const definition = record && lrpOf(state, record.value);
+      if (cellId === undefined || phase !== 'RUNNING' || definition === undefined) continue;
+      found.set(`${cellId} ${imagesToRun(definition).join()}`, { cellId, definition });
     }
   }
-  return [...images.values()].slice(0, heldCells);
+  return [...found.values()].slice(0, heldCells);
 }
+
+/** Returns the cells running an LRP's instances, each with its main image. */
+export const runningImages = (
+  state: ClusterState,
+  lrp: Pick<DesiredLrp, 'guid'>,
+): readonly (readonly [CellId, string])[] =>
+  runningInstances(state, lrp).map(({ cellId, definition }) => [cellId, imageToRun(definition)]);
 
 /** Returns cells with a working engine. Docker comes first, because older Podman cannot query a registry. */
 export function askable(

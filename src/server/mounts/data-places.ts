@@ -38,25 +38,36 @@ const constraintsOf = ({ placement }: Placed) =>
  * hold the data too.
  */
 export function possibleCells(state: ClusterState, work: Placed): string[] {
-  const constraints = constraintsOf(work);
   const paths = hostDirectoriesOf(state, work);
-  return [...state.cells.values()].flatMap(({ value: presence }) => {
-    const labels = cellLabels(presence, state.cellSpecs.get(presence.cellId)?.value);
-    const cell = { ...presence, labels, isServer: presence.serving?.is };
-    const allows = paths.every((path) => hostMountRefusal(path, presence.hostMounts) === undefined);
-    return allows && constraints.every((constraint) => meets(cell, constraint)) ? presence.cellId : [];
+  return [...state.cells.values()].flatMap(({ value: { cellId, hostMounts } }) => {
+    const allows = paths.every((path) => hostMountRefusal(path, hostMounts) === undefined);
+    return allows && !isRuledOut(state, work, cellId) ? cellId : [];
   });
 }
 
+/** Whether the cell fails one of the workload's constraints. False if it is offline. */
+export function isRuledOut(state: ClusterState, work: Placed, cellId: string): boolean {
+  const presence = state.cells.get(cellId as CellId)?.value;
+  if (presence === undefined) return false;
+
+  const labels = cellLabels(presence, state.cellSpecs.get(presence.cellId)?.value);
+  const cell = { ...presence, labels, isServer: presence.serving?.is };
+  return !constraintsOf(work).every((constraint) => meets(cell, constraint));
+}
+
+/** The host that a constraint requires by name. */
+export const hostNamedBy = (work: Placed): string | undefined =>
+  constraintsOf(work).find(
+    ({ attribute, isEqual }) => isEqual && ['node.id', 'node.hostname'].includes(attribute),
+  )?.value;
+
 /** The home of one of the workload's volumes, or the cell named by a constraint. The cell may be offline. */
 function namedCell(state: ClusterState, work: Placed, index: number): string | undefined {
-  const byName = constraintsOf(work).find(
-    ({ attribute, isEqual }) => isEqual && ['node.id', 'node.hostname'].includes(attribute),
-  );
+  const byName = hostNamedBy(work);
   const [home] = volumesOf(work, { index }).flatMap((use) => volumeOf(state, use)?.home ?? []);
   // Constraints are case-insensitive.
-  const present = [...state.cells.keys()].find((id) => id.toLowerCase() === byName?.value.toLowerCase());
-  return home ?? present ?? byName?.value;
+  const present = [...state.cells.keys()].find((id) => id.toLowerCase() === byName?.toLowerCase());
+  return home ?? present ?? byName;
 }
 
 /** Returns the only cell that can run the workload, or undefined if there is not exactly one. */
@@ -156,7 +167,7 @@ function withNewNames(state: ClusterState, user: DataUser): DataUser {
 
 /**
  * Returns one sentence for each volume and host directory that instances of `next` would lose access to.
- * `directoriesAtStake` covers `VOLUME`s, which a new definition never inherits.
+ * `dataAtStake` covers `VOLUME`s, which a new definition never inherits.
  */
 export function mountedDataLeft(state: ClusterState, before: DesiredLrpSpec, next: DesiredLrpSpec): string[] {
   const unmounted = mountsLeft(withNewNames(state, before), next);

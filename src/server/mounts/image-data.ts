@@ -1,6 +1,7 @@
 /** Finds data that an LRP's containers store outside its volumes, and builds the related warnings. */
 
 import { leavesText, unkeptText } from '../../api/volumes/kept-data.ts';
+import { refuseUncheckedData } from '../../api/volumes/unchecked-data.ts';
 import type { VolumeProblem } from '../../api/volumes/volume-routes.ts';
 import { SkepError } from '../../base/core/errors.ts';
 import { andMore } from '../../base/core/text.ts';
@@ -29,6 +30,7 @@ import type { ApiContext } from '../context.ts';
 import { runningImages } from '../images/images.ts';
 import { localPlaces, mountedDataLeft, placesOnCells } from './data-places.ts';
 import { keptPlaces } from './kept-places.ts';
+import { type UnmountedVolumes, unmountedVolumes } from './running-images.ts';
 
 const shownMax = 5;
 
@@ -38,22 +40,18 @@ export const keepsImageData = (presence: CellPresence | undefined): boolean =>
 const instancesOf = ({ actual }: ClusterState, guid: ProcessGuid): ActualLrp[] =>
   [...(actual.get(guid)?.values() ?? [])].flatMap(({ ordinary }) => ordinary?.value ?? []);
 
-/**
- * Returns the directories whose data a new container would lack. Also uses the records, which are available even if no
- * cell responds.
- * @param declared the `VOLUME`s of the running images
- */
-export async function directoriesAtStake(
+/** Finds the directories whose data a new container would lack, from the running images and from the records. */
+export async function dataAtStake(
   context: ApiContext,
   lrp: DesiredLrp,
-  declared: readonly string[],
   signal: AbortSignal,
-): Promise<string[]> {
+): Promise<UnmountedVolumes> {
   const { state } = context.replica;
   // Skip one-shot services. A migration often uses the database's image, but its anonymous volumes are never read
   // again.
-  if (lrp.completes === 'must') return [];
+  if (lrp.completes === 'must') return { directories: [], uncheckedHosts: [] };
 
+  const { directories, uncheckedHosts } = await unmountedVolumes(context, lrp, signal);
   const all = instancesOf(state, lrp.guid);
   const running = all.filter((instance) => instance.state === 'RUNNING');
   const isSafe = (path: string): boolean =>
@@ -64,8 +62,8 @@ export async function directoriesAtStake(
 
   const places = [...placesOnCells(state, lrp), ...(await keptPlaces(context, lrp, signal))];
   const recorded = places.filter(({ kind }) => kind === 'image').map(pathIn);
-  const folders = unmounted(declared.map(plainDirectory), lrp).filter((path) => !isSafe(path));
-  return [...new Set([...folders, ...recorded])].sort();
+  const folders = directories.filter((path) => !isSafe(path));
+  return { directories: [...new Set([...folders, ...recorded])].sort(), uncheckedHosts };
 }
 
 /** All `VOLUME`s of the running images, according to the records and recent cell responses. */
@@ -75,25 +73,15 @@ export function imageDirectories({ images, replica: { state } }: ApiContext, lrp
   return [...declared.map(plainDirectory), ...recorded.map(pathIn)];
 }
 
-/** Queries the cells for directories whose data a new container would lack. Only an operator may discard that data. */
+/** Like `dataAtStake`, but throws unless every image was checked. Only an operator may discard that data. */
 export async function directoriesWithData(
   context: ApiContext,
   lrp: DesiredLrp,
   signal: AbortSignal,
 ): Promise<string[]> {
-  const running = runningImages(context.replica.state, lrp);
-  const answers = await Promise.all(
-    running.map(([cellId, image]) => context.images.held([cellId], image, signal)),
-  );
-  const images = answers.flatMap((byHost) => [...byHost.values()].flatMap((image) => image ?? []));
-  if (running.length > 0 && images.length === 0) {
-    throw new SkepError(
-      'Unavailable',
-      "no host reported whether the service's containers have data in anonymous volumes",
-    );
-  }
-  const declared = images.flatMap(({ volumes }) => volumes);
-  return await directoriesAtStake(context, lrp, declared, signal);
+  const { directories, uncheckedHosts } = await dataAtStake(context, lrp, signal);
+  refuseUncheckedData([{ name: lrp.guid, uncheckedHosts }], 'Skep retries automatically');
+  return directories;
 }
 
 /** Returns why Skep must not update the LRP automatically, or undefined if all data would be preserved. */

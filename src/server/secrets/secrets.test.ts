@@ -147,7 +147,7 @@ test('does not retry a failed update, but rolls out the next version', async () 
 test('does not start an update that would lose data, or that cannot be checked for it', async () => {
   await run();
   await set('two');
-  await expect(pass(null)).rejects.toThrow('no host reported');
+  await expect(pass(null)).rejects.toThrow('did not respond');
   await pass(['/var/lib/db']);
   await pass();
   expect(await user()).toMatchObject({

@@ -7,6 +7,7 @@ import type { Difference, Plan, PlanRequest } from '../../api/status/plan-shapes
 import { explain } from '../../api/status/why.ts';
 import { questionsOf } from '../../api/status/why-groups.ts';
 import { differencesOf } from '../../api/updates/definition-diff.ts';
+import { uncheckedDataText } from '../../api/volumes/unchecked-data.ts';
 import { autoscaleDifferences } from '../../api/workloads/autoscale-text.ts';
 import { hiddenDifference, hiddenWords } from '../../api/workloads/hidden-values.ts';
 import { SkepError } from '../../base/core/errors.ts';
@@ -23,11 +24,11 @@ import { withLossVerdicts } from '../applications/verdict/reports.ts';
 import { autoscaleNotes, explainAutoscale } from '../autoscale/explain.ts';
 import { withRestores } from '../backups/volumes/why.ts';
 import { type ApiContext, type Call, currentState, type Handler, planOf } from '../context.ts';
-import { imageOutlook, pinRequested } from '../images/images.ts';
+import { imageWarnings, pinRequested } from '../images/images.ts';
 import { sidecarNotes, withPinnedSidecars } from '../images/sidecars.ts';
 import { noSuchLrp, refuseRemoved } from '../lookup.ts';
 import { leftDataWarning, mountedDataLeft } from '../mounts/data-places.ts';
-import { directoriesAtStake, imageDirectories, leavingNotes } from '../mounts/image-data.ts';
+import { dataAtStake, imageDirectories, leavingNotes } from '../mounts/image-data.ts';
 import { admitNewVolumes } from '../mounts/known.ts';
 import { movedMounts } from '../mounts/moved-mounts.ts';
 import { mountNotes } from '../mounts/notes.ts';
@@ -148,11 +149,11 @@ async function planUpdate(
     request.before && taskBefore(state, next, taskName(state, guid, next.generation), request.before, now);
   const { stopFirst, noOverlap, canary } = request;
   const question = { kind: 'update', next, atOnce, stopFirst, noOverlap, canary, before } as const;
-  const [planned, { warnings: ofImages, deletes: declared }] = await Promise.all([
+  const [planned, ofImages, { directories: deletes, uncheckedHosts }] = await Promise.all([
     planOf(context, state, question, call),
-    imageOutlook(context, state, desired, next, call.signal),
+    imageWarnings(context, state, desired, next, call.signal),
+    dataAtStake(context, desired, call.signal),
   ]);
-  const deletes = await directoriesAtStake(context, desired, declared, call.signal);
   const { warnings: ofData, ...snapshots } = snapshotOutlook(state, desired, next);
   const missed = movedMounts(guid, desired, next, imageDirectories(context, desired));
   const warnings = [
@@ -162,6 +163,7 @@ async function planUpdate(
     ...ofData,
     ...historyWarnings(state, next, running),
     ...ofImages,
+    ...(uncheckedHosts.length > 0 ? [uncheckedDataText(guid, uncheckedHosts)] : []),
     ...awayEdgeWarnings(state, guid),
     ...endedJobWarnings(state, guid),
     ...refusedScheduleNotes(state, guid, next),
@@ -172,6 +174,7 @@ async function planUpdate(
     ...known,
     warnings,
     ...(deletes.length > 0 && { deletes }),
+    ...(uncheckedHosts.length > 0 && { uncheckedHosts }),
     ...(missed.length > 0 && { startsWithout: missed.map(({ path }) => path) }),
     ...snapshots,
   };

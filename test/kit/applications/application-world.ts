@@ -116,6 +116,8 @@ export class ApplicationWorld {
   readonly badImages = new Set<string>();
   /** The number of upcoming image queries that fail. */
   missedImageQuestions = 0;
+  /** Images about which no host responds. */
+  readonly silentImages = new Set<string>();
   /** The request ID for subsequent calls. */
   requestId: string | undefined;
   /** The Docker volumes that cell `a` reports. */
@@ -148,6 +150,8 @@ export class ApplicationWorld {
         if (request.kind === 'listening' && this.listensDelayMs > 0)
           await clock.sleep(this.listensDelayMs, signal);
         if (request.kind === 'image' && this.missedImageQuestions-- > 0) throw new Error('the cell is busy');
+        if (request.kind === 'image' && this.silentImages.has(request.image))
+          throw new Error('the cell is busy');
         const { left, right } = socketPair();
         const answer =
           request.kind === 'image'

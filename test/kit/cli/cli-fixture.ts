@@ -43,7 +43,8 @@ export function cliFixture(more?: Parameters<typeof startApiServer>[0]): CliFixt
     await bbs.deleteRange(root, `${root}~`, { signal });
     await replica.waitFor(bbs.store.revision, 5_000, signal);
     opened.length = 0;
-    api().heldImage = null;
+    const platform = { os: 'linux', arch: 'x64' };
+    api().heldImage = { id: 'local', isFromRegistry: false, entrypoint: [], volumes: [], platform };
   });
 
   const seed = (records: ClusterRecords): Promise<void> =>

@@ -3,7 +3,9 @@
 import { expect, test } from 'vitest';
 import { standbyCopyOf } from '../../../src/api/volumes/standby.ts';
 import { SkepError } from '../../../src/base/core/errors.ts';
+import { applicationSpecSchema } from '../../../src/model/application.ts';
 import { protectionOf } from '../../../src/model/volume-protection.ts';
+import { buildService, buildShop } from '../../kit/applications/application-world.ts';
 import { specOf, translated } from '../../kit/applications/compose-apps.ts';
 import { ComposeCluster } from './compose-cluster.ts';
 
@@ -32,6 +34,20 @@ test("an image's VOLUME is covered on the first deployment, even after a slow pu
   expect(await protectionsAfter(cluster, spec)).toEqual({ 'db-var-lib-mysql.0': 'copies' });
 });
 
+test("without failover, the VOLUMEs of a service's and a sidecar's image get volumes before the first start", async () => {
+  const cluster = await ComposeCluster.start();
+  const { images } = cluster.shop.stage.cluster.world;
+  images['mariadb:11'] = { volumes: ['/var/lib/mysql'] };
+  images['cache:1'] = { volumes: ['/cache'] };
+  const spec = buildShop([
+    buildService('db', { image: 'mariadb:11', sidecars: [{ name: 'cache', image: 'cache:1' }] }),
+  ]);
+
+  const { volumes, warnings } = await cluster.plan(applicationSpecSchema.parse(spec));
+  expect(volumes.map(({ name }) => name).sort()).toEqual(['cache-cache', 'db-var-lib-mysql']);
+  expect(warnings.join()).not.toContain('cannot check');
+});
+
 test('an image that cannot be pulled or fenced does not stop the plan', async () => {
   const cluster = await ComposeCluster.start();
   cluster.shop.stage.cluster.world.images['gone:1'] = {
@@ -41,7 +57,7 @@ test('an image that cannot be pulled or fenced does not stop the plan', async ()
   const { warnings } = await cluster.plan(
     file('a: {image: "gone:1"}, b: {image: "redis:7", network_mode: host}'),
   );
-  expect(warnings.join()).toContain('cannot check which VOLUME paths the image for a, b');
+  expect(warnings.join()).toContain('cannot check which VOLUME paths the image for a declares');
 });
 
 test.for([

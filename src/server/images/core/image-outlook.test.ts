@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import type { HeldImage } from '../../../api/images/image-shapes.ts';
 import type { CellId } from '../../../model/ids.ts';
-import { type OutlookFacts, outlookOf } from './image-outlook.ts';
+import { type OutlookFacts, warningsOf } from './image-outlook.ts';
 
 const x64 = { os: 'linux', arch: 'x64' };
 const arm64 = { os: 'linux', arch: 'arm64' };
@@ -74,27 +74,12 @@ test.each<[string, Partial<OutlookFacts>, string[]]>([
     { held: held({ a: has('1', { platform: arm64 }) }) },
     ['image web:2 is built for linux/arm64, but the hosts are linux/x64'],
   ],
-  [
-    'the hosts running the service do not respond',
-    { after: pinned, running: [undefined] },
-    [
-      'the hosts running web did not respond. If the service has data in an anonymous volume, the new instances will start without that data. To check, run the command again when the hosts are reachable',
-    ],
-  ],
 ])('warnings: %s', (_, facts, warnings) => {
   const nothing = {
-    guid: 'web',
     after: kept,
     held: held({}),
     found: undefined,
-    running: [],
     platforms: [x64],
   };
-  expect(outlookOf({ ...nothing, silent: [], ...facts }).warnings).toEqual(warnings);
-});
-
-test('lists each VOLUME of the running images once', () => {
-  const running = [has('1', { volumes: ['/data'] }), undefined, has('2', { volumes: ['/data', '/conf'] })];
-  const facts = { guid: 'web', after: pinned, held: held({}), found: undefined, running, platforms: [x64] };
-  expect(outlookOf({ ...facts, silent: [] })).toEqual({ warnings: [], deletes: ['/conf', '/data'] });
+  expect(warningsOf({ ...nothing, silent: [], ...facts })).toEqual(warnings);
 });

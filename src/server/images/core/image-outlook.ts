@@ -37,17 +37,9 @@ export function digestToPin(
   return isSameName ? before.imageDigest : undefined;
 }
 
-export interface ImageOutlook {
-  /** One sentence each. */
-  readonly warnings: readonly string[];
-  /** The `VOLUME`s of the running images. */
-  readonly deletes: readonly string[];
-}
-
 export interface OutlookFacts {
   /** The image will be loaded before the deployment. */
   readonly isPending?: boolean;
-  readonly guid: string;
   /** The image to deploy. */
   readonly after: Named;
   /** Queried only when no digest is pinned. */
@@ -56,28 +48,14 @@ export interface OutlookFacts {
   readonly silent: readonly CellId[];
   /** Undefined if no registry was queried. */
   readonly found: InRegistry | undefined;
-  /** The image on each cell that runs an instance, or undefined if the cell did not respond. */
-  readonly running: readonly (HeldImage | undefined)[];
   /** The platforms of all cells. */
   readonly platforms: readonly Platform[];
 }
 
-export function outlookOf(facts: OutlookFacts): ImageOutlook {
-  const { after, running } = facts;
-  const images = running.filter((image) => image !== undefined);
-  const isUnknown = running.length > 0 && images.length === 0;
-  const warnings = [
-    after.imageDigest === undefined ? differing(facts) : undefined,
-    after.imageDigest === undefined ? nowhere(facts) : undefined,
-    unfit(facts),
-    isUnknown
-      ? `the hosts running ${facts.guid} did not respond. If the service has data in an anonymous volume, the new instances will start without that data. To check, run the command again when the hosts are reachable`
-      : undefined,
-  ];
-  return {
-    warnings: warnings.filter((warning) => warning !== undefined),
-    deletes: [...new Set(images.flatMap(({ volumes }) => volumes))].sort(),
-  };
+/** One sentence each. */
+export function warningsOf(facts: OutlookFacts): string[] {
+  const unpinned = facts.after.imageDigest === undefined ? [differing(facts), nowhere(facts)] : [];
+  return [...unpinned, unfit(facts)].filter((warning) => warning !== undefined);
 }
 
 /** Maximum number of cells to list by name. */

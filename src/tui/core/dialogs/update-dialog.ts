@@ -42,7 +42,8 @@ export function updateSpec(words: UpdateWords): ActionSpec {
     counted: [guid],
     isPlannedLate: true,
     plan: (values, seen) => call('plan', 'plan', { body: { kind: 'update', guid, ...bodyOf(values, seen) } }),
-    typed: ({ plan }) => ((plan?.deletes ?? plan?.startsWithout ?? []).length > 0 ? guid : undefined),
+    typed: ({ plan }) =>
+      (plan?.deletes ?? plan?.startsWithout ?? plan?.uncheckedHosts ?? []).length > 0 ? guid : undefined,
     ready: (_, { plan }) => {
       if (plan === undefined) return 'waiting for the plan';
       return plan.differences?.length === 0 ? 'no changes' : '';
