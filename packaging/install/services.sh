@@ -27,6 +27,10 @@ service_packages() {
   if ! wants_services; then return 0; fi
   try_packages 'service networking will not work' \
     nft:nftables dnsmasq:dnsmasq-base conntrack:conntrack ip:iproute2 iptables:iptables
+  # Debian's iproute2 includes tc, but the RHEL family packages it separately.
+  if ! have apt-get && ! have tc; then
+    note 'a firewall reload can lift a fence on this host until you install iproute-tc'
+  fi
   # These packages include services that Skep does not use. A service that was already installed is left alone.
   for daemon in haproxy keepalived; do
     if [ -z "${DRY_RUN:-}" ] && ! have $daemon; then made package-service $daemon; fi
@@ -57,6 +61,17 @@ git_packages() {
 volume_packages() {
   if ! runs_containers; then return 0; fi
   try_packages 'volume copies and backups will not work' rsync:rsync restic:restic ssh:openssh-client
+  restic_note
+}
+
+# Ubuntu 22.04 ships 0.12, which cannot open the repositories that newer hosts create.
+restic_note() {
+  found=$(restic version 2>/dev/null | awk 'NR == 1 { print $2 }')
+  case $found in
+    0.[0-9].* | 0.1[0-3].*)
+      note "backups and restores will not work on this host: found restic $found, but Skep requires 0.14 or later. Install a newer one as /usr/local/bin/restic: https://github.com/restic/restic/releases"
+      ;;
+  esac
 }
 
 # The package busybox-static would replace Debian's busybox, which the initramfs uses. So a host with that one gets

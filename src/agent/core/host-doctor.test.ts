@@ -56,6 +56,8 @@ test.each([
 
 test.each<[string, Partial<HostProbe>, Record<string, string>]>([
   ['passes when all volume tools are installed', { lackingPrograms: [] }, {}],
+  ['reports an old restic', { oldRestic: '0.12.1' }, { 'volumes.restic': 'bad' }],
+  ['reports missing tc', { lackingPrograms: ['tc'] }, { 'volumes.programs': 'warn' }],
   ['reports missing restic', { lackingPrograms: ['restic'] }, { 'volumes.programs': 'warn' }],
   ['accepts a static BusyBox', { busybox: '/bin/busybox' }, {}],
   ['reports a missing static BusyBox', { busybox: null }, { 'actions.busybox': 'warn' }],

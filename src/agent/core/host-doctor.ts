@@ -5,6 +5,7 @@ import { hostProblemText } from '../../api/status/status-text.ts';
 import type { HostProblem } from '../../model/host-problem.ts';
 import { lackedBy, needsText, type Rootless } from '../../model/rootless.ts';
 import { type Owner, ownerText } from './isolation.ts';
+import { newerResticHint } from './restic-version.ts';
 import { poolChecks, type VolumeDirectoryFacts, volumeDirectoryCheck } from './volume-doctor.ts';
 
 export interface EngineFacts {
@@ -48,6 +49,8 @@ export interface HostProbe {
   readonly clockSynchronised: Found<boolean>;
   /** The `volumePrograms` that are not installed. Omitted if this host runs no containers. */
   readonly lackingPrograms?: readonly string[] | undefined;
+  /** The installed version of restic, if it is too old. */
+  readonly oldRestic?: string | undefined;
   /** Omitted if this host runs no containers. */
   readonly volumeFolder?: Found<VolumeDirectoryFacts> | undefined;
   /** The path of the static busybox, or null if there is none. Omitted if this host runs no containers. */
@@ -70,6 +73,7 @@ export function hostChecks(probe: HostProbe, problems: readonly HostProblem[] = 
     clockCheck(probe.clockSynchronised),
     unitCheck(probe.unit),
     ...(probe.lackingPrograms === undefined ? [] : [programsCheck(probe.lackingPrograms)]),
+    ...(probe.oldRestic === undefined ? [] : [oldResticCheck(probe.oldRestic)]),
     ...(probe.volumeFolder === undefined
       ? []
       : [volumeDirectoryCheck(probe.volumeFolder), ...poolChecks(probe.volumeFolder)]),
@@ -94,6 +98,7 @@ export const volumePrograms = [
   { name: 'rsync', debian: 'rsync', loss: 'volumes cannot be copied, moved or exported' },
   { name: 'restic', debian: 'restic', loss: 'volumes cannot be backed up' },
   { name: 'ssh', debian: 'openssh-client', loss: 'SFTP backup targets do not work' },
+  { name: 'tc', debian: 'iproute2', loss: 'a firewall reload can lift a fence during a failover' },
 ] as const;
 
 function programsCheck(names: readonly string[]): Check {
@@ -104,9 +109,17 @@ function programsCheck(names: readonly string[]): Check {
     'volumes.programs',
     'warn',
     lacking.map(({ name, loss }) => `${name} is missing, so ${loss}`).join('; '),
-    `apt-get install ${lacking.map(({ debian }) => debian).join(' ')}`,
+    `apt-get install ${lacking.map(({ debian }) => debian).join(' ')}${names.includes('tc') ? ' (on RHEL, tc is in iproute-tc)' : ''}`,
   );
 }
+
+const oldResticCheck = (version: string): Check =>
+  check(
+    'volumes.restic',
+    'bad',
+    `restic ${version} is too old, so this host cannot back up to or restore from the repositories of other hosts`,
+    newerResticHint,
+  );
 
 const busyboxCheck = (path: string | null): Check =>
   check(

@@ -5,6 +5,7 @@ import type { Clock } from '../../base/clock.ts';
 import type { Changes } from '../volumes/core/changes.ts';
 import { filesOf, type Listing, parentOf } from '../volumes/core/listing.ts';
 import { programFailure } from '../volumes/core/tar-text.ts';
+import { rsyncXattrFlags } from '../volumes/core/xattrs.ts';
 import { pathIn } from './file-digest.ts';
 import { runTreeProgram } from './tree-program.ts';
 
@@ -100,7 +101,7 @@ function copyAttributes(
   const [{ path: viaFile } = { path: '' }] = root ? filesOf(root) : [];
   const paths = directories.map((path) => path || viaFile);
   const onlyDirectories = ['--files-from=-', '--from0', '--dirs', '--existing', '--ignore-existing'];
-  const flags = ['-ptgoAX', '--numeric-ids', '--modify-window=-1', ...onlyDirectories];
+  const flags = ['-ptgoAX', ...rsyncXattrFlags, '--numeric-ids', '--modify-window=-1', ...onlyDirectories];
   return run(['rsync', ...flags, `${from}/`, `${to}/`], { ...call, paths, mayFail: isLive });
 }
 

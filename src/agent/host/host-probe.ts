@@ -23,6 +23,7 @@ import {
   remappedTo,
   unlimitedOf,
 } from '../core/isolation.ts';
+import { outdatedRestic } from '../core/restic-version.ts';
 import { isInSwarm } from '../core/swarm.ts';
 import type { VolumeDirectoryFacts } from '../core/volume-doctor.ts';
 import { findBusybox } from './step-host.ts';
@@ -66,6 +67,9 @@ export async function probeHost(options: HostProbeOptions): Promise<HostProbe> {
     ...host,
     engine: engineFacts,
     lackingPrograms: options.runsContainers ? lackingPrograms() : undefined,
+    oldRestic: options.runsContainers
+      ? outdatedRestic((await output('restic', ['version'])) ?? '')
+      : undefined,
     busybox: options.runsContainers ? (findBusybox() ?? null) : undefined,
     volumeFolder: options.runsContainers
       ? await find('the volume directory', () => askVolumeFolder(options))

@@ -17,6 +17,7 @@ import {
   tagsOf,
   unfinishedTag,
 } from '../volumes/core/restic-text.ts';
+import { resticXattrFlags } from '../volumes/core/xattrs.ts';
 import { type Restic, type ResticOptions, removeLeftKeys, withRestic } from './restic-program.ts';
 import { resticTree } from './restic-tree.ts';
 
@@ -130,16 +131,24 @@ class VolumeRepository implements OpenRepository {
     const fromTarget = ['--no-lock', '--no-cache'];
     const [held, restored] = [new Contents(), new Contents()];
 
-    const sparse = (await this.#restic.output(['restore', '--help'])).includes('--sparse')
-      ? ['--sparse']
-      : [];
+    const help = await this.#restic.output(['restore', '--help']);
+    const sparse = help.includes('--sparse') ? ['--sparse'] : [];
+    const xattrs = help.includes('--include-xattr') ? resticXattrFlags : [];
     const listing = this.#restic.run(['ls', '--json', ...fromTarget, id], {
       onOutput: inLines((line) => held.addListed(line)),
     });
     await allEnded([
       listing.then(() => held.requireOneDirectory(id)),
       // Restore inside the directory, so no name in the backup can overwrite its siblings.
-      this.#restic.run(['restore', ...fromTarget, '--verify', ...sparse, `--target=${folder}`, id]),
+      this.#restic.run([
+        'restore',
+        ...fromTarget,
+        '--verify',
+        ...sparse,
+        ...xattrs,
+        `--target=${folder}`,
+        id,
+      ]),
     ]);
     const [top] = await readdir(folder, { withFileTypes: true });
     if (top?.isDirectory() !== true)

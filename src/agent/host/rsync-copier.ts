@@ -16,6 +16,7 @@ import type { Copier, Line } from '../volumes/copier.ts';
 import { isWorthCompressing } from '../volumes/core/copy-content.ts';
 import type { CopyRun } from '../volumes/core/copy-runs.ts';
 import { coarseTickMs } from '../volumes/core/listing.ts';
+import { rsyncReceiverXattrFlags, rsyncXattrFlags } from '../volumes/core/xattrs.ts';
 import { cloneChanges, makeNames } from './clone-changes.ts';
 import { directoryProver } from './directory-prover.ts';
 import { compressedShare, forEachFile } from './file-digest.ts';
@@ -83,7 +84,14 @@ export function rsyncCopier(clock: Clock, searchPath = process.env['PATH']): Cop
         const from = run.keeps
           ? await makeNames(`${path}.names`, run.paths ?? [], run.keeps, { clock, signal })
           : path;
-        const args = [...flags, ...(await compression(path, run)), shell, `${from}/`, 'cell::set/'];
+        const args = [
+          ...flags,
+          ...rsyncReceiverXattrFlags,
+          ...(await compression(path, run)),
+          shell,
+          `${from}/`,
+          'cell::set/',
+        ];
         const { child, ended } = start(
           'rsync',
           args,
@@ -154,6 +162,7 @@ function flagsOf(run: CopyRun, list: string): string[] {
   if (keeps !== undefined) return [...some, '--delete', '--existing', '--ignore-existing'];
   return [
     '-lptgoDAX',
+    ...rsyncXattrFlags,
     ...(paths === undefined ? ['--recursive'] : some),
     ...(paths === undefined || !byContent ? ['--delete'] : []),
     ...(isLive ? ['--ignore-errors'] : []),

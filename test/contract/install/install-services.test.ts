@@ -104,6 +104,7 @@ describe('networking packages', () => {
       [
         'change: apt-get install nftables',
         'note: service networking will not work on this host until you install nftables',
+        'note: a firewall reload can lift a fence on this host until you install iproute-tc',
       ],
     ],
     ['are skipped on a loopback-only host', { COMMANDS: '', ADDRESS: '127.0.0.1' }, []],
@@ -147,6 +148,20 @@ describe('volume packages', () => {
     [{ COMMANDS: '', ROLE: 'server' }, []],
   ])('installs what is needed with %o', (settings, expected) => {
     expect(run('volume_packages', settings)).toEqual(expected);
+  });
+
+  it.each([
+    ['0.9.6', true],
+    ['0.12.1', true],
+    ['0.14.0', false],
+    ['1.0.0', false],
+  ])('checks the restic version: %s', (version, isOld) => {
+    const said = run(`restic() { echo 'restic ${version} compiled with go'; }; volume_packages`, {
+      COMMANDS: 'rsync restic ssh',
+    });
+    expect(said).toEqual(
+      isOld ? [expect.stringContaining(`found restic ${version}, but Skep requires 0.14`)] : [],
+    );
   });
 });
 

@@ -16,25 +16,14 @@ import { systemClock } from '../../../src/base/node/system-clock.ts';
 import { socketPair } from '../../kit/socket-pair.ts';
 import { fakeCopier } from '../../kit/volumes/fake-copier.ts';
 import { fakeVolumeDirectories } from '../../kit/volumes/fake-volume-directories.ts';
+import { pathAsInService } from '../../kit/volumes/service-capabilities.ts';
 import { smallDisk } from '../../kit/volumes/small-disk.ts';
 
 const { signal } = new AbortController();
 const root = fs.mkdtempSync(join(tmpdir(), 'skep copier %HOME% '));
 afterAll(() => fs.rmSync(root, { recursive: true }));
 
-/** Returns a PATH whose rsync logs its calls and has only the agent's systemd capabilities. */
-function asInService(): string {
-  const unit = fs.readFileSync(new URL('../../../packaging/skep.service', import.meta.url), 'utf8');
-  const kept = /^CapabilityBoundingSet=(.*)$/m
-    .exec(unit)?.[1]
-    ?.toLowerCase()
-    .replace(/ ?cap_/g, ',+');
-  const script = `#!/bin/sh\necho "$@" >>'${root}/calls'\nPATH=\${PATH#*:} exec setpriv --inh-caps=-all --bounding-set=-all${kept} rsync "$@"\n`;
-  fs.writeFileSync(join(root, 'rsync'), script, { mode: 0o755 });
-  return `${root}:${process.env['PATH']}`;
-}
-
-const rsync = rsyncCopier(systemClock, asInService());
+const rsync = rsyncCopier(systemClock, pathAsInService(root, 'rsync'));
 const whole: CopyRun = { byContent: true, hasLinks: false, isLive: false };
 
 /** Runs a copy. The receiver's error takes precedence, as on a server. */

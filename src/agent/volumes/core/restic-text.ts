@@ -8,6 +8,7 @@ import { orderOf } from '../../../model/backup-manifest.ts';
 import type { BackupTarget } from '../../../model/backup-target.ts';
 import { recordedHostnameSchema } from '../../../model/hostname.ts';
 import type { Backup, BackupKeys, Writer } from '../../../model/volume-backup.ts';
+import { newerResticHint } from '../../core/restic-version.ts';
 import { readOnlyPlaces } from '../../core/volume-doctor.ts';
 
 /**
@@ -256,6 +257,8 @@ export function resticFailure(target: string, raw: string, sshSaid = ''): SkepEr
   const output = raw.split('\n').map(plain).join('\n');
   const [, code, text] = failures.find(([pattern]) => pattern.test(sshSaid + output)) ?? [];
   if (code !== undefined) return new SkepError(code, `${target} ${text}`);
+  if (output.includes('unsupported repository version'))
+    return new SkepError('InvalidConfig', `restic is too old to open ${target}`, { hint: newerResticHint });
 
   // Some errors end with a stack trace.
   const lines = output.split('\n').filter((line) => !/^(\t.*|\S+\.\S+|)$/.test(line));

@@ -4,6 +4,7 @@
  */
 import { hash, randomUUID } from 'node:crypto';
 import type { Writable } from 'node:stream';
+import { newerResticHint, oldestRestic, outdatedRestic } from '../../../agent/core/restic-version.ts';
 import {
   lastingFailure,
   resticFailure,
@@ -26,9 +27,9 @@ const socketSalt = randomUUID();
 const sshMark = 'ssh said:';
 
 /**
- * Prints the path of restic. If it is not installed, unpacks the distribution's package without touching apt's state.
+ * Prints the path of restic, and its version on stderr. If it is not installed, unpacks the distribution's package without touching apt's state.
  */
-const findScript = `command -v restic && exit
+const findScript = `command -v restic && restic version >&2 && exit
 at=$(mktemp -d -p /var/tmp skep-restic.XXXXXX) && cd "$at" && mkdir -p lists/partial cache || exit
 apt() { apt-get -q -o APT::Sandbox::User=root "$@" >&2; }
 own="-o Dir::State::Lists=$at/lists -o Dir::Cache=$at/cache"
@@ -47,7 +48,7 @@ export async function withRemoteRestic<T>(
   host: HostShell,
   work: (restic: RemoteRestic) => Promise<T>,
 ): Promise<T> {
-  let found: Promise<string> | undefined;
+  let found: ReturnType<typeof findRestic> | undefined;
   const run = async (
     repository: Repository,
     words: readonly string[],
@@ -55,7 +56,14 @@ export async function withRemoteRestic<T>(
     output?: Writable,
   ) => {
     found ??= findRestic(host);
-    return await runRestic(host, { program: await found, repository, words, seconds, output });
+    const { path, oldVersion } = await found;
+    if (oldVersion !== undefined)
+      throw new SkepError(
+        'InvalidStateTransition',
+        `${host.destination} has restic ${oldVersion}, but reading the backup requires ${oldestRestic} or later`,
+        { hint: newerResticHint },
+      );
+    return await runRestic(host, { program: path, repository, words, seconds, output });
   };
   try {
     return await work({
@@ -66,14 +74,15 @@ export async function withRemoteRestic<T>(
         void (await run(repository, ['dump', '--quiet', '--', snapshot, `/${file}`], dumpSeconds, output)),
     });
   } finally {
-    const [unpacked] = /^\/var\/tmp\/skep-restic\.\w+/.exec((await found?.catch(() => '')) ?? '') ?? [];
+    const [unpacked] =
+      /^\/var\/tmp\/skep-restic\.\w+/.exec((await found?.catch(() => undefined))?.path ?? '') ?? [];
     if (unpacked !== undefined) await host.run(`rm -rf ${unpacked}`).catch(() => undefined);
   }
 }
 
-async function findRestic(host: HostShell): Promise<string> {
+async function findRestic(host: HostShell) {
   const { code, stdout, stderr } = await host.run(findScript, { deadlineMs: fetchDeadlineMs });
-  if (code === 0) return stdout.trim();
+  if (code === 0) return { path: stdout.trim().split('\n').at(-1) ?? '', oldVersion: outdatedRestic(stderr) };
   const why = stderr.trim().split('\n').at(-1);
   throw new SkepError(
     'InvalidStateTransition',
