@@ -30,6 +30,24 @@ const runs = (host: string, guid: string, version: string) =>
   });
 
 hostTest(
+  'an image that was pushed to one host is copied to a second one once a service uses it',
+  async () => {
+    const image = '127.0.0.1:1/proxy:1';
+    await build(image, 'proxy');
+    const [{ id }] = JSON.parse(await skep(`image push ${image} --cell h2 -o json`));
+    await net.rig.must('h1', `docker rmi ${image}`);
+    await skep(`run proxy ${image} --constraint node.id==h2`, ...idle);
+
+    await eventually('h1 has a copy', () => net.rig.must('h1', `docker image inspect ${id}`));
+    await eventually('the status has checked it', async () =>
+      expect(await skep('status')).not.toMatch(/image 127|images have not been checked/),
+    );
+    await net.clear();
+  },
+  400_000,
+);
+
+hostTest(
   'a tag that is pushed again rolls out, and a rollback copies the old image from another cell',
   async () => {
     const image = '127.0.0.1:1/web:1';
