@@ -80,9 +80,14 @@ export async function gatherTakeOverFacts(
 }
 
 /** Returns undefined if this machine has no Docker, or it is slow to respond. */
-export function glanceAtLocalEngine(cli: Cli, project: Project, spec: ApplicationSpec) {
+export function glanceAtLocalEngine(
+  cli: Cli,
+  project: Project,
+  spec: ApplicationSpec,
+  deadlineMs = glanceMs,
+) {
   const late = () => new SkepError('Timeout', 'the container engine is not responding');
-  return withDeadline(cli.io.clock, glanceMs, cli.signal, late, (signal) =>
+  return withDeadline(cli.io.clock, deadlineMs, cli.signal, late, (signal) =>
     new OldServices({ ...cli, signal }, project, spec).look(),
   ).catch(() => undefined);
 }

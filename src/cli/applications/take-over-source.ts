@@ -8,7 +8,7 @@ import type { ApplicationSpec } from '../../model/application.ts';
 import type { CellId } from '../../model/ids.ts';
 import type { Cli } from '../cli.ts';
 import { findProject } from './compose-project.ts';
-import { glanceAtLocalEngine, type HostedProject } from './take-over-facts.ts';
+import { glanceAtLocalEngine, type HostedProject, surveyDeadlineMs } from './take-over-facts.ts';
 
 /**
  * Returns undefined if the migration uses the local engine. The cluster comes first, because a laptop often runs a
@@ -41,11 +41,11 @@ export async function findHostedProject(
     // The caller lacks a role, the host forbids it, or another host is too old.
     const isRefused =
       error instanceof SkepError && ['Unauthorized', 'InvalidStateTransition'].includes(error.code);
-    if (
-      !isRefused ||
-      !found.containers.some((one) => one.host === host && one.hostname === local?.engine.hostname)
-    )
-      throw error;
+    if (!isRefused) throw error;
+
+    // The first look gives up quickly, but now the migration depends on the answer.
+    const { engine } = local ?? (await glanceAtLocalEngine(cli, project, spec, surveyDeadlineMs)) ?? {};
+    if (!found.containers.some((one) => one.host === host && one.hostname === engine?.hostname)) throw error;
 
     cli.note(`Using your own Docker access, because ${error.message}`);
     return undefined;
