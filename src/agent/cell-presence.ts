@@ -18,7 +18,7 @@ export function presenceOf(
   cell: CellContext,
   facts: HostFacts,
   boot: { readonly bootId: string; readonly at: number },
-  ofMounts: Pick<CellPresence, 'hostMounts' | 'volumeDisk' | 'outsideWriters'>,
+  ofMounts: Pick<CellPresence, 'hostMounts' | 'volumeDisk' | 'outsideWriters' | 'runningOriginals'>,
   running: () => readonly Container[],
   waits: CellPresence['steps'],
 ): CellPresence {

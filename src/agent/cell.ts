@@ -117,7 +117,11 @@ class RunningCell implements Cell {
       running: () => this.#running(),
       onChange: () => this.#presence.wake(),
     });
-    this.#outsideWriters = new OutsideWriters(this.#cell, () => this.#running());
+    this.#outsideWriters = new OutsideWriters(this.#cell, {
+      running: () => this.#running(),
+      assigned: () => this.#assigned.volumes,
+      onChange: () => this.#presence.wake(),
+    });
 
     // Registration, which is refreshed whenever something it reports changes.
     const current = (): CellPresence | undefined => this.#currentPresence();
@@ -147,6 +151,7 @@ class RunningCell implements Cell {
     this.#areFactsStale = true;
     this.#sweep.wake();
     this.#volumes.heard();
+    this.#outsideWriters.heard(this.#assigned.volumes);
   }
 
   async stayFor(ttlMs: number): Promise<void> {

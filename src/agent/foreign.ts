@@ -25,6 +25,7 @@ export interface EngineContainer {
   readonly id: string;
   readonly name: string;
   readonly isRunning: boolean;
+  readonly isPaused?: boolean;
   /** True if Skep started the container. */
   readonly isManaged: boolean;
   /** Set only for containers that `docker compose up` created. */
@@ -47,6 +48,10 @@ export interface Foreign {
   readDirectory(id: string, path: string, signal: AbortSignal): Promise<AsyncIterable<Uint8Array>>;
   /** Sets a container's restart policy, and then starts it or waits for it to stop. */
   setState(state: ContainerState, signal: AbortSignal): Promise<void>;
+  /** Suspends a container so that it can only be killed. Even `docker stop` then causes no graceful shutdown. */
+  freeze(id: string, signal: AbortSignal): Promise<void>;
+  /** Calls `onChange` whenever a Compose container starts, resumes or exits. Settles when the connection ends. */
+  watchCompose(onChange: () => void, signal: AbortSignal): Promise<void>;
   /** Without a Compose project, all running containers. Otherwise that project's, including stopped ones. */
   containers(project: string | undefined, signal: AbortSignal): Promise<EngineContainer[]>;
   node(signal: AbortSignal): Promise<{ readonly hostname: string; readonly nodeId?: string | undefined }>;

@@ -114,6 +114,12 @@ export const paths = {
     right: 'change',
     isInternal: true,
   },
+  releaseVolumes: {
+    method: 'POST',
+    path: '/v1/applications/:name/release-volumes',
+    right: 'change',
+    isInternal: true,
+  },
   advanceHandBack: {
     method: 'POST',
     path: '/v1/applications/:name/hand-back',

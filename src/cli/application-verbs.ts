@@ -27,6 +27,7 @@ export const applicationVerbs = [
       'drill',
       'restore',
       'hand-back',
+      'finish-migration',
       'rm',
       'follow',
       'status',

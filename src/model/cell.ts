@@ -130,6 +130,20 @@ export const cellPresenceSchema = z.object({
     .array(z.object({ set: z.string(), container: z.string() }))
     .max(volumeNotesMax)
     .optional(),
+  /** The running Compose containers that applications were migrated from. */
+  runningOriginals: z
+    .array(
+      z.object({
+        project: z.string(),
+        service: z.string(),
+        container: z.string(),
+        /** Whether it has opened data that the application is using. */
+        isOnLiveData: z.boolean(),
+        isFrozen: z.boolean(),
+      }),
+    )
+    .max(volumeNotesMax)
+    .optional(),
   /** What its tasks and starting instances are running or waiting for. Tasks are identified by their attempt. */
   steps: z
     .array(z.object({ instanceGuid: z.string(), step: z.string().max(200) }))

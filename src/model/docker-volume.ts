@@ -30,3 +30,6 @@ export function matchDockerVolume(
   const slot = name.slice(before.length, name.length - after.length);
   return /^[1-9]\d{0,5}$/.test(slot) && filled(slot) === name ? { slot: Number(slot) } : undefined;
 }
+
+/** The name of the placeholder container that keeps Docker from pruning an adopted volume. */
+export const keeperOf = (volume: string): string => `skep-keeps-${volume}`;

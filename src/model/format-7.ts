@@ -9,6 +9,9 @@ const guardedFields: readonly Field[] = [
   // Backups
   //
   // Migrated volumes
+  ['volume', 'adopted.isExclusive'],
+  ['volume', 'owner'],
+  ['migration', 'containers.mounts.resolvedSource'],
   //
   // Migration plans
   ['desired', 'service.publish.mode'],
@@ -36,6 +39,7 @@ const droppableFields: readonly Field[] = [
   ['volume', 'suspendedBackup.hasExplicitPauseLimit'],
   //
   // Migrated volumes
+  ['presence', 'runningOriginals'],
   //
   // Migration plans
   //

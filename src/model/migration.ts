@@ -12,6 +12,8 @@ const dockerNameSchema = z.string().regex(/^\w[\w.-]{0,254}$/, 'is not a valid D
 const migratedMountSchema = z.object({
   /** The path on the host, as Docker reports it. */
   source: pathSchema,
+  /** Where a bind mount's source led at the migration, if it goes through a link. */
+  resolvedSource: pathSchema.optional(),
   /** The Docker volume's name. Omitted for a bind mount. */
   dockerVolume: dockerNameSchema.optional(),
   /** The path in the container. */

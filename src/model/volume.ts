@@ -187,8 +187,21 @@ export const volumeSchema = z.object({
   /** Its most recent former names. A new volume with one of these names only starts empty on request. */
   earlierNames: z.array(z.string()).optional(),
   restored: restoredDataSchema.optional(),
-  /** Set if one of its copies is an adopted Docker volume, which is left in place even if the copy is removed. */
-  adopted: z.object({ name: z.string(), cellId: cellIdSchema, set: drawnIdSchema }).optional(),
+  /** Set if one of its copies is an adopted Docker volume, which gets its files back when the copy is removed. */
+  adopted: z
+    .object({
+      name: z.string(),
+      cellId: cellIdSchema,
+      set: drawnIdSchema,
+      /** Whether its host renames the data, so that Docker cannot mount or delete it. */
+      isExclusive: z.boolean().optional(),
+    })
+    .optional(),
+  /**
+   * Who has a migrated volume's current data, if it is not Skep alone. `both`: an original container ran on its old
+   * directory while the application was down. A deployment clears it.
+   */
+  owner: z.enum(['compose', 'both']).optional(),
   createdAt: z.number(),
 });
 export type Volume = Readonly<z.infer<typeof volumeSchema>>;

@@ -104,7 +104,7 @@ export type ContainerMount = { readonly target: string; readonly isReadOnly: boo
       readonly isFilled?: boolean;
       /** Excludes nested mounts, because the engine would not make them read-only. */
       readonly isAlone?: boolean;
-      /** Set if the source is an engine volume or a subdirectory of one. */
+      /** Set if the data belongs to an engine volume. `isWhole` mounts that volume by name. */
       readonly adopted?: { readonly name: string; readonly isWhole: boolean };
     }
   | {

@@ -11,15 +11,16 @@ import {
   inspectedImageSchema,
 } from '../../api/applications/compose-projects.ts';
 import { messageOf, SkepError } from '../../base/core/errors.ts';
+import { keeperOf } from '../../model/docker-volume.ts';
 import { secretMaxBytes } from '../../model/secret-use.ts';
 import type { EngineContainer, Foreign } from '../foreign.ts';
+import { composeCalls } from './compose-containers.ts';
 import { layerOf, openDirectory } from './container-layer.ts';
 import { identityOf } from './container-view.ts';
 import { engineStatus, unlessMissing } from './docker-errors.ts';
 import type { DockerRuntimeOptions } from './docker-runtime.ts';
 import { connectEngine, type Engine, findEngine } from './engine.ts';
 import { findImage } from './image-store.ts';
-import { keeperOf } from './mounts.ts';
 
 function containerOf({ Names, Id, State, Labels, Mounts }: Docker.ContainerInfo): EngineContainer {
   const isManaged = Object.keys(Labels ?? {}).some((key) => key.startsWith('skep.'));
@@ -42,6 +43,7 @@ function containerOf({ Names, Id, State, Labels, Mounts }: Docker.ContainerInfo)
     id: Id,
     name: (Names[0] ?? Id).replace(/^\//, ''),
     isRunning: ['running', 'paused', 'restarting'].includes(State),
+    isPaused: State === 'paused',
     isManaged,
     composeProject: isService ? label('project') : undefined,
     composeService: isManaged || hasInheritedComposeLabels(Labels) ? undefined : label('service'),
@@ -134,6 +136,7 @@ export function foreignEngine({ dockerHost, clock, log }: DockerRuntimeOptions):
     ...containerCalls(engine),
     layer: (id, signal) => layerOf(engine, id, signal),
     readDirectory: (id, path, signal) => openDirectory(engine, id, path, signal),
+    ...composeCalls(engine),
     async node(signal) {
       const call = { what: "get the engine's name", signal };
       const info = await engine.getJson<{ Name?: string; Swarm?: { NodeID?: string } }>(call, '/info');

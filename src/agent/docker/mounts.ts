@@ -6,6 +6,7 @@
 import { createHash } from 'node:crypto';
 import type Docker from 'dockerode';
 import { syncTree } from '../../base/durable.ts';
+import { keeperOf } from '../../model/docker-volume.ts';
 import { isPodman } from '../../model/engine-name.ts';
 import type { ContainerMount } from '../core/container.ts';
 import { engineStatus, unlessMissing } from './docker-errors.ts';
@@ -103,11 +104,9 @@ async function fillOnDocker(
   await remove();
 }
 
-export const keeperOf = (volume: string): string => `skep-keeps-${volume}`;
-
 /**
- * Mounts each adopted volume in a container that never starts, so `docker volume prune` skips it while nothing is
- * running.
+ * Mounts each adopted volume in a container that never starts, so `docker volume prune` skips it whenever it holds its
+ * data.
  */
 async function keepAdopted(mounts: readonly ContainerMount[], create: CreateHelper): Promise<void> {
   for (const mount of mounts) {

@@ -9,6 +9,7 @@ import { runProgram } from '../../base/run-program.ts';
 import { engineSockets, isWithin, timeFiles } from '../../model/host-mounts.ts';
 import { secretMaxBytes } from '../../model/secret-use.ts';
 import type { Owner } from '../core/isolation.ts';
+import { parseMounts } from '../core/mount-table.ts';
 import { readOnlyPlaces } from '../core/volume-doctor.ts';
 import { programFailure } from '../volumes/core/tar-text.ts';
 import type { HostPaths, ResolvedPath } from '../volumes/host-paths.ts';
@@ -54,7 +55,11 @@ export function hostPaths(settingsNow: () => Settings): HostPaths {
       if (end.status !== 0) throw programFailure('find', end);
       return hash.digest('hex');
     },
-    describe: (path) => describe(path).catch(() => ({ kind: 'other' })),
+    describe: (path) =>
+      Promise.all([describe(path), placeOf(path)]).then(
+        ([source, place]) => ({ ...source, ...place }),
+        () => ({ kind: 'other' }),
+      ),
     isEmptyFolder,
   };
 }
@@ -75,6 +80,13 @@ async function describe(path: string): Promise<MountSource> {
   // Files in /proc have a size of 0, and reading one can block.
   const content = found.size === 0 ? '' : await readFile(path);
   return { kind: 'file', hash: createHash('sha256').update(content).digest('hex') };
+}
+
+async function placeOf(path: string): Promise<Pick<MountSource, 'resolved' | 'mountPoint'>> {
+  const resolved = await realpath(path);
+  const mounts = parseMounts(await readFile('/proc/self/mountinfo', 'utf8'));
+  const mountPoint = mounts.find(({ point }) => isWithin(point, resolved))?.point;
+  return { ...(resolved !== tidy(path) && { resolved }), ...(mountPoint && { mountPoint }) };
 }
 
 const isBelow = (path: string, folders: readonly string[]): boolean =>

@@ -19,6 +19,16 @@ import { keepsAge } from '../volumes/core/set-state.ts';
 import type { DirectoryImport, LocalCopy, VolumeDirectories, VolumeDisk } from '../volumes/directories.ts';
 import { directoryImport } from './directory-import.ts';
 import { DiskCopy } from './disk-copy.ts';
+import {
+  adoptedMark,
+  attach,
+  detach,
+  followed,
+  isBlocked,
+  locate,
+  orMissing,
+  unblock,
+} from './docker-volume-files.ts';
 import { listDirectory } from './list-directory.ts';
 import { readPoolStatus } from './pool-status.ts';
 import { runTreeProgram } from './tree-program.ts';
@@ -28,11 +38,6 @@ export const labelName = 'set.json';
 export const markName = '.skep-volumes';
 export const memoryName = 'volume-folder';
 const pausePrefix = '.paused-';
-/**
- * A marker next to an adopted Docker volume's files. It is deleted with the volume, so a new volume with the same name
- * is not mistaken for it.
- */
-export const adoptedMark = (path: string, id: string): string => join(dirname(path), `skep-set-${id}`);
 const xfs = 0x58465342;
 const btrfs = 0x9123683e;
 
@@ -79,20 +84,60 @@ class DiskFolders implements VolumeDirectories {
 
   async read(id: string): Promise<SetLabel | undefined> {
     const label = await this.#label(id);
-    const stat = (path: string) => onDisk(`read volume copy ${id}`, () => orMissing(fs.stat(path)));
-    if (label?.docker && (await stat(adoptedMark(label.docker.path, id))) === undefined) return undefined;
-    return (await stat(this.pathOf(id)))?.isDirectory() === true ? label : undefined;
+    return await onDisk(`read volume copy ${id}`, async () => {
+      if (label?.docker && (await locate(label.docker, id)) === undefined) return undefined;
+      return (await orMissing(fs.stat(this.pathOf(id))))?.isDirectory() === true ? label : undefined;
+    });
   }
 
   adopt(names: SetNames, { name, path }: Parameters<VolumeDirectories['adopt']>[1]): Promise<void> {
     return onDisk(`adopt the Docker volume ${name}`, async () => {
+      if (await isBlocked(path)) throw new Error(`its data has been moved. See the file in ${dirname(path)}`);
       await this.#makeRoot();
-      const [own, other] = await Promise.all([fs.stat(this.root), fs.stat(path)]);
+      const docker = { name, path, ...((await this.#isApart(path)) && { isApart: true }) };
       await fs.mkdir(this.#folderOf(names.id), { mode: 0o700 });
       await writeDurably(adoptedMark(path, names.id), '');
-      const docker = { name, path, ...(own.dev !== other.dev && { isApart: true }) };
       await this.#write({ ...names, isComplete: true, hasCounted: true, docker });
     });
+  }
+
+  async detach(id: string): Promise<void> {
+    const label = await this.#existing(id);
+    const { docker } = label;
+    if (docker === undefined) return;
+    const record = (movedTo: string) => this.#write({ ...label, docker: { ...docker, movedTo } }, label.at);
+    await onDisk(`rename the data of Docker volume ${docker.name}`, () => detach(docker, id, record));
+    await this.#label(id);
+  }
+
+  async attach(id: string): Promise<boolean> {
+    const { docker } = (await this.#label(id)) ?? {};
+    if (docker === undefined) return false;
+    const isAttached = await onDisk(`return the data of Docker volume ${docker.name}`, () =>
+      attach(docker, id),
+    );
+    await this.#label(id);
+    return isAttached;
+  }
+
+  async follow(id: string, path: string, isInUse: boolean): Promise<boolean> {
+    const label = await this.#label(id);
+    const old = label?.docker;
+    if (label === undefined || old === undefined || old.path === path) return old !== undefined;
+
+    return await onDisk(`find the Docker volume ${old.name}`, async () => {
+      const found = await followed(old, id, path);
+      if (found === undefined) return false;
+      const docker = isInUse && this.pathOf(id) === old.movedTo ? { ...old, path } : found;
+      const isApart = (await this.#isApart(docker.movedTo ?? path)) || undefined;
+      await this.#write({ ...label, docker: { ...docker, isApart } }, label.at);
+      await this.#label(id);
+      return true;
+    });
+  }
+
+  async #isApart(path: string): Promise<boolean> {
+    return (await fs.stat(this.root)).dev !== (await orMissing(fs.stat(path)))?.dev;
   }
 
   async begin({ id, volumeId, domain, name, epoch }: SetNames): Promise<void> {
@@ -171,8 +216,12 @@ class DiskFolders implements VolumeDirectories {
     // Even a rename can fail on a full disk, which is when removal matters most.
     await fs.rename(data, removed).catch(() => rm(data));
     await rm(removed);
-    const { docker } = (await this.#label(id)) ?? {};
-    if (docker !== undefined) await fs.rm(adoptedMark(docker.path, id), { force: true });
+    const { docker, blockedPath } = (await this.#label(id)) ?? {};
+    const path = (await this.attach(id)) ? docker?.path : blockedPath;
+    if (path !== undefined) {
+      await unblock(path, id);
+      await fs.rm(adoptedMark(path, id), { force: true });
+    }
     await rm(folder);
     this.#adoptedPaths.delete(id);
 
@@ -262,13 +311,15 @@ class DiskFolders implements VolumeDirectories {
   async #label(id: string): Promise<SetLabel | undefined> {
     const path = join(this.#folderOf(id), labelName);
     const text = await onDisk(`read volume copy ${id}`, () => orMissing(fs.readFile(path, 'utf8')));
-    try {
-      const label = setLabelSchema.parse({ ...(JSON.parse(text ?? '') as object), id });
-      if (label.docker !== undefined) this.#adoptedPaths.set(id, label.docker.path);
-      return label;
-    } catch {
-      return undefined;
-    }
+    const label = parseLabel(text, id);
+    const docker = label?.docker;
+    if (docker === undefined) this.#adoptedPaths.delete(id);
+    else
+      this.#adoptedPaths.set(
+        id,
+        (await onDisk(`read volume copy ${id}`, () => locate(docker, id))) ?? docker.movedTo ?? docker.path,
+      );
+    return label;
   }
 
   async #existing(id: string): Promise<SetLabel> {
@@ -320,6 +371,14 @@ class DiskFolders implements VolumeDirectories {
   }
 }
 
+function parseLabel(text: string | undefined, id: string): SetLabel | undefined {
+  try {
+    return setLabelSchema.parse({ ...(JSON.parse(text ?? '') as object), id });
+  } catch {
+    return undefined;
+  }
+}
+
 /** XFS can be formatted without reflink support, so test it. */
 async function canReflink(folder: string, type: number): Promise<boolean> {
   if (type !== xfs) return type === btrfs;
@@ -334,13 +393,6 @@ async function canReflink(folder: string, type: number): Promise<boolean> {
   } finally {
     await Promise.allSettled([probe, `${probe}.copy`].map((path) => fs.rm(path, { force: true })));
   }
-}
-
-function orMissing<T>(work: Promise<T>): Promise<T | undefined> {
-  return work.catch((error: unknown) => {
-    if (errnoOf(error) === 'ENOENT' || errnoOf(error) === 'ENOTDIR') return undefined;
-    throw error;
-  });
 }
 
 const faultOf = (text: string) =>

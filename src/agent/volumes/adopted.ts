@@ -1,12 +1,15 @@
-/** Lists the Docker volumes on this cell and the containers using them, and adopts them as Skep volumes. */
+/** Lists the Docker volumes on this cell and the containers using them, adopts them, and detaches their data. */
 
-import { matchesGlob } from 'node:path';
+import { dirname, matchesGlob } from 'node:path';
 import type { DockerVolume, EngineSurvey, ForeignAsk } from '../../api/applications/foreign-shapes.ts';
+import type { AssignedVolume } from '../../api/volumes/volume-protocol.ts';
 import { withDeadline } from '../../base/clock.ts';
-import { SkepError } from '../../base/core/errors.ts';
-import { matchDockerVolume } from '../../model/docker-volume.ts';
+import { messageOf, SkepError } from '../../base/core/errors.ts';
+import { keeperOf, matchDockerVolume } from '../../model/docker-volume.ts';
+import { isWithin } from '../../model/host-mounts.ts';
 import { volumeText } from '../../model/volume-use.ts';
 import type { CellParts } from '../cell-parts.ts';
+import type { ContainerMount } from '../core/container.ts';
 import type { Foreign, ForeignVolume } from '../foreign.ts';
 import type { SetLabel } from './core/set-label.ts';
 import { compareWithImport, composeContainers, usedPaths } from './host-directories.ts';
@@ -25,6 +28,8 @@ export class AdoptedVolumes {
   readonly #cell: () => CellParts;
   /** When a container last waited for each Docker volume, on the monotonic clock. */
   readonly #awaitedAt = new Map<string, number>();
+  /** The copies that this agent has seen a container use. */
+  readonly #wasMounted = new Set<string>();
 
   constructor(foreign: Foreign | undefined, cell: () => CellParts) {
     this.#foreign = foreign;
@@ -47,13 +52,134 @@ export class AdoptedVolumes {
         return await this.#cell().volumes.inTurn(`docker ${ask.volume}`, signal, () =>
           this.#adopt(foreign, ask, signal),
         );
+      case 'attach':
+        await this.#attach(foreign, ask, signal);
+        return {};
       case 'secret':
         return Buffer.from(await foreign.secret(ask.container, ask.secret, signal)).toString('base64');
     }
   }
 
+  /** Follows a moved `data-root`, and detaches the volumes whose services have stopped. */
+  async tend(labels: readonly SetLabel[], records: readonly AssignedVolume[]): Promise<void> {
+    const { volumes, engine, signal } = this.#cell();
+    if (this.#foreign === undefined || !engine.status.ok) return;
+    const listed = await this.#foreign.volumes(signal);
+
+    for (const label of labels) {
+      const { id, volumeId, docker } = label;
+      const record = records.find(({ data, isComposeOwned }) => data === id && !isComposeOwned);
+      if (listed.some(({ name, path }) => name === docker?.name && path !== docker.path))
+        await volumes.inTurn(volumeId, signal, () => this.#follow(label, listed, signal));
+      else if (record === undefined || volumes.folders.pathOf(id) !== docker?.path) continue;
+      else if (await volumes.isInUse([volumeId], signal)) this.#wasMounted.add(id);
+      else
+        await volumes.inTurn(volumeId, signal, () => this.#detach(record, this.#wasMounted.has(id), signal));
+    }
+  }
+
+  /** Asks Docker where an adopted copy is. Throws `MountWait` if Docker would mount something else in its place. */
+  async locate(setId: string, signal: AbortSignal): Promise<void> {
+    const { folders } = this.#cell().volumes;
+    // The recorded directory may be gone, in which case only the list has the label.
+    const label = (await folders.read(setId)) ?? (await folders.list()).find(({ id }) => id === setId);
+    if (label?.docker === undefined || this.#foreign === undefined) return;
+
+    const { name, path } = label.docker;
+    const isFound = await this.#follow(label, await this.#foreign.volumes(signal), signal);
+    if (!isFound && (await folders.read(setId)) && folders.pathOf(setId) === path)
+      throw new MountWait(
+        `Docker no longer has volume ${name}, whose data is in ${path}. Copy ${dirname(path)} into Docker's current data-root, and restart Docker`,
+      );
+  }
+
+  /** Detaches an adopted copy if possible, and returns how to mount it. The caller holds the volume lock. */
+  async claim(
+    record: AssignedVolume,
+    { isWhole, isRestart }: { readonly isWhole: boolean; readonly isRestart: boolean },
+    signal: AbortSignal,
+  ): Promise<Pick<Extract<ContainerMount, { kind: 'folder' }>, 'adopted'>> {
+    const { folders } = this.#cell().volumes;
+    const label = await onDisk(() => folders.read(record.data));
+    if (label === undefined) throw new MountWait(`${folders.pathOf(record.data)} is missing`);
+    if (label.docker === undefined) return {};
+
+    await this.#requireAlone(label, signal);
+    // A crashed container must restart even while the servers are unreachable.
+    if (!isRestart) await onDisk(() => this.#detach(record, true, signal));
+    const { name, path } = label.docker;
+    return { adopted: { name, isWhole: isWhole && folders.pathOf(label.id) === path } };
+  }
+
+  async #follow({ id, volumeId, docker }: SetLabel, listed: readonly ForeignVolume[], signal: AbortSignal) {
+    const { volumes } = this.#cell();
+    const { path } = listed.find(({ name }) => name === docker?.name) ?? {};
+    if (path === undefined || path === docker?.path) return path !== undefined;
+    return await volumes.folders.follow(id, path, await volumes.isInUse([volumeId], signal));
+  }
+
+  /** Does nothing while the data is in use, or unless the servers agree. */
+  async #detach(record: AssignedVolume, isPlannedStop: boolean, signal: AbortSignal): Promise<void> {
+    const { volumes, links, log } = this.#cell();
+    const { domain, name, volumeId, data: id } = record;
+    const { docker } = (await volumes.folders.read(id)) ?? {};
+    if (docker === undefined || this.#foreign === undefined) return;
+    // This completes a rename that a crash interrupted.
+    if (volumes.folders.pathOf(id) !== docker.path) return await volumes.folders.detach(id);
+    if (await volumes.isInUse([volumeId], signal)) return;
+
+    const others = (await this.#foreign.allContainers(signal)).filter(
+      ({ name, isManaged, mounts, readOnlyMounts }) =>
+        !isManaged &&
+        name !== keeperOf(docker.name) &&
+        [...mounts, ...readOnlyMounts].some(
+          ({ volume, source }) => volume === docker.name || isWithin(source, docker.path),
+        ),
+    );
+    if (others.some(({ isRunning }) => isRunning)) return;
+
+    const mountedBy = others.map(({ name, composeProject: project }) => ({ name, project }));
+    const detaching = { domain, name, volumeId, id, isPlannedStop, mountedBy };
+    try {
+      const { mayDetach } = await links.request(
+        'reportVolumes',
+        { sizes: [], deleted: [], detaching },
+        { signal },
+      );
+      if (mayDetach && !volumes.isUsed(id)) await volumes.folders.detach(id);
+    } catch (error) {
+      // The service can still run on the Docker volume, and the next stop tries again.
+      signal.throwIfAborted();
+      log.warn('volume.detach_failed', { volume: volumeText(record), reason: messageOf(error) });
+    }
+  }
+
+  async #attach(foreign: Foreign, { set, ifNeeded }: Ask<'attach'>, signal: AbortSignal): Promise<void> {
+    const { volumes } = this.#cell();
+    const { volumeId, docker } = (await volumes.folders.read(set)) ?? {};
+    if (volumeId === undefined || docker === undefined) return;
+
+    // Swarm keeps no containers for a service that is scaled down.
+    const isNeeded = async (): Promise<boolean> =>
+      (await foreign.node(signal)).nodeId !== undefined ||
+      (await foreign.allContainers(signal)).some(
+        ({ name, isManaged, mounts }) =>
+          !isManaged && name !== keeperOf(docker.name) && mounts.some(({ volume }) => volume === docker.name),
+      );
+    if (ifNeeded && !(await isNeeded())) return;
+
+    await volumes.whileStopped(volumeId, signal, async () => {
+      await this.locate(set, signal);
+      if (await volumes.folders.attach(set)) return;
+      throw new SkepError(
+        'InvalidStateTransition',
+        `Docker volume ${docker.name} was recreated or moved to another disk, so its data remains in ${volumes.folders.pathOf(set)}`,
+      );
+    });
+  }
+
   /** Throws `MountWait` while a container that Skep does not manage is using the volume. */
-  async requireAlone({ docker, ...label }: SetLabel, signal: AbortSignal): Promise<void> {
+  async #requireAlone({ docker, ...label }: SetLabel, signal: AbortSignal): Promise<void> {
     if (docker === undefined) return;
     const [user] = await onDisk(async () => (await this.#foreign?.users(docker.name, signal)) ?? []);
     if (user === undefined) return void this.#awaitedAt.delete(docker.name);
@@ -65,8 +191,10 @@ export class AdoptedVolumes {
 
   /** Releases Skep's hold on the Docker volume without deleting it. */
   async release(setId: string, signal: AbortSignal): Promise<void> {
-    const { docker } = (await this.#cell().volumes.folders.list()).find(({ id }) => id === setId) ?? {};
-    if (docker !== undefined) await this.#foreign?.release(docker.name, signal);
+    const label = (await this.#cell().volumes.folders.list()).find(({ id }) => id === setId);
+    if (label?.docker === undefined || this.#foreign === undefined) return;
+    await this.#follow(label, await this.#foreign.volumes(signal), signal);
+    await this.#foreign.release(label.docker.name, signal);
   }
 
   async #survey(foreign: Foreign, ask: Ask<'survey'>, signal: AbortSignal): Promise<EngineSurvey> {

@@ -19,6 +19,7 @@ import type { ImageMounting, MountingCell, Starting } from './image-mounts.ts';
 import { addImageMounts } from './image-mounts.ts';
 import { MountWait } from './mount-wait.ts';
 import { compareWriters, onDisk, openVolume } from './open.ts';
+import { requireNoOriginal } from './originals.ts';
 import { requireOwners } from './remapped.ts';
 
 const firstLookMs = 100;
@@ -143,6 +144,8 @@ export class CellMounts {
     for (const mount of starting.work.mounts ?? [])
       if (mount.kind === 'host' && !(await onDisk(() => isMissingTimeFile(this.#paths, mount.source))))
         await this.#addHostPath(prepared, starting.work.domain, mount, mount);
+    const binds = { domain: starting.work.domain, mounts: prepared.mounts };
+    await onDisk(() => requireNoOriginal(this.#options.cell(), this.#assigned, binds, starting.signal));
     await requireNoStrayWriter(this.#options.cell(), this.#options.assigned(), starting);
     for (const use of uses) {
       const set = this.#currentSet(use);
@@ -174,6 +177,7 @@ export class CellMounts {
   /** Opens a volume stored on this cell, and records its epoch as confirmed. */
   async #open(starting: Starting, record: AssignedVolume, isWritten: boolean): Promise<void> {
     const isAgreed = starting.isRestart === true && this.#agreed.get(record.volumeId) === record.epoch;
+    await onDisk(() => this.#options.cell().adopted.locate(record.data, starting.signal));
     await onDisk(() => undoFill(this.#options.cell(), record.data));
 
     const cell = this.#options.cell();
@@ -242,15 +246,12 @@ export class CellMounts {
       engine,
       signal,
     } = this.#options.cell();
-    const label = await onDisk(() => folders.read(record.data));
-    if (label === undefined) throw new MountWait(`${folders.pathOf(record.data)} is missing`);
-    await adopted.requireAlone(label, signal);
-
+    const how = { isWhole: mount.subpath === undefined, isRestart: starting.isRestart === true };
     const place = {
       kind: 'folder',
       target: mount.path,
       isReadOnly: mount.readOnly === true,
-      ...(label.docker && { adopted: { name: label.docker.name, isWhole: mount.subpath === undefined } }),
+      ...(await adopted.claim(record, how, signal)),
     } as const;
     const { path: root } = await onDisk(() => this.#paths.resolve(folders.pathOf(record.data)));
     await requireOwners(this.#paths, { name: volumeText(record), path: root }, engine.status.remappedTo);

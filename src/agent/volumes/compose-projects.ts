@@ -94,7 +94,7 @@ async function inspectProject(
 
   const sources: InspectedProject['sources'] = {};
   for (const { Type, Source } of containers.flatMap(({ Mounts }) => Mounts ?? []))
-    if (Type === 'bind' && Source && host.hostPaths)
+    if (['bind', 'volume'].includes(Type) && Source && host.hostPaths)
       sources[Source] ??= await host.hostPaths.describe(Source);
 
   return {

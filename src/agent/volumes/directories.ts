@@ -53,8 +53,17 @@ export interface VolumeDirectories {
    * resume. Throws `InvalidStateTransition` if it has ever been active or belongs to another volume.
    */
   begin(names: SetNames): Promise<void>;
-  /** Registers a Docker volume as a complete copy. Its files stay in place, even when the copy is removed. */
+  /** Registers a Docker volume as a complete copy. Its files return to it when the copy is removed. */
   adopt(names: SetNames, volume: { readonly name: string; readonly path: string }): Promise<void>;
+  /** Renames an adopted copy's files out of Docker's reach, and blocks the Docker volume. Nothing may be using them. */
+  detach(id: string): Promise<void>;
+  /** Reverses `detach`. Returns false if the files cannot be renamed into the Docker volume. */
+  attach(id: string): Promise<boolean>;
+  /**
+   * Records that Docker now has an adopted copy's volume at `path`. Returns false if that is not the same volume.
+   * @param isInUse a container has the copy mounted, so detached files stay where they are
+   */
+  follow(id: string, path: string, isInUse: boolean): Promise<boolean>;
   /** Changes a copy's ID and marks it incomplete. Has the same restrictions as `begin`. */
   rename(id: string, newId: string): Promise<void>;
   /** Flushes the copy to disk, then marks it complete. Rejects a data directory that is a symlink. */

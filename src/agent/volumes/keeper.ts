@@ -212,6 +212,10 @@ export class VolumeKeeper {
       if (isAbandoned(label, assigned)) this.#removeIfLongAbandoned(label, abandonedBefore, now);
     }
 
+    const adopted = labels.filter(({ docker }) => docker !== undefined);
+    if (adopted.length > 0)
+      this.#chores.push('adopted', () => this.#cell.adopted.tend(adopted, assigned.records));
+
     for (const { id, volumeId } of assigned.discards) {
       const isActive = records.get(volumeId)?.data === id;
       if (!isActive) this.#chores.push(id, () => this.#discard(id, volumeId, assigned));

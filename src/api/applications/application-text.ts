@@ -144,7 +144,6 @@ function volumeEntry({
         ...adopts.map(
           (one) => `${one.name === name ? '' : `${one.name} `}adopts Docker volume ${foundText(one)}`,
         ),
-        "The files stay in the Docker volume. 'docker system prune --volumes' deletes them if no container is using the volume",
         ...details,
       ];
     case 'fill':

@@ -82,6 +82,10 @@ const mountSourceSchema = z.object({
   kind: z.enum(['directory', 'empty-directory', 'file', 'other']),
   /** The SHA-256 hash of a file that is small enough to upload with an application. */
   hash: z.string().optional(),
+  /** The path without links, if it has any. */
+  resolved: z.string().optional(),
+  /** A mount point at or below the path. */
+  mountPoint: z.string().optional(),
 });
 export type MountSource = z.infer<typeof mountSourceSchema>;
 
@@ -105,7 +109,7 @@ export const inspectedProjectSchema = z.object({
   neighbours: z.array(inspectedContainerSchema),
   /** The containers' images, by ID. */
   images: z.record(z.string(), inspectedImageSchema),
-  /** The sources of the containers' bind mounts, by path. */
+  /** The sources of the containers' bind mounts and volumes, by path. */
   sources: z.record(z.string(), mountSourceSchema),
   /** Whether the host has an IPv6 address that other machines could connect to. */
   hasIpv6: z.boolean().optional(),

@@ -100,6 +100,8 @@ export const foreignAskSchema = z.discriminatedUnion('action', [
   z.object({ action: z.literal('survey'), ...surveyRequestShape, isMeasured: z.boolean() }),
   /** Responds with the data set that the Docker volume was adopted as. */
   z.object({ action: z.literal('adopt'), volume: volumeNameSchema, set: adoptedSetSchema }),
+  /** Renames an adopted copy's data back into its Docker volume. `ifNeeded`: only if an original could mount it. */
+  z.object({ action: z.literal('attach'), set: drawnIdSchema, ifNeeded: z.boolean() }),
   /** Responds with the host paths that contain data. */
   z.object({
     action: z.literal('usedPaths'),

@@ -16,6 +16,16 @@ const params = z.object({ name: applicationNameSchema });
 const obstacleSchema = z.object({ text: z.string(), hint: z.string() });
 export type HandBackObstacle = z.infer<typeof obstacleSchema>;
 
+export const migrationLeftoversSchema = z.object({
+  /** Why the migration cannot be finished yet. */
+  obstacle: obstacleSchema.optional(),
+  /** The backed-up volumes that the migration copied, and when each copy was complete. */
+  copies: z.array(z.object({ volume: z.string(), at: z.number() })),
+  /** The host paths that services and schedules mount. */
+  mounted: z.array(z.string()),
+});
+export type MigrationLeftovers = z.infer<typeof migrationLeftoversSchema>;
+
 export const migrationRoutes = {
   /** Records a Compose project's containers before a migration stops them. Repeating it keeps their first state. */
   saveMigration: {
@@ -36,7 +46,18 @@ export const migrationRoutes = {
       migration: migrationSchema,
       changes: z.array(z.string()),
       obstacles: z.array(obstacleSchema),
+      leftovers: migrationLeftoversSchema.optional(),
     }),
+  },
+  /** Lets the original containers of an application that is down mount its adopted Docker volumes again. */
+  releaseVolumes: {
+    ...paths.releaseVolumes,
+    params,
+    body: z.strictObject({
+      /** Whether the original containers are about to restart, so that Compose will have the current data. */
+      isRollback: z.boolean(),
+    }),
+    response: z.object({}),
   },
   /** Records the next phase of a hand-back. Fails unless all of the application's workloads have stopped. */
   advanceHandBack: {

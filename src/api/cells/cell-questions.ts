@@ -208,6 +208,10 @@ export const cellQuestions = {
     request: (wanted: ActionFields<ForeignAsk, 'adopt'>) => aboutForeign({ action: 'adopt', ...wanted }),
     answer: adoptedSetSchema,
   },
+  attachVolume: {
+    request: (wanted: ActionFields<ForeignAsk, 'attach'>) => aboutForeign({ action: 'attach', ...wanted }),
+    answer: z.object({}),
+  },
   swarmSecret: {
     request: (where: ActionFields<ForeignAsk, 'secret'>) => aboutForeign({ action: 'secret', ...where }),
     answer: z.base64(),

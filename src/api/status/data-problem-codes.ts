@@ -19,6 +19,12 @@ export const volumeKinds = {
     ...volumeError,
     means: 'a container that Skep does not manage can write to the volume while a service is using it',
   },
+  'app.original': {
+    subject: 'application',
+    error: 'applications also run under Compose',
+    means:
+      'a container that the application was migrated from is running again. If it has opened live data, Skep freezes it',
+  },
   'volume.fenced': {
     ...volumeError,
     means:

@@ -44,6 +44,8 @@ const toldVolumeSchema = z.object({
   spares: z.array(drawnIdSchema),
   /** The copy that is recorded as being a Docker volume. */
   adoptedSet: drawnIdSchema.optional(),
+  /** Docker Compose has the volume's current data. */
+  isComposeOwned: z.boolean().optional(),
   hasJob: z.boolean(),
   /** Present if failover is enabled. `pairId` is set only for the two hosts of the pair. */
   failover: z.object({ pairId: z.string().optional(), allowsMirror: z.boolean().optional() }).optional(),
@@ -63,6 +65,8 @@ export type DirectoryGrants = Readonly<z.infer<typeof directoryGrantsSchema>>;
 /** Always sent in full, together with the assignments so that both have the same revision. */
 export const assignedVolumesSchema = z.object({
   directoryGrants: z.array(directoryGrantsSchema).optional(),
+  /** The services of the Compose projects that were migrated from this cell. */
+  originals: z.array(z.object({ project: z.string(), services: z.array(z.string()) })).optional(),
   records: z.array(toldVolumeSchema),
   /** The sets to delete. With `isCopy`, a set is kept if it has ever been active. */
   discards: z.array(
@@ -142,10 +146,24 @@ export const volumeRequests = {
       needsSpace: z.boolean().optional(),
       /** An adopted copy whose data has moved into the storage pool. */
       pooled: z.object({ ...names, id: drawnIdSchema }).optional(),
+      /** Asks whether an adopted copy's data may be renamed out of its Docker volume. */
+      detaching: z
+        .object({
+          ...names,
+          id: drawnIdSchema,
+          isPlannedStop: z.boolean(),
+          mountedBy: z.array(z.object({ name: z.string(), project: z.string().optional() })),
+        })
+        .optional(),
+      /** The original Compose containers that are running. */
+      restarted: z
+        .array(z.object({ project: z.string(), service: z.string() }))
+        .max(volumeReportMax)
+        .optional(),
       /** The result of checking a copy. `epoch` is that of the volume when the check began. */
       checked: copyCheckSchema.extend({ ...names, epoch: z.number(), id: drawnIdSchema }).optional(),
     }),
-    result: z.object({}),
+    result: z.object({ mayDetach: z.boolean().optional() }),
   },
 } as const;
 

@@ -36,7 +36,7 @@ export const volumeViewSchema = volumeSchema.extend({
   text: z.string(),
   /** Omitted if the volume is not assigned to a host. */
   homeState: z.enum(['present', 'draining', 'away']).optional(),
-  /** Set if the application was handed back to Docker Compose, which now uses the adopted Docker volume. */
+  /** Set if Docker Compose has the current data, after a hand-back or an unfinished migration. */
   isHandedBack: z.boolean().optional(),
   /** The data directory on the volume's host. */
   folder: z.string().optional(),

@@ -8,6 +8,7 @@ import { appsCommand } from './apps.ts';
 import { downCommand } from './down.ts';
 import { appDrillCommand } from './drill.ts';
 import { appHandBackCommand } from './hand-back/command.ts';
+import { appFinishMigrationCommand } from './hand-back/finish.ts';
 import { appMoveCommand } from './move.ts';
 import { appRestoreCommand } from './restore.ts';
 
@@ -22,4 +23,5 @@ export const applicationCommand = (host: Host): Command =>
     .addCommand(appDrillCommand(host))
     .addCommand(appRestoreCommand(host))
     .addCommand(appHandBackCommand(host))
+    .addCommand(appFinishMigrationCommand(host))
     .addCommand(downCommand(host).name('rm').aliases(['remove', 'delete']));

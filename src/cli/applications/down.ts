@@ -23,6 +23,7 @@ import { followApply } from './follow.ts';
 import { applyTimeoutMs, withFollowFlags } from './follow-flags.ts';
 import { applicationHere, requireApplicationHere } from './here.ts';
 import { limitScope, type ScopeFlag, scopeOption } from './project-scope.ts';
+import { releaseAfterDown } from './release-volumes.ts';
 
 interface Flags extends Pick<ApplyFlags, 'detach' | 'timeout'>, ScopeFlag {
   readonly removeOrphans?: boolean;
@@ -101,6 +102,7 @@ async function takeDown(cli: Cli, name: string, flags: Flags): Promise<number> {
   const code =
     id === undefined ? exitCodes.done : await followApply(cli, name, id, { detach, timeout, isDown: true });
   const names = volumes.map((volume) => volumeText({ domain: name, name: volume.name }));
+  if (code === exitCodes.done && names.length > 0 && !detach) await releaseAfterDown(cli, name);
   if (code === exitCodes.done && names.length > 0)
     cli.note(`Volumes kept: ${names.join(', ')}. To delete their data: skep volume rm VOLUME…`);
   return code === exitCodes.done && hasRoutes && !detach ? await edgeInForce(cli, { revokes: true }) : code;

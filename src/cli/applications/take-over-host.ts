@@ -5,6 +5,7 @@ import type { ApplicationPlan } from '../../api/applications/application-shapes.
 import { type ContainerState, containerStopMs } from '../../api/applications/compose-projects.ts';
 import { messageOf } from '../../base/core/errors.ts';
 import { originalProject } from '../../compose/hand-back/record.ts';
+import { requireWayBack } from '../../compose/hand-back/way-back.ts';
 import { applicationOf, type Container, projectOf } from '../../compose/import/engine.ts';
 import { carryContainerData } from '../../compose/take-over/container-data.ts';
 import {
@@ -26,6 +27,7 @@ import type { Cli } from '../cli.ts';
 import type { ApplyRequest } from './apply.ts';
 import { itemAt } from './disk.ts';
 import { applicationIfAny } from './find.ts';
+import { returnToCompose } from './release-volumes.ts';
 import { copyData } from './take-over-copies.ts';
 import { gatherTakeOverFacts, type HostedProject, type Move } from './take-over-facts.ts';
 
@@ -78,6 +80,7 @@ export async function planOnHost(cli: Cli, move: Move, hosted: HostedProject) {
   const scene = { ...facts.scene, spec, own, hosted: { ...onHost, copies } };
   refuseMovedVolumes(scene, due);
   refuseUnhealthy({ project, spec, running: hosted });
+  requireWayBack(originalProject(host, spec, own, hosted.sources), spec, hosted.sources);
 
   const differences = listDifferences({ project, spec: mounted, running: hosted, hashOf }).map(
     (text) => `  ${text}`,
@@ -175,7 +178,11 @@ export class HostMigration {
       { ...cli, deadlineMs: prepareMs },
     );
     this.#original = (
-      await cli.client.call('saveMigration', { params, body: originalProject(host, spec, own) }, cli)
+      await cli.client.call(
+        'saveMigration',
+        { params, body: originalProject(host, spec, own, this.#move.hosted?.sources) },
+        cli,
+      )
     ).containers;
 
     const uploads = plan.volumes.filter(
@@ -266,6 +273,7 @@ export class HostMigration {
       // Another command may have deployed the application in the meantime.
       const { state = 'down' } = (await applicationIfAny(cli, spec.name)) ?? {};
       if (state === 'down' && own.some(({ isUp }) => isUp)) {
+        await returnToCompose(cli, spec.name);
         await this.start(own);
         return cli.warn('The migration did not finish, so the original containers were restarted.');
       }

@@ -44,6 +44,7 @@ import { handBack } from './hand-back/command.ts';
 import { applicationInForce } from './in-force.ts';
 import { declareNetworks } from './networks.ts';
 import { OldServices } from './old-services.ts';
+import { returnToCompose } from './release-volumes.ts';
 import { gatherTakeOverFacts, type Move, surveyDeadlineMs, surveyOf } from './take-over-facts.ts';
 import { HostMigration, hashOf, planOnHost } from './take-over-host.ts';
 import { keepRunningImages } from './take-over-images.ts';
@@ -194,9 +195,7 @@ class TakeOver {
     const final = (await this.#onHost?.withFinalDigests(this.#scene.spec)) ?? { spec: this.#scene.spec };
     if ((await this.#applyAgain(final, 'finish the migration', [], quiet)) !== exitCodes.done)
       return exitCodes.partial;
-    this.#cli.note(
-      `${this.#spec.name} is now running on Skep. Do not redeploy it with Docker: both deployments would write to the same volumes.`,
-    );
+    this.#cli.note(`${this.#spec.name} is now running on Skep.`);
     this.#tellWayBack(this.#cli.note);
     return await applicationInForce(this.#cli, { name: this.#spec.name, routes: [] });
   }
@@ -375,8 +374,10 @@ class TakeOver {
       const waiting = { detach: false, timeout: applyTimeoutMs };
       if (id !== undefined && (await followApply(asideOf(cli), name, id, waiting)) !== exitCodes.done)
         return this.tellOpen();
-      if (!(await this.#onHost?.hasWrittenToCopies())) await this.#olds.start(own, since);
-      else if (
+      if (!(await this.#onHost?.hasWrittenToCopies())) {
+        await returnToCompose(cli, name);
+        await this.#olds.start(own, since);
+      } else if (
         (await handBack(asideOf({ ...cli, flags: { ...cli.flags, yes: true } }), name, {})) !== exitCodes.done
       )
         return this.tellOpen();

@@ -121,7 +121,7 @@ function volumeLines(volume: VolumeView, now: number, paint: Paint): string[] {
 }
 
 function adoptedText({ adopted, data, isHandedBack }: VolumeView): string | undefined {
-  if (adopted === undefined) return undefined;
+  if (adopted === undefined) return isHandedBack ? 'a copy. Docker Compose has the current data' : undefined;
 
   const source = `Docker volume ${adopted.name} on ${adopted.cellId}`;
   if (isHandedBack) return `${source}, which was handed back to Docker Compose`;

@@ -1,5 +1,6 @@
 /** Describes a Compose project's containers for the migration record. */
 
+import type { InspectedProject } from '../../api/applications/compose-projects.ts';
 import { type ApplicationSpec, inDependencyOrder } from '../../model/application.ts';
 import type { CellId } from '../../model/ids.ts';
 import type { MigratedMount, OriginalContainer, OriginalProject } from '../../model/migration.ts';
@@ -17,6 +18,7 @@ export function originalProject(
   host: CellId,
   spec: ApplicationSpec,
   services: readonly Service[],
+  sources: InspectedProject['sources'] = {},
 ): OriginalProject & { isRunning: boolean } {
   const all = services.flatMap(({ containers }) => containers);
   const isRunning = all.some(({ State }) => State.Running);
@@ -48,7 +50,7 @@ export function originalProject(
           needsHealthy: dependsOn.flatMap(({ service, condition }) =>
             condition === 'healthy' ? service : [],
           ),
-          mounts: migratedMounts(spec, key, container, { host, index }),
+          mounts: migratedMounts(spec, key, container, { host, index, sources }),
         }),
       ),
   );
@@ -83,11 +85,17 @@ function dependenciesOf(
   return networkOwner ? [...declared, { service: networkOwner.key, condition: 'started' }] : declared;
 }
 
+interface Place {
+  readonly host: CellId;
+  readonly index: number;
+  readonly sources: InspectedProject['sources'];
+}
+
 function migratedMounts(
   { services }: ApplicationSpec,
   key: string,
   { Mounts }: Container,
-  { host, index }: { readonly host: CellId; readonly index: number },
+  { host, index, sources }: Place,
 ): MigratedMount[] {
   const service =
     services.find(({ name }) => name === key) ??
@@ -101,7 +109,9 @@ function migratedMounts(
 
     const volume = mount.each ? `${mount.volume}.${service?.lrp.everyCell ? host : index}` : mount.volume;
     // A Docker volume is migrated whole, even if the container mounts only a part of it.
-    const origin = Name ? { dockerVolume: Name } : { subpath: mount.subpath };
+    const origin = Name
+      ? { dockerVolume: Name }
+      : { subpath: mount.subpath, resolvedSource: sources[Source]?.resolved };
     return { source: Source.replace(/\/+$/, ''), target: Destination, volume, ...origin };
   });
 }

@@ -2,7 +2,7 @@
 
 import { SkepError } from '../../base/core/errors.ts';
 import { isWithin } from '../../model/host-mounts.ts';
-import type { MigratedMount, Migration, OriginalContainer } from '../../model/migration.ts';
+import type { MigratedMount, Migration, OriginalContainer, OriginalProject } from '../../model/migration.ts';
 import { type Container, projectLabel, serviceLabel } from '../import/engine.ts';
 
 const manualHint = "to go back manually, run 'skep down', then restore the data with 'skep volume export'";
@@ -10,20 +10,32 @@ const manualHint = "to go back manually, run 'skep down', then restore the data 
 export const refusal = (message: string, hint = manualHint): SkepError =>
   new SkepError('InvalidStateTransition', message, { hint });
 
-export const mountsOf = ({ containers }: Migration): MigratedMount[] =>
+export const mountsOf = ({ containers }: OriginalProject): MigratedMount[] =>
   containers.flatMap(({ mounts }) => mounts);
+
+export const withSources = <T extends OriginalProject>(
+  project: T,
+  sourceOf: (mount: MigratedMount) => string,
+): T => ({
+  ...project,
+  containers: project.containers.map((container) => ({
+    ...container,
+    mounts: container.mounts.map((mount) => ({ ...mount, source: sourceOf(mount) })),
+  })),
+});
 
 const pathInVolume = ({ volume, subpath }: MigratedMount): string =>
   subpath ? `${volume}/${subpath}` : volume;
 
 /** The paths that receive these volumes' data. A path inside another is replaced along with it. */
-export function sourcesOf(migration: Migration, volumes: readonly string[]): MigratedMount[] {
+export function sourcesOf(migration: OriginalProject, volumes: readonly string[]): MigratedMount[] {
+  const pathOf = ({ source, resolvedSource }: MigratedMount): string => resolvedSource ?? source;
   const sources: MigratedMount[] = [];
-  for (const mount of mountsOf(migration).toSorted((a, b) => a.source.length - b.source.length)) {
-    const outer = sources.find(({ source }) => isWithin(mount.source, source));
+  for (const mount of mountsOf(migration).toSorted((a, b) => pathOf(a).length - pathOf(b).length)) {
+    const outer = sources.find((source) => isWithin(pathOf(mount), pathOf(source)));
     if (outer === undefined) {
       if (volumes.includes(mount.volume)) sources.push(mount);
-    } else if (pathInVolume(mount) !== pathInVolume(outer) + mount.source.slice(outer.source.length))
+    } else if (pathInVolume(mount) !== pathInVolume(outer) + pathOf(mount).slice(pathOf(outer).length))
       throw refusal(`${mount.source} would receive data from both ${outer.volume} and ${mount.volume}`);
   }
   return sources;
@@ -60,8 +72,9 @@ export function verifyContainer<T extends Container>(
     const mount = found.Mounts?.find(({ Destination }) => Destination === target);
     if (
       !mount?.RW ||
-      mount.Source?.replace(/\/+$/, '') !== source ||
-      (mount.Name || undefined) !== dockerVolume
+      (mount.Name || undefined) !== dockerVolume ||
+      // A Docker volume's path changes with Docker's data-root.
+      (dockerVolume === undefined && mount.Source?.replace(/\/+$/, '') !== source)
     )
       throw refusal(`container ${name} does not have the recorded writable mount of ${source} at ${target}`);
   }

@@ -1,6 +1,7 @@
 /** The requests that `skep app hand-back` sends to the original host, where they run as root, and their replies. */
 
 import { z } from 'zod';
+import { migrationLeftoversSchema } from '../../api/applications/migration-routes.ts';
 import { migrationSchema } from '../../model/migration.ts';
 import { drawnIdSchema } from '../../model/volume.ts';
 
@@ -13,7 +14,10 @@ const stepSchema = z.discriminatedUnion('action', [
   }),
   /** If `isRelayed`, the archive follows the request. Otherwise the host exports the volume itself. */
   z.object({ action: z.literal('stage'), source: z.string(), isRelayed: z.boolean() }),
-  z.object({ action: z.enum(['discard', 'swap', 'start']) }),
+  /** `unblock` lets Compose recreate the original containers that no longer exist. */
+  z.object({ action: z.enum(['unblock', 'discard', 'swap', 'start']) }),
+  /** Lists what the migration left behind. With `confirmed`, removes the containers and those directories. */
+  migrationLeftoversSchema.extend({ action: z.literal('finish'), confirmed: z.array(z.string()).optional() }),
 ]);
 export type Step = z.infer<typeof stepSchema>;
 
@@ -27,7 +31,17 @@ export const stepRequestSchema = z.object({
 });
 export type StepRequest = z.infer<typeof stepRequestSchema>;
 
+const leftoversSchema = z.object({
+  containers: z.array(z.string()),
+  deleted: z.array(z.string()),
+  kept: z.array(z.object({ path: z.string(), reason: z.string() })),
+});
+export type Leftovers = z.infer<typeof leftoversSchema>;
+
 const stepResultSchema = z.object({
+  leftovers: leftoversSchema.optional(),
+  /** The missing containers that Compose cannot recreate until their Docker volumes are unblocked. */
+  blocked: z.array(z.string()).optional(),
   /** The volumes that must be copied back. */
   copied: z.array(z.string()).optional(),
   /** What has happened to the original containers since the migration. */

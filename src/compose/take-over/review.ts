@@ -204,7 +204,9 @@ function refuseVolume(facts: TakeOverFacts, plan: ApplicationPlan, old: Old, mou
   if (other === undefined || cells.length === 0 || homes.some(({ cellId }) => cells.includes(cellId))) return;
   throw refusal(
     `${titleOf(old)} writes to Docker volume ${mount.source}, but volume ${volumeText(other)} contains different data`,
-    `to use the Docker volume's data, delete the Skep volume with 'skep volume rm ${volumeText(other)}'. To keep the Skep volume's data instead, add --empty ${entry.name}`,
+    other.adopted && !other.owner
+      ? `the Skep volume has the current data. To keep it, add --empty ${entry.name}`
+      : `to use the Docker volume's data, delete the Skep volume with 'skep volume rm ${volumeText(other)}'. To keep the Skep volume's data instead, add --empty ${entry.name}`,
   );
 }
 

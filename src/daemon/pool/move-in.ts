@@ -1,10 +1,12 @@
 /** Moves a host's volumes into its pool. The originals stay current until their copies are verified. */
+
 import { existsSync, readdirSync, statSync } from 'node:fs';
 import { mkdir, rm } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { databaseFiles } from '../../agent/host/database-files.ts';
 import { directoryImport } from '../../agent/host/directory-import.ts';
-import { adoptedMark, labelName, markName } from '../../agent/host/volume-directories.ts';
+import { adoptedMark, block, isBlocked } from '../../agent/host/docker-volume-files.ts';
+import { labelName, markName } from '../../agent/host/volume-directories.ts';
 import type { DirectoryImport } from '../../agent/volumes/directories.ts';
 import { renameDurably, writeDurably } from '../../base/durable.ts';
 import { systemClock } from '../../base/node/system-clock.ts';
@@ -48,8 +50,7 @@ export async function moveIn(host: PoolHost, target: string): Promise<void> {
     await run('sync', '--file-system', target);
     await requireStopped(host, sources);
 
-    await recordAdopted(host, sources);
-    for (const source of sources) await relabel(source, join(target, source.id));
+    await commitCopies(host, sources, target);
     if (isNew) await activatePool(host);
     await setOriginalsAside(host);
     host.report('restarting the agent');
@@ -60,6 +61,16 @@ async function pruneStaging({ staging }: PoolHost, sources: readonly Source[]): 
   for (const name of readdirSync(staging))
     if (!sources.some(({ id }) => id === name))
       await run('rm', '-rf', '--one-file-system', join(staging, name));
+}
+
+/** Makes the copies in `target` the current data. */
+export async function commitCopies(
+  host: PoolHost,
+  sources: readonly Source[],
+  target: string,
+): Promise<void> {
+  await recordAdopted(host, sources);
+  for (const source of sources) await relabel(source, join(target, source.id));
 }
 
 /** Their labels are about to lose these paths, and a later run may have to finish setting them aside. */
@@ -79,7 +90,8 @@ async function relabel({ label, path, dockerVolume }: Source, directory: string)
   const docker = label.docker && dockerVolume === undefined ? { ...label.docker, isApart: true } : undefined;
   const isIntact =
     label.directoryId !== undefined && (await hasDatabase(join(path, 'data'), label.directoryId));
-  const next = { ...label, id: undefined, docker, ...(isIntact && { directoryId: undefined }) };
+  const blockedPath = dockerVolume === undefined ? label.blockedPath : label.docker?.path;
+  const next = { ...label, id: undefined, docker, blockedPath, ...(isIntact && { directoryId: undefined }) };
   await writeDurably(join(directory, labelName), `${JSON.stringify(next)}\n`);
 }
 
@@ -118,7 +130,7 @@ async function activatePool(host: PoolHost): Promise<void> {
   await run('systemctl', 'start', 'skep-pool.service');
 }
 
-/** Docker refuses to mount a volume without its `_data`, so Compose cannot start on outdated or empty data. */
+/** Blocks the Docker volumes, so that Compose cannot start on outdated or empty data. */
 export async function setOriginalsAside(host: PoolHost): Promise<void> {
   const { adopted = [], originals = [] } = host.readRecord() ?? {};
   const kept = new Set(originals);
@@ -127,10 +139,13 @@ export async function setOriginalsAside(host: PoolHost): Promise<void> {
     const label = await host.volumes().read(id);
     if (label === undefined || label.docker !== undefined) continue;
 
-    const [aside, mark] = [join(dirname(path), `skep-original-${id}`), adoptedMark(path, id)];
-    if (existsSync(mark) && statSync(path, { throwIfNoEntry: false })?.ino === inode)
+    const aside = join(dirname(path), `skep-original-${id}`);
+    // The marker tells the volume from one that Docker has recreated with the same inode.
+    const isOurs = path !== (label.blockedPath ?? path) || existsSync(adoptedMark(path, id));
+    if (isOurs && !(await isBlocked(path)) && statSync(path, { throwIfNoEntry: false })?.ino === inode)
       await renameDurably(path, aside);
-    await rm(mark, { force: true });
+    if (label.blockedPath !== undefined && !kept.has(aside) && existsSync(aside))
+      await block(label.blockedPath, id, host.volumes().pathOf(id));
     kept.add(aside);
   }
   await host.saveRecord({ originals: [...kept].filter((path) => existsSync(path)) });

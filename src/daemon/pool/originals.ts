@@ -1,7 +1,7 @@
 /** Deletes the data that was kept when the volumes moved into the pool. */
 import { existsSync } from 'node:fs';
-import { keeperOf } from '../../agent/docker/mounts.ts';
 import { formatBytes } from '../../base/core/text.ts';
+import { keeperOf } from '../../model/docker-volume.ts';
 import { refusal } from '../core/pool-plan.ts';
 import { runEngine } from './downtime.ts';
 import { requireMounted } from './inspect.ts';

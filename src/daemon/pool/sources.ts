@@ -20,14 +20,15 @@ export async function listSources(host: PoolHost): Promise<Source[]> {
   const isActive = host.readRecord()?.isActive === true;
   const entries = existsSync(host.root) ? readdirSync(host.root, { withFileTypes: true }) : [];
 
+  const volumes = host.volumes();
   const sources: Source[] = [];
   for (const { name: id } of entries.filter((entry) => entry.isDirectory())) {
-    const label = drawnIdSchema.safeParse(id).success ? await host.volumes().read(id) : undefined;
-    // A Docker volume that is only an old copy stays where it is, because Compose may use it again.
-    const docker = label?.replacedIn === undefined ? label?.docker : undefined;
+    const label = drawnIdSchema.safeParse(id).success ? await volumes.read(id) : undefined;
+    // A Docker volume stays where it is if Compose uses it, or may use it again because it is only an old copy.
+    const docker = label?.replacedIn === undefined && !label?.isComposeOwned ? label?.docker : undefined;
     if (isActive && docker === undefined) continue;
 
-    const path = docker?.path ?? join(host.root, id);
+    const path = docker ? volumes.pathOf(id) : join(host.root, id);
     sources.push({ id, path, label, volume: label ? volumeText(label) : id, dockerVolume: docker?.name });
   }
   return sources;

@@ -19,6 +19,8 @@ import type { ClusterState } from '../../store/core/state.ts';
 import { mountersOf, usersOf, volumesIn } from '../../store/core/volumes.ts';
 import type { Handler } from '../context.ts';
 import { decodeRecord, latestState, put, putEvent, write } from '../write.ts';
+import { releaseVolumes, setOwner } from './data-owner.ts';
+import { leftoversOf } from './finish-migration.ts';
 import { changesSince, migrationKey, refuseHandedBack, refuseOutdated } from './migration-record.ts';
 
 const refusal = (message: string, hint: string) => new SkepError('InvalidStateTransition', message, { hint });
@@ -34,10 +36,10 @@ function requireMigration(migration: Migration | undefined, name: string): Migra
   );
 }
 
-const migratedVolumes = (state: ClusterState, { name, containers }: Migration): Volume[] =>
-  volumesIn(state, name).filter((volume) =>
-    containers.some(({ mounts }) => mounts.some((mount) => mount.volume === volume.name)),
-  );
+function migratedVolumes(state: ClusterState, name: string): Volume[] {
+  const mounts = state.migrations.get(name)?.value.containers.flatMap(({ mounts }) => mounts) ?? [];
+  return volumesIn(state, name).filter((volume) => mounts.some((mount) => mount.volume === volume.name));
+}
 
 const isUnchanged = ({ handBack }: Migration, { name, data }: Volume): boolean =>
   handBack?.volumes.some((one) => one.name === name && one.data === data) === true;
@@ -46,6 +48,8 @@ const saveMigration: Handler<'saveMigration'> = async (context, { params: { name
   const state = await latestState(context, call.signal);
   refuseOlderHosts(state, capabilities.handBack);
   const { isRunning, ...project } = body;
+  if (project.containers.some(({ mounts }) => mounts.some(({ resolvedSource }) => resolvedSource)))
+    refuseOlderHosts(state, capabilities.format7, 'migrating a directory that is reached through a link');
 
   const { result } = await write(context, call, [migrationKey(name), applicationKey(name)], (records) => {
     const stored = decodeRecord('migration', records[0]);
@@ -93,7 +97,7 @@ const saveMigration: Handler<'saveMigration'> = async (context, { params: { name
 /** Finds writers that taking the application down would not stop, or whose stop could not be confirmed. */
 function findObstacles(state: ClusterState, migration: Migration): HandBackObstacle[] {
   const guids = (state.applications.get(migration.name)?.value.services ?? []).map(({ guid }) => guid);
-  const volumes = migratedVolumes(state, migration);
+  const volumes = migratedVolumes(state, migration.name);
 
   const instances = guids.flatMap((guid) => [...(state.actual.get(guid)?.values() ?? [])]);
   const hosts = new Set([
@@ -132,7 +136,12 @@ function findObstacles(state: ClusterState, migration: Migration): HandBackObsta
 const getMigration: Handler<'getMigration'> = async (context, { params: { name } }, call) => {
   const state = await latestState(context, call.signal);
   const migration = requireMigration(state.migrations.get(name)?.value, name);
-  return { migration, changes: changesSince(state, migration), obstacles: findObstacles(state, migration) };
+  return {
+    migration,
+    changes: changesSince(state, migration),
+    obstacles: findObstacles(state, migration),
+    leftovers: leftoversOf(state, migration, migratedVolumes(state, name)),
+  };
 };
 
 function requireStopped(
@@ -145,7 +154,7 @@ function requireStopped(
 
   const [writer] = [
     ...services,
-    ...migratedVolumes(state, migration).flatMap((one) => mountersOf(state, one)),
+    ...migratedVolumes(state, migration.name).flatMap((one) => mountersOf(state, one)),
   ];
   if (writer) throw refusal(`${writer.guid} has not stopped`, `for details: skep why ${writer.guid}`);
 }
@@ -159,7 +168,7 @@ const advanceHandBack: Handler<'advanceHandBack'> = async (context, { params: { 
 
   const { result } = await write(context, call, [migrationKey(name), applicationKey(name)], (records) => {
     const migration = requireMigration(decodeRecord('migration', records[0]), name);
-    const volumes = migratedVolumes(state, migration);
+    const volumes = migratedVolumes(state, migration.name);
     let { handBack } = migration;
 
     if (phase === 'copying' && body.id === undefined) {
@@ -183,7 +192,8 @@ const advanceHandBack: Handler<'advanceHandBack'> = async (context, { params: { 
     const record = put(migrationKey(name), { ...migration, handBack: { ...handBack, phase } });
     return { puts: phase === 'swapping' ? [record, event] : [record], result: handBack.id };
   });
+  if (phase !== 'copying') await setOwner(context, call, migratedVolumes(state, name), 'compose');
   return { id: result };
 };
 
-export const handBackHandlers = { saveMigration, getMigration, advanceHandBack };
+export const handBackHandlers = { saveMigration, getMigration, releaseVolumes, advanceHandBack };

@@ -23,6 +23,7 @@ import { adoptVolumes } from '../volumes/adopt.ts';
 import { decodeRecord, put, putEvent, write } from '../write.ts';
 import { runningBasis } from './basis.ts';
 import { saveCommonHome } from './common-home.ts';
+import { setOwner, volumesToClaim } from './data-owner.ts';
 import { withVolumeFailover } from './failover.ts';
 import { askedFor, withoutKeptVolumes } from './kept.ts';
 import { noteEmptied } from './known-data.ts';
@@ -147,6 +148,7 @@ export async function applyCommit(
   if (basis !== body.basis) throw changedMeanwhile(name);
   if (!prepared.hasChanges) return { revision: state.revision };
   requireCurrentData(state, name);
+  const claimed = volumesToClaim(state, target, body).filter(({ owner }) => owner);
   refuseUnfilled(prepared);
   const lrps = [...target.services.map(({ lrp }) => lrp), ...services.flatMap(({ before }) => before ?? [])];
   await storeSecrets(context, call, name, secrets, lrps);
@@ -162,6 +164,7 @@ export async function applyCommit(
   await settleVolumes(context, call, settled);
   if (body.restored === undefined) await applySwitches(context, call, settled, prepared.switches);
   await saveCommonHome(context, call, prepared);
+  await setOwner(context, call, claimed, undefined);
   const author = {
     ...authorOf(context, call),
     ...(body.noSnapshot === true && { noSnapshot: true }),

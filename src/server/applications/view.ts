@@ -31,6 +31,7 @@ import {
   ownLrp,
 } from '../records/applications.ts';
 import { failureOf, isOver } from './after-steps.ts';
+import { originalProblemsOf } from './original-problems.ts';
 import { isStopped } from './service-change.ts';
 import { type ServiceHealth, serviceHealth } from './service-health.ts';
 import { obstacleOf } from './steps.ts';
@@ -142,6 +143,7 @@ function overallHealth(
   const { steps } = application.apply;
   const failure = failureOf(steps);
   const said: Pick<ApplicationRow, 'health' | 'why'>[] = [
+    ...originalProblemsOf(state, application.name).map(({ text }) => ({ health: 'bad' as const, why: text })),
     ...services.flatMap(({ service, health, why }) =>
       health === 'bad' || health === 'warn' ? [{ health, why: `${service}: ${why}` }] : [],
     ),

@@ -5,6 +5,7 @@ import type { FoundProblem } from '../../api/status/problem.ts';
 import type { Millis } from '../../model/ids.ts';
 import type { ClusterState } from '../../store/core/state.ts';
 import { alertProblems } from '../alerts/problems.ts';
+import { originalProblems } from '../applications/original-problems.ts';
 import { verdictProblems } from '../applications/verdict/reports.ts';
 import { watchProblems } from '../auto-update/view.ts';
 import { clusterBackupProblems } from '../backups/core/problems.ts';
@@ -96,6 +97,7 @@ function allProblems(
     ...recordProblems([...state.corrupt.keys()]),
     ...loginProblems(state),
     ...certificateProblems(state, now),
+    ...originalProblems(state),
     ...allVolumeProblems(state, now),
     ...verdictProblems(context),
     ...alertProblems(state),

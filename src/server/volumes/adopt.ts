@@ -4,9 +4,11 @@ import type { Adoption } from '../../api/applications/adoption.ts';
 import { foundText } from '../../api/applications/adoption.ts';
 import { SkepError } from '../../base/core/errors.ts';
 import { randomName } from '../../base/core/rng.ts';
+import { capabilities } from '../../model/capabilities.ts';
 import type { Volume } from '../../model/volume.ts';
 import { volumeText } from '../../model/volume-use.ts';
 import { discardKey, volumeKey } from '../../store/core/keys.ts';
+import { hasOlderHost } from '../../store/core/older-hosts.ts';
 import { askCell } from '../ask-cell.ts';
 import type { ApiContext, Call } from '../context.ts';
 import { decodeRecord, put, putEvent, write } from '../write.ts';
@@ -18,8 +20,9 @@ export function recordOf(
   domain: string,
   set: { readonly id: string; readonly volumeId: string },
   now: number,
+  isExclusive = false,
 ): Volume {
-  const adopted = { name: volume.name, cellId, set: set.id };
+  const adopted = { name: volume.name, cellId, set: set.id, ...(isExclusive && { isExclusive }) };
   const place = { home: cellId, epoch: 1, data: set.id, sets: [], bytes: volume.bytes, adopted };
   return { v: 1, domain, name, id: set.volumeId, ...place, createdAt: now };
 }
@@ -35,6 +38,7 @@ export async function adoptVolumes(
   adoptions: readonly Adoption[],
 ): Promise<void> {
   const draw = (): string => randomName(context.rng);
+  const isExclusive = !hasOlderHost(context.replica.state, capabilities.format7);
   for (const adoption of adoptions) {
     const { name, cellId, volume } = adoption;
     const requested = { id: draw(), volumeId: draw(), domain, name };
@@ -56,7 +60,7 @@ export async function adoptVolumes(
         );
 
       const { standby, backup } = before ?? {};
-      const next = { ...recordOf(adoption, domain, set, context.clock.now()), standby, backup };
+      const next = { ...recordOf(adoption, domain, set, context.clock.now(), isExclusive), standby, backup };
       const message = `adopted Docker volume ${volume.bytes === undefined ? `${volume.name} on ${cellId}` : foundText(adoption)}`;
       const line = putEvent(context, call, { type: 'volume.created', subject, message, cellId });
       return { puts: [put(key, next), line], result: undefined };

@@ -45,6 +45,7 @@ import { put } from '../write.ts';
 import { withHostname, writtenVolumes } from './core/hostnames.ts';
 import { laterStateProblem } from './later-state.ts';
 import { olderImageProblem, olderTaskProblem, withLaterWriters } from './later-writers.ts';
+import { composeOwnedText, isComposeOwned, mayDetach, outdatedBy } from './ownership.ts';
 import { mayPrune, oldestSnapshotOn } from './pools.ts';
 
 type Asked = CellRequestParams<'openVolume'>;
@@ -124,6 +125,7 @@ function requireHome(volume: Volume | undefined, asked: Asked, cellId: CellId): 
  */
 function refuseWhileBlocked(state: ClusterState, volume: Volume): void {
   if (volume.hold !== undefined) throw notNow(`volume ${volumeText(volume)} is locked: ${volume.hold.text}`);
+  if (isComposeOwned(state, volume)) throw notNow(composeOwnedText(volume));
 
   const data = earlierData(foundSets(state, volume), volume);
   if (data !== undefined)
@@ -261,8 +263,16 @@ export async function recordHostname(
 /** Stores the sizes that a cell has measured, and removes the deletion requests that it has processed. */
 export async function reportVolumes(
   context: CellContext,
-  { sizes, deleted, checked, pooled, needsSpace }: CellRequestParams<'reportVolumes'>,
-): Promise<Record<string, never>> {
+  {
+    sizes,
+    deleted,
+    checked,
+    pooled,
+    detaching,
+    restarted = [],
+    needsSpace,
+  }: CellRequestParams<'reportVolumes'>,
+): Promise<CellRequestResult<'reportVolumes'>> {
   const { cellId, commits } = context;
   for (const { id, bytes, ...names } of sizes) {
     await settleVolume(context, names, true, (volume) => ({
@@ -282,6 +292,12 @@ export async function reportVolumes(
       return { next: { ...volume, adopted: { ...volume.adopted, set: movedToPool } } };
     });
 
+  for (const { project, service } of restarted)
+    for (const id of outdatedBy(context.replica.state, cellId, project, service))
+      await settleVolume(context, id, true, (volume) => ({
+        next: volume?.id === id.id && !volume.owner ? { ...volume, owner: 'both' } : volume,
+      }));
+
   if (deleted.length > 0)
     await commits.commit({
       compare: [],
@@ -290,7 +306,29 @@ export async function reportVolumes(
     });
 
   if (needsSpace === true) await pruneOldestSnapshot(context);
-  return {};
+  return detaching ? { mayDetach: await allowDetaching(context, detaching) } : {};
+}
+
+/** Records the permission first, because it keeps the cluster from rolling back to a release that cannot find the data. */
+async function allowDetaching(
+  context: CellContext,
+  asked: NonNullable<CellRequestParams<'reportVolumes'>['detaching']>,
+): Promise<boolean> {
+  let isAllowed = false;
+  await settleVolume(context, asked, false, (volume) => {
+    isAllowed = false;
+    if (volume?.adopted?.set !== asked.id || volume.adopted.cellId !== context.cellId)
+      return { next: volume };
+    isAllowed = mayDetach(context.replica.state, volume, asked);
+    const { adopted } = volume;
+    return {
+      next:
+        isAllowed && !adopted.isExclusive
+          ? { ...volume, adopted: { ...adopted, isExclusive: true } }
+          : volume,
+    };
+  });
+  return isAllowed;
 }
 
 async function pruneOldestSnapshot(context: CellContext): Promise<void> {

@@ -9,6 +9,7 @@ import { newMirror } from '../../model/volume-mirror.ts';
 import { volumesOf } from '../../model/volume-use.ts';
 import type { ClusterState } from '../../store/core/state.ts';
 import { volumeOf, volumesOn } from '../../store/core/volumes.ts';
+import { isComposeOwned } from './ownership.ts';
 
 export function volumesFor(
   state: ClusterState,
@@ -24,13 +25,17 @@ export function volumesFor(
     }
   }
   const discards = [...(state.volumes.discards.get(cellId)?.values() ?? [])];
+  const originals = [...state.migrations.values()].flatMap(({ value: { host, project, containers } }) =>
+    host === cellId ? { project, services: [...new Set(containers.map(({ service }) => service))] } : [],
+  );
   return {
-    records: [...volumes].map((volume) => toldOf(volume, cellId)),
+    ...(originals.length > 0 && { originals }),
+    records: [...volumes].map((volume) => toldOf(state, volume, cellId)),
     discards: discards.map(({ value: { v: _v, cellId: _cell, at: _at, ...fields } }) => fields),
   };
 }
 
-function toldOf(volume: Volume, cellId: CellId): AssignedVolume {
+function toldOf(state: ClusterState, volume: Volume, cellId: CellId): AssignedVolume {
   const { domain, name, id: volumeId, driver, home, epoch, data, isNew, bytes, failover, mirror } = volume;
   const here = <S extends { cellId: CellId }>(sets: readonly S[]) =>
     sets.filter((set) => set.cellId === cellId);
@@ -65,6 +70,7 @@ function toldOf(volume: Volume, cellId: CellId): AssignedVolume {
       ...here(mirror?.followers ?? []).flatMap(({ seed }) => seed ?? []),
     ],
     ...(volume.adopted && { adoptedSet: volume.adopted.set }),
+    ...(isComposeOwned(state, volume) && { isComposeOwned: true }),
     hasJob: volume.job !== undefined,
     ...(failover && {
       failover: {

@@ -258,7 +258,7 @@ const harmless = `
   addAlertChannel testAlertChannel removeAlertChannel muteAlerts unmuteAlerts alerts addSink testSink removeSink
   rekeyMeshHost setMeshHost syncMesh saveBackup setBackupPassphrase removeBackup
   planClusterBackup setClusterBackup removeClusterBackup startClusterBackup restoreDirectory coverVolume cluster-backups continueRecovery
-  saveMigration advanceHandBack
+  saveMigration releaseVolumes advanceHandBack
   joinServer addServer removeServer defragServer setAutoServers promoteServer
   challenge join renewCertificate returnHost createToken revokeToken enter addUser revokeUser changeGrants renewUser
   confirmTrust startRotation finishRotation abortRotation revokeCertificates`;

@@ -12,6 +12,7 @@ import { requireHomeWithData } from './copy-handlers.ts';
 import { refuseLaterState } from './later-state.ts';
 import { refuseTarget } from './move.ts';
 import { refuseOutsideWriters } from './outside-writers.ts';
+import { refuseComposeOwned } from './ownership.ts';
 import { everyCellUser, togetherWith } from './targets.ts';
 
 /** Why a move of the application leaves the volume where it is. */
@@ -42,6 +43,7 @@ function isSpread(state: ClusterState, volume: Volume): boolean {
 export function refuseSources(state: ClusterState, volumes: readonly Volume[]): void {
   for (const volume of volumes.flatMap((volume) => togetherWith(state, volume))) {
     refuseLaterState(state, volume);
+    refuseComposeOwned(state, volume);
     refuseOutsideWriters(state, volume);
     requireHomeWithData(state, volume);
     withoutJob(volume);

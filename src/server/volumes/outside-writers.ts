@@ -17,7 +17,7 @@ export function outsideWriterProblems({ cells }: ClusterState, { home, data }: V
     {
       severity: 'error',
       text: `it is also mounted for writing by ${someOf(names, 3)}, which Skep does not manage. This can corrupt its data, copies and backups`,
-      hint: `make that mount read-only, or run this on ${home}: docker stop ${names.map(shellWord).join(' ')}`,
+      hint: `make that mount read-only. A second database must not shut down gracefully, so run this on ${home}: docker kill ${names.map(shellWord).join(' ')}`,
     },
   ];
 }

@@ -2,7 +2,6 @@
 
 import type { VolumeView } from '../../api/volumes/volume-routes.ts';
 import { instanceName, type Millis } from '../../model/ids.ts';
-import { isHandedBack } from '../../model/migration.ts';
 import type { Volume } from '../../model/volume.ts';
 import { volumeText } from '../../model/volume-use.ts';
 import { failoverTarget } from '../../store/core/failover.ts';
@@ -10,6 +9,7 @@ import type { ClusterState } from '../../store/core/state.ts';
 import { mountersOf, usersOf } from '../../store/core/volumes.ts';
 import { foundSets } from '../mounts/found.ts';
 import { directoryOutside } from '../mounts/image-data.ts';
+import { isComposeOwned, isInDockerVolume } from './ownership.ts';
 import { foundProblem, volumeProblems } from './problems.ts';
 
 function homeState({ cells, cellSpecs }: ClusterState, { home }: Volume): Pick<VolumeView, 'homeState'> {
@@ -25,8 +25,7 @@ export function volumeView(state: ClusterState, volume: Volume, now: Millis): Vo
   );
   const former = (volume.mirror ?? volume.fallback)?.retired;
   const retired = former && { ...former, database: undefined };
-  const migration = state.migrations.get(volume.domain)?.value;
-  const isInDocker = volume.adopted?.set === volume.data;
+  const isInDocker = isInDockerVolume(volume);
   const isOutsidePool = isInDocker && disk?.pool?.state === 'mounted';
 
   return {
@@ -39,7 +38,7 @@ export function volumeView(state: ClusterState, volume: Volume, now: Millis): Vo
     text: volumeText(volume),
     ...homeState(state, volume),
     ...(disk && !isInDocker && { folder: `${disk.folder}/${volume.data}/data` }),
-    ...(migration && isHandedBack(migration) && { isHandedBack: true }),
+    ...(isComposeOwned(state, volume) && { isHandedBack: true, owner: 'compose' as const }),
     ...(disk?.freeMb !== undefined && !isOutsidePool && { freeBytes: disk.freeMb * 2 ** 20 }),
     users: usersOf(state, volume),
     failsOverTo: failoverTarget(state, volume),

@@ -24,7 +24,12 @@ const runAsCompose = (service: string, options: string) =>
 async function setUp(options: E2eOptions, file: object) {
   onTestFinished(async () => {
     await sh(
-      `docker ps -aqf name=${name} | xargs -r docker rm -fv; docker volume ls -qf name=${name}_ | xargs -r docker volume rm`,
+      `docker ps -aqf name=${name} | xargs -r docker rm -fv; for volume in $(docker volume ls -qf name=${name}_); do
+        # A failed run leaves its volumes blocked.
+        data=$(docker volume inspect -f '{{.Mountpoint}}' $volume)
+        [ ! -L $data ] || tail -qn 1 $(dirname $data)/skep-set-* | sh -e
+        docker volume rm $volume
+      done`,
     );
   }, caseMs);
   const cluster = await e2eCluster(options);
@@ -68,23 +73,26 @@ test('an interrupted hand-back resumes, and returns everything written under Ske
     {
       services: {
         db: { ...box, volumes: ['db:/db'] },
-        web: { ...box, volumes: ['./data:/data', 'files:/files'], depends_on: ['db'] },
+        web: { ...box, volumes: ['./data:/data'], depends_on: ['db'] },
+        files: { ...box, volumes: ['files:/files'] },
       },
       volumes: { db: {}, files: {} },
     },
   );
   const sleeper = `--stop-signal KILL ${testImage} sleep 9999`;
   await runAsCompose('db', `-v ${name}_db:/db ${sleeper}`);
-  await runAsCompose('web', `-v ${app}/data:/data -v ${name}_files:/files ${sleeper}`);
+  await runAsCompose('web', `-v ${app}/data:/data ${sleeper}`);
+  await runAsCompose('files', `-v ${name}_files:/files ${sleeper}`);
   const append = (text: string) =>
     `for d in /db /data /files; do [ ! -d $d ] || echo ${text} >>$d/rows; done`;
   const writeInCompose = (text: string) =>
-    sh(`for s in db web; do docker exec ${name}-$s-1 sh -c '${append(text)}'; done`);
+    sh(`for s in db web files; do docker exec ${name}-$s-1 sh -c '${append(text)}'; done`);
   await writeInCompose('before');
 
   await skep(`${up} --take-over --from cell-1`);
   await skep(`volume move ${name}/files cell-2 --yes`);
-  for (const service of ['db', 'web']) await skep(`exec ${name}_${service} -- sh -c`, append('skep'));
+  for (const service of ['db', 'web', 'files'])
+    await skep(`exec ${name}_${service} -- sh -c`, append('skep'));
 
   const handBack = `app hand-back ${name} --yes`;
   const states = () =>
@@ -92,12 +100,13 @@ test('an interrupted hand-back resumes, and returns everything written under Ske
       `docker inspect -f '{{.State.Running}} {{.HostConfig.RestartPolicy.Name}}' ${name}-db-1 ${name}-web-1`,
     );
   expect(await skep('host show cell-1')).not.toContain(`${name} (`);
+  await expect(sh(`docker start ${name}-db-1`)).rejects.toThrow(/too many (links|levels)/);
   await sh(`docker start ${name}-web-1`);
-  expect(await skep('host show cell-1')).toContain(`${name} (1/2 running)`);
+  expect(await skep('host show cell-1')).toContain(`${name} (1/3 running)`);
   await expect(skep(handBack)).rejects.toThrow(`docker stop ${name}-web-1`);
   await sh(`docker stop ${name}-web-1`);
   await expect(skep(handBack)).rejects.toThrow('has run again');
-  expect(await cluster.containers()).toHaveLength(2);
+  expect(await cluster.containers()).toHaveLength(3);
 
   interruptAfter('stage');
   await expect(skep(`${handBack} --allow-changes`)).rejects.toThrow('No data has been replaced');
@@ -119,11 +128,14 @@ test('an interrupted hand-back resumes, and returns everything written under Ske
   await skep(`volume rm ${name}/db ${name}/files ${name}/data.folder --yes`);
   const rows = 'before\nskep\nafter';
   expect(
-    await sh(`docker exec ${name}-db-1 cat /db/rows; docker exec ${name}-web-1 cat /data/rows /files/rows`),
+    await sh(
+      `docker exec ${name}-db-1 cat /db/rows; docker exec ${name}-web-1 cat /data/rows; docker exec ${name}-files-1 cat /files/rows`,
+    ),
   ).toBe([rows, rows, rows].join('\n'));
 
   await skep(`${up} --take-over --from cell-1`);
-  expect(await skep(`exec ${name}_web -- cat /data/rows /files/rows`)).toBe(`${rows}\n${rows}\n`);
+  expect(await skep(`exec ${name}_web -- cat /data/rows`)).toBe(`${rows}\n`);
+  expect(await skep(`exec ${name}_files -- cat /files/rows`)).toBe(`${rows}\n`);
 
   // Over SSH, a server exports the volume itself.
   await skep(`exec ${name}_web -- sh -c`, append('again'));

@@ -101,7 +101,11 @@ describe.skipIf(because(await whyNoHosts()))('unmanaged containers', { timeout: 
       'h1',
       `sed -i 's|"cell":{|&"allowAdopting":["wiki_db"],|' /etc/skep/agent.yaml; kill -HUP $(cat /run/agent.pid)`,
     );
-    await expect(skep('up -f /root/other/wiki/compose.yaml --take-over')).rejects.toThrow('/root/wiki/data');
+    await eventually('the agent has reloaded its settings', () =>
+      expect(skep('up -f /root/other/wiki/compose.yaml --take-over --plan')).rejects.toThrow(
+        '/root/wiki/data',
+      ),
+    );
 
     const up = 'up -f /root/wiki/compose.yaml';
     await skep(`${up} --take-over`);
@@ -109,17 +113,19 @@ describe.skipIf(because(await whyNoHosts()))('unmanaged containers', { timeout: 
     expect(await skep(`${up} --plan`)).toContain('is up to date');
 
     const status = async () => (await cluster.skep(['status'])).stdout;
-    await on('h1', 'docker start wiki-web-1');
+    await expect(on('h1', 'docker start wiki-web-1')).rejects.toThrow(/too many (links|levels)/);
+    await on(
+      'h1',
+      `docker run -d --name stray -v $(echo /var/lib/docker/skep-volumes/*):/db ${image} sleep 9999`,
+    );
     await eventually('the writer is reported', async () =>
-      expect(await status()).toContain('docker stop wiki-web-1'),
+      expect(await status()).toContain('docker kill stray'),
     );
     for (const line of ['volume move wiki/db h2', 'volume export wiki/db /root/db.tar'])
-      await expect(skep(line)).rejects.toThrow('wiki-web-1');
-    await on('h1', 'docker stop wiki-web-1');
+      await expect(skep(line)).rejects.toThrow('stray');
+    await on('h1', 'docker rm -f stray');
 
-    await eventually('the problem is resolved', async () =>
-      expect(await status()).not.toContain('wiki-web-1'),
-    );
+    await eventually('the problem is resolved', async () => expect(await status()).not.toContain('stray'));
 
     await skep('volume move wiki/db h2');
     expect(await read('wiki_web', '/v')).toBe('v1\n');
@@ -127,6 +133,19 @@ describe.skipIf(because(await whyNoHosts()))('unmanaged containers', { timeout: 
     await skep(up);
     expect(await read('wiki_web', '/v')).toBe('v2\n');
     await skep('down wiki -d');
+  });
+
+  test("without a migration record, 'skep down' returns an adopted volume to its container", async () => {
+    await runAsCompose('h2', 'pad', `-v pad_db:/db ${image}`);
+    await on('h2', 'docker stop pad-web-1');
+    await write('/root/pad', { services: { web: { ...box, volumes: ['db:/db'] } }, volumes: { db: {} } });
+    await skep('up -f /root/pad/compose.yaml');
+    await cluster.insist('exec pad_web -- touch /db/later'.split(' '));
+    await expect(on('h2', 'docker start pad-web-1')).rejects.toThrow(/too many (links|levels)/);
+
+    await skep('down pad');
+    await on('h2', 'docker start pad-web-1 && docker exec pad-web-1 ls /db/later && docker rm -f pad-web-1');
+    await expect(on('h2', 'docker volume rm pad_db')).rejects.toThrow('in use');
   });
 
   test("a migration through the agent keeps another host's image and data, and can be run again", async () => {

@@ -18,6 +18,13 @@ const volume = (home: string, change: Partial<Volume> = {}) => ({
 const copyOn = (cellId: string): Partial<Volume> => ({
   sets: [{ id: 'copy', kind: 'standby', cellId: cellId as CellId, epoch: 1, at: now }],
 });
+const frozenOriginal = {
+  project: 'shop',
+  service: 'db',
+  container: 'shop-db-1',
+  isOnLiveData: true,
+  isFrozen: true,
+};
 const backup = { ...backupDefaults, target: backupTarget, since: now };
 const last = {
   id: 'abcd1234',
@@ -171,6 +178,9 @@ export const volumeScenarios = {
       { cells: [{ ...cell('a'), outsideWriters: [{ set: 'set-data', container: 'old-db-1' }] }] },
       volume('a'),
     ],
+  },
+  'app.original': {
+    records: [{ cells: [{ ...cell('a'), runningOriginals: [frozenOriginal] }] }, volume('a')],
   },
   'volume.fenced': {
     records: [

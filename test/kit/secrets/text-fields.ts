@@ -38,7 +38,7 @@ export const shownFields = words({
   rebootHost: 'hostBoot',
   saveMigration: `project containers.id containers.name containers.service containers.imageId containers.restart
     containers.needsHealthy containers.mounts.source containers.mounts.dockerVolume containers.mounts.target
-    containers.mounts.subpath`,
+    containers.mounts.subpath containers.mounts.resolvedSource`,
   continueRecovery:
     'volumes.skipped volumes.backup.exclude volumes.backup.group volumes.backup.id volumes.backup.volume volumes.backup.writers.guid volumes.backup.writers.image volumes.backup.hostnames.service volumes.backup.hostnames.name',
   changeGrants: grantKinds.flatMap((kind) => [`add.${kind}`, `remove.${kind}`]).join(' '),
@@ -108,7 +108,7 @@ export const shownFields = words({
   addUser: 'request',
   renewUser: 'request',
   'socket:push': 'image',
-  'socket:volumeImport': 'cell hostPath source',
+  'socket:volumeImport': 'cell container hostPath source',
   'socket:image': 'image',
 });
 

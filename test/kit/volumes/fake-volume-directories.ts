@@ -79,6 +79,16 @@ export function fakeVolumeDirectories(clock: Pick<Clock, 'now'>): FakeVolumeDire
       await this.begin(names);
       await change(names.id, { isComplete: true, hasCounted: true, docker });
     },
+    async detach(id) {
+      const { docker } = existing(id).label;
+      if (docker) await change(id, { docker: { ...docker, movedTo: this.pathOf(id) } });
+    },
+    async attach(id) {
+      const { docker } = existing(id).label;
+      if (docker) await change(id, { docker: { ...docker, movedTo: undefined } });
+      return docker !== undefined;
+    },
+    follow: async (id, path) => find(id)?.label.docker?.path === path,
     sizeAt: async () => 4_096,
     async rename(id, newId) {
       if (sets.has(newId)) fail('Unavailable', `set ${newId} exists`);

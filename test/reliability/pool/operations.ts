@@ -128,7 +128,10 @@ async function checkCounter(notes: Notes, name: string, after: string): Promise<
 
 async function interruptConversion(notes: Notes): Promise<void> {
   await checkRefusal(notes, 'h1 --size 29G', 'less than 20%');
-  await must('h1', `docker run -d --name outsider -v early_adopted:/data:ro ${testImage} sleep 600`);
+  await must(
+    'h1',
+    `docker run -d --name outsider -v $(echo /var/lib/docker/skep-volumes/*):/data:ro ${testImage} sleep 600`,
+  );
   await checkRefusal(notes, 'h1 --size 2G', 'Skep does not manage it');
   await must('h1', 'docker rm -f outsider');
 
@@ -173,7 +176,7 @@ async function checkAdopted(notes: Notes, name: string): Promise<void> {
     notes,
     'the original is kept, but Docker no longer mounts it',
     'h1',
-    `grep original /var/lib/docker/volumes/${name}_adopted/skep-original-*/file &&
+    `grep original /var/lib/docker/skep-volumes/skep-original-*/file &&
     ! docker run --rm -v ${name}_adopted:/data ${testImage} true`,
   );
   await check(
@@ -249,12 +252,12 @@ async function failToMount(notes: Notes): Promise<void> {
   await checkCounter(notes, 'early', 'the pool is mounted again');
 
   await type(notes, 'skep host storage h1 --delete-originals --yes');
-  const originals = `find ${root}.pool /var/lib/docker/volumes -name '*original*'`;
+  const originals = `find ${root}.pool /var/lib/docker/*volumes -name '*original*'`;
   await check(
     notes,
     'the originals are deleted',
     'h1',
-    `[ -z "$(${originals})" ] && docker volume rm late_adopted`,
+    `[ -z "$(${originals})" ] && ! docker volume rm late_adopted`,
   );
   await checkCounter(notes, 'late', 'deleting the originals');
 }

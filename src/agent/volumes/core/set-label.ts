@@ -3,6 +3,17 @@ import { z } from 'zod';
 import { diskWriterSchema } from '../../../api/volumes/volume-protocol.ts';
 import { drawnIdSchema } from '../../../model/volume.ts';
 
+const dockerOriginSchema = z.object({
+  name: z.string(),
+  /** The volume's `_data`, as Docker last reported it. */
+  path: z.string(),
+  /** Where the files are while they are detached from the Docker volume. */
+  movedTo: z.string().optional(),
+  /** The files are on a different file system than the other copies. */
+  isApart: z.boolean().optional(),
+});
+export type DockerOrigin = Readonly<z.infer<typeof dockerOriginSchema>>;
+
 export const setLabelSchema = z.object({
   /** The name of the copy's directory. */
   id: drawnIdSchema,
@@ -20,11 +31,12 @@ export const setLabelSchema = z.object({
   hasCounted: z.boolean().optional(),
   /** The epoch in which another copy became active, as far as this cell knows. */
   replacedIn: z.number().int().optional(),
-  /**
-   * The adopted Docker volume that holds the files. `isApart` means it is on a different file system than the other
-   * copies.
-   */
-  docker: z.object({ name: z.string(), path: z.string(), isApart: z.boolean().optional() }).optional(),
+  /** The adopted Docker volume that the files belong to. */
+  docker: dockerOriginSchema.optional(),
+  /** The `_data` of the Docker volume that the files came from. It stays blocked while this copy exists. */
+  blockedPath: z.string().optional(),
+  /** Docker Compose has the volume's current data. */
+  isComposeOwned: z.boolean().optional(),
   /** The host directory that it was imported from, and that directory's fingerprint at the time. */
   importedFrom: z.object({ path: z.string(), fingerprint: z.string() }).optional(),
   /** The subdirectory being populated from an image. An empty string means the data root. */

@@ -30,12 +30,15 @@ export type Stamp = Partial<
     | 'importedFrom'
     | 'directoryId'
     | 'isAltered'
+    | 'isComposeOwned'
   >
 >;
 
 /** Whether a label update preserves the timestamp, which users rely on to choose between copies. */
 export const keepsAge = (stamp: Stamp): boolean =>
-  Object.keys(stamp).every((key) => ['domain', 'name', 'filling', 'writtenBy'].includes(key));
+  Object.keys(stamp).every((key) =>
+    ['domain', 'name', 'filling', 'writtenBy', 'isComposeOwned'].includes(key),
+  );
 
 /** Whether the active copy's volume name differs from the one in the restored store. */
 const isRenamed = (label: SetLabel, record: AssignedVolume): boolean =>
@@ -60,8 +63,11 @@ export const isDiscarded = ({ discards }: AssignedVolumes, label: SetLabel): boo
 /** Returns the update that brings a label in line with the record, or undefined if none is needed. */
 export function stampFor(label: SetLabel, record: AssignedVolume, cellId: string): Stamp | undefined {
   if (label.volumeId !== record.volumeId || !label.isComplete || isAhead(label, record)) return undefined;
-  const { domain, name } = record;
-  const stamp = epochStamp(label, record, cellId);
+  const { domain, name, isComposeOwned } = record;
+  const epoch = epochStamp(label, record, cellId);
+  // A storage pool is set up without the servers, and reads the owner from the label.
+  const stamp =
+    label.docker && label.isComposeOwned !== isComposeOwned ? { ...epoch, isComposeOwned } : epoch;
   // A job may be rewriting a spare's label, so defer the rename until it finishes.
   return isSameVolume(label, record) || record.hasJob ? stamp : { ...stamp, domain, name };
 }

@@ -1,5 +1,6 @@
 /** `skep app hand-back`: returns a migrated application to Docker Compose. */
 
+import { someOf } from '../../../base/core/text.ts';
 import { refusal } from '../../../compose/hand-back/sources.ts';
 import { isHandedBack, type Migration } from '../../../model/migration.ts';
 import { type Cli, isData, printData, runCli } from '../../cli.ts';
@@ -9,9 +10,9 @@ import { withGlobals } from '../../flags.ts';
 import type { Host } from '../../io.ts';
 import { confirm } from '../../prompt.ts';
 import { requireApplicationHere } from '../here.ts';
-import { type OriginalHost, openOriginalHost } from './original-host.ts';
+import { type OriginalHost, openOriginalHost, sshOption } from './original-host.ts';
 import { copyData, startCompose, stopApplication } from './phases.ts';
-import { describePlan, planData, planLines } from './plan.ts';
+import { type DataPlan, describePlan, planData, planLines } from './plan.ts';
 
 const manual = `
 This reverses 'skep up --take-over'. Skep takes the application down, copies its volumes
@@ -37,10 +38,7 @@ export function appHandBackCommand(host: Host): Command {
     .summary('return a migrated application to Docker Compose')
     .description('Returns an application to Docker Compose, with the data written under Skep.')
     .argument('[application]', 'application name (default: the one in the current directory)')
-    .option(
-      '--ssh <destination>',
-      "SSH login for the original host (default: the one used by 'skep host add')",
-    )
+    .addOption(sshOption())
     .option('--allow-changes', 'continue even if images, secrets or volumes have changed since the migration')
     .addOption(planOption())
     .details(manual)
@@ -78,7 +76,11 @@ export async function handBack(cli: Cli, name: string, flags: Flags): Promise<nu
 
   const host = await openOriginalHost(cli, migration, flags.ssh);
   try {
-    if (!isResumed) await review(cli, host, migration, changes, flags);
+    if (!isResumed) {
+      const data = await planData(cli, host, migration);
+      if (data.blocked.length > 0) return await prepareRecreation(cli, host, migration, data.blocked, flags);
+      await review(cli, migration, { ...data, changes: [...changes, ...data.changes] }, flags);
+    }
     if (flags.plan) return exitCodes.done;
     await carryOut(cli, host, migration);
   } finally {
@@ -91,16 +93,31 @@ export async function handBack(cli: Cli, name: string, flags: Flags): Promise<nu
   return await report('done', `${name} is running under Docker Compose on ${migration.host}.`);
 }
 
-/** Shows the plan and, unless only the plan was requested, asks for confirmation. */
-async function review(
+/** Docker cannot create a container on a blocked volume, so the application has to stop before they are recreated. */
+async function prepareRecreation(
   cli: Cli,
   host: OriginalHost,
   migration: Migration,
-  changes: readonly string[],
+  blocked: readonly string[],
   flags: Flags,
-): Promise<void> {
-  const data = await planData(cli, host, migration);
-  const plan = describePlan(migration, { ...data, changes: [...changes, ...data.changes] });
+): Promise<number> {
+  const { name } = migration;
+  const next = `run 'docker compose create' in the project's directory on ${migration.host}, and then this command again`;
+  const plan = `Compose has to recreate ${someOf(blocked, 3)}, which needs the Docker volumes that ${name} is using. Skep first takes ${name} down. It stays down until you ${next}.`;
+  if (flags.plan && isData(cli)) await printData(cli, { name, host: migration.host, blocked });
+  else (flags.plan ? cli.print : cli.note)(plan);
+  if (flags.plan) return exitCodes.done;
+
+  await confirm(cli, `Take ${name} down?`);
+  await stopApplication(cli, name);
+  await host.run(migration, { action: 'unblock' });
+  cli.warn(`The hand-back is incomplete, and ${name} is down. Now ${next}.`);
+  return exitCodes.partial;
+}
+
+/** Shows the plan and, unless only the plan was requested, asks for confirmation. */
+async function review(cli: Cli, migration: Migration, data: DataPlan, flags: Flags): Promise<void> {
+  const plan = describePlan(migration, data);
   if (flags.plan && isData(cli)) await printData(cli, plan);
   else for (const line of planLines(plan)) (flags.plan ? cli.print : cli.note)(line);
 

@@ -17,6 +17,7 @@ import { outerOf } from '../../../model/address.ts';
 import type { MigratedMount, Migration } from '../../../model/migration.ts';
 import type { VolumeId } from '../../../model/volume-use.ts';
 import type { Cli } from '../../cli.ts';
+import { Option } from '../../command.ts';
 import { script } from '../../hosts/core/scripts.ts';
 import { loginsOf } from '../../hosts/logins.ts';
 import { openLocal, openRemote, type Remote } from '../../hosts/ssh.ts';
@@ -24,6 +25,12 @@ import { readExport } from '../../volumes/archive.ts';
 
 /** Exports and the steps' own waits have shorter timeouts. */
 const stepDeadlineMs = 48 * 3_600_000;
+
+export const sshOption = (): Option =>
+  new Option(
+    '--ssh <destination>',
+    "SSH login for the original host (default: the one used by 'skep host add')",
+  );
 
 export interface OriginalHost {
   run(migration: Migration, step: Exclude<Step, { action: 'stage' }>): Promise<StepResult>;

@@ -52,6 +52,8 @@ export async function stopApplication(cli: Cli, name: string): Promise<void> {
 export async function copyData(cli: Cli, host: OriginalHost, recorded: Migration): Promise<Migration> {
   // Plan again, because a volume may have moved before the application stopped.
   const plan = await planData(cli, host, recorded);
+  if (plan.blocked.length > 0)
+    throw refusal(`container ${plan.blocked[0]} has just been removed`, 'run the command again');
   const volumes = plan.volumes.map(({ name, data }) => ({
     name,
     data,

@@ -13,6 +13,8 @@ export interface DataPlan {
   /** The names of those that must be copied back. */
   readonly copied: readonly string[];
   readonly changes: readonly string[];
+  /** The original containers that Compose has to recreate, once their volumes are unblocked. */
+  readonly blocked: readonly string[];
 }
 
 export const listVolumes = async (cli: Cli, domain: string): Promise<VolumeView[]> =>
@@ -24,9 +26,15 @@ export async function planData(cli: Cli, host: OriginalHost, migration: Migratio
   // Until the first deployment, a volume holds at most an early copy of the original data.
   const mounts = migration.deployed ? mountsOf(migration) : [];
   const isMigrated = ({ name }: VolumeView): boolean => mounts.some(({ volume }) => volume === name);
-  const written = migration.deployed ? volumes.filter(({ isNew, driver }) => !isNew && !driver) : [];
+  const written = migration.deployed
+    ? volumes.filter(({ isNew, driver, owner }) => !isNew && !driver && owner !== 'compose')
+    : [];
 
-  const { copied = [], changes = [] } = await host.run(migration, {
+  const {
+    copied = [],
+    changes = [],
+    blocked = [],
+  } = await host.run(migration, {
     action: 'inspect',
     volumes: written.filter(isMigrated).map(({ name, data, bytes }) => ({ name, data, bytes })),
   });
@@ -38,7 +46,7 @@ export async function planData(cli: Cli, host: OriginalHost, migration: Migratio
   const added = written
     .filter((volume) => !isMigrated(volume) && volume.users.some(({ readOnly }) => !readOnly))
     .map(({ text }) => `no original container writes to volume ${text}, so its data will stay in Skep`);
-  return { volumes, copied, changes: [...new Set([...changes, ...removed, ...added])] };
+  return { volumes, copied, blocked, changes: [...new Set([...changes, ...removed, ...added])] };
 }
 
 /** Without snapshots, an export first makes a full copy on the volume's host. */

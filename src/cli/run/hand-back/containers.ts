@@ -1,17 +1,20 @@
 /** Verifies and starts the original containers of a Compose project. */
 
+import type { EngineContainer } from '../../../agent/foreign.ts';
 import type { Clock } from '../../../base/clock.ts';
 import { spanOf } from '../../../base/core/words.ts';
 import { isPortInUse } from '../../../base/port-in-use.ts';
-import { mountsOf, refusal, verifyContainer } from '../../../compose/hand-back/sources.ts';
+import { refusal, verifyContainer } from '../../../compose/hand-back/sources.ts';
 import type { Container } from '../../../compose/import/engine.ts';
 import { isWithin } from '../../../model/host-mounts.ts';
-import type { MigratedMount, Migration, OriginalContainer } from '../../../model/migration.ts';
+import type { Migration, OriginalContainer } from '../../../model/migration.ts';
+import { resolveLinks } from './locations.ts';
 
 export type InspectedContainer = Container & {
   readonly State: {
     readonly StartedAt?: string;
     readonly Restarting?: boolean;
+    readonly Paused?: boolean;
     readonly ExitCode?: number;
     readonly Health?: { readonly Status: string };
   };
@@ -25,6 +28,11 @@ export interface HostEngine {
   volumes(): Promise<readonly { name: string; path?: string | undefined }[]>;
   setRestartPolicy(id: string, name: string, maxRetries: number): Promise<void>;
   start(id: string): Promise<void>;
+  /** Includes stopped containers. */
+  all(): Promise<readonly Pick<EngineContainer, 'id' | 'name' | 'mounts' | 'readOnlyMounts'>[]>;
+  /** Fails if the container is running. Keeps its volumes. */
+  remove(id: string): Promise<void>;
+  removeVolume(name: string): Promise<void>;
 }
 
 export interface ContainerHost {
@@ -62,21 +70,29 @@ export async function verifyContainers({ engine }: ContainerHost, migration: Mig
       original,
       found: verifyContainer(migration, original, await engine.inspect(original.name)),
     });
+
+  // It would resume with an outdated view of the data.
+  const frozen = verified.find(({ found }) => found.State.Paused)?.original.name;
+  if (frozen !== undefined)
+    throw refusal(`container ${frozen} is frozen`, `first run this on that host: docker kill ${frozen}`);
   return verified;
 }
 
-const writersOf = async ({ engine }: ContainerHost, sources: readonly MigratedMount[]) =>
-  (await engine.running()).flatMap(({ name, isManaged, mounts }) =>
-    sources
-      .filter(({ source }) => mounts.some((mount) => isWithin(mount.source, source)))
-      .map(({ source }) => ({ name, isManaged, source })),
-  );
+type Sources = readonly { readonly source: string }[];
+
+async function writersOf({ engine }: ContainerHost, sources: Sources) {
+  const writers: { name: string; isManaged: boolean; source: string }[] = [];
+  for (const { name, isManaged, mounts } of await engine.running()) {
+    const paths = await Promise.all(mounts.map(({ source }) => resolveLinks(source)));
+    for (const { source } of sources)
+      if ([...paths, ...mounts.map((mount) => mount.source)].some((path) => isWithin(path, source)))
+        writers.push({ name, isManaged, source });
+  }
+  return writers;
+}
 
 /** Such a container would keep writing to the directory after it has been moved aside. */
-export async function refuseOutsideWriters(
-  host: ContainerHost,
-  sources: readonly MigratedMount[],
-): Promise<void> {
+export async function refuseOutsideWriters(host: ContainerHost, sources: Sources): Promise<void> {
   const writer = (await writersOf(host, sources)).find(({ isManaged }) => !isManaged);
   if (writer === undefined) return;
   throw refusal(
@@ -86,9 +102,9 @@ export async function refuseOutsideWriters(
 }
 
 /** Asks the engine, because the cluster does not track every container, such as a mirror's follower. */
-export const awaitSkepWriters = (host: ContainerHost, migration: Migration): Promise<void> =>
+export const awaitSkepWriters = (host: ContainerHost, sources: Sources): Promise<void> =>
   waitFor(host, releaseTimeoutMs, async () => {
-    const writer = (await writersOf(host, mountsOf(migration))).find(({ isManaged }) => isManaged);
+    const writer = (await writersOf(host, sources)).find(({ isManaged }) => isManaged);
     return writer && `container ${writer.name} to stop`;
   });
 
@@ -125,7 +141,6 @@ export async function startContainers(host: ContainerHost, migration: Migration)
   const { engine, clock, signal } = host;
   const verified = await verifyContainers(host, migration);
   const wanted = migration.containers.filter(({ shouldRun }) => shouldRun);
-  await awaitSkepWriters(host, migration);
 
   for (const { original, found } of verified) {
     if ((found.HostConfig.RestartPolicy?.Name || 'no') !== original.restart)

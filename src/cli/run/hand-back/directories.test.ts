@@ -26,7 +26,7 @@ function setUp(script = '') {
     read: (path: string) => readFileSync(`${root}/app/${path}`, 'utf8'),
     stage: (subpath?: string, tar: Buffer = archive(), id = 'x') =>
       stageCopy({ source, subpath }, id, Readable.from([tar]), call),
-    swap: () => swapIn(source, 'x', call),
+    swap: () => swapIn({ source }, 'x', call),
   };
 }
 
@@ -113,7 +113,9 @@ test.skipIf(because(noRoot))('a full disk or a mount point leaves the original d
   onTestFinished(() => void sh('umount app'));
   sh('mkdir app/data; printf old >app/data/rows; head -c 1M /dev/urandom >volume/large');
 
-  await expect(requireReplaceable(source.replace(/\/data$/, ''))).rejects.toThrow('is a mount point');
+  await expect(requireReplaceable({ source: source.replace(/\/data$/, '') })).rejects.toThrow(
+    'is a mount point',
+  );
   await expect(requireSpace([{ source, bytes: 2 ** 20 }])).rejects.toThrow('is free');
   await expect(stage()).rejects.toMatchObject({ code: 'InsufficientResources' });
   await expect(swap()).rejects.toThrow('staged copy');

@@ -15,6 +15,7 @@ import { renameDurably, syncFileSystem } from '../../../base/durable.ts';
 import { runProgram } from '../../../base/run-program.ts';
 import { refusal } from '../../../compose/hand-back/sources.ts';
 import { isWithin } from '../../../model/host-mounts.ts';
+import type { MigratedMount } from '../../../model/migration.ts';
 
 interface Call {
   readonly clock: Clock;
@@ -23,7 +24,7 @@ interface Call {
 
 const stagingPrefix = (source: string): string => `.${basename(source)}.skep-staging-`;
 
-const statIfAny = (path: string) =>
+export const statIfAny = (path: string) =>
   lstat(path).catch((error: unknown) => {
     if (errnoOf(error) !== 'ENOENT') throw error;
     return undefined;
@@ -50,13 +51,15 @@ function inStaging<T>(source: string, id: string, work: (pinned: string) => Prom
   });
 }
 
-/** Throws unless the source can be swapped. It may be missing, as it is after a move into a storage pool. */
-export async function requireReplaceable(source: string): Promise<void> {
+type Source = Pick<MigratedMount, 'source' | 'subpath' | 'dockerVolume'>;
+
+/** Throws unless the source can be swapped. It may be missing, and a Docker volume's `_data` may be a link. */
+export async function requireReplaceable({ source, dockerVolume }: Source): Promise<void> {
   if ((await statIfAny(dirname(source))) === undefined)
     throw refusal(`${dirname(source)} no longer exists`, 'create that directory, then try again');
 
   const stats = await inDirectory(dirname(source), (parent) => statIfAny(join(parent, basename(source))));
-  if (stats && !stats.isDirectory() && !stats.isFile())
+  if (stats && !stats.isDirectory() && !stats.isFile() && !(dockerVolume && stats.isSymbolicLink()))
     throw refusal(`${source} is a ${stats.isSymbolicLink() ? 'symlink' : 'special file'}`);
 
   const mounts = parseMounts(await readFile('/proc/self/mountinfo', 'utf8'));
@@ -103,14 +106,25 @@ export function discardStaged(source: string, id: string | undefined, call: Call
   });
 }
 
+/** Renames the source first, so that an interrupted deletion does not leave part of the data under its name. */
+export async function deleteSource(source: string, call: Call): Promise<void> {
+  await requireReplaceable({ source });
+  await discardStaged(source, undefined, call);
+  await inDirectory(dirname(source), (parent) =>
+    renameDurably(join(parent, basename(source)), join(parent, `${stagingPrefix(source)}deleted`)),
+  );
+  await discardStaged(source, undefined, call);
+}
+
 /** Extracts a volume's archive beside the source. The copy is named `ready` only once it is verified and on disk. */
 export async function stageCopy(
-  { source, subpath = '' }: { readonly source: string; readonly subpath?: string | undefined },
+  mount: Source,
   id: string,
   archive: AsyncIterable<Uint8Array>,
   call: Call,
 ): Promise<void> {
-  await requireReplaceable(source);
+  const { source, subpath = '' } = mount;
+  await requireReplaceable(mount);
   await discardStaged(source, undefined, call);
   await inDirectory(dirname(source), (parent) =>
     mkdir(join(parent, stagingPrefix(source) + id), { mode: 0o700 }),
@@ -134,9 +148,10 @@ export async function stageCopy(
 }
 
 /** Swaps the staged copy in, and returns the path of the previous data, if there was any. Safe to repeat. */
-export async function swapIn(source: string, id: string, call: Call): Promise<string | undefined> {
+export async function swapIn(mount: Source, id: string, call: Call): Promise<string | undefined> {
+  const { source } = mount;
   const keptPath = `${source}.before-hand-back-${id}`;
-  await requireReplaceable(source);
+  await requireReplaceable(mount);
 
   await inDirectory(dirname(source), async (parent) => {
     const [current, kept] = [join(parent, basename(source)), join(parent, basename(keptPath))];

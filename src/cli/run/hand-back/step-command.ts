@@ -21,6 +21,8 @@ import type { HostEngine, InspectedContainer } from './containers.ts';
 import { runStep } from './steps.ts';
 
 const requestMaxBytes = 4 * 2 ** 20;
+/** A volume may have millions of files. */
+const removalMs = 3_600_000;
 
 export function handBackStepCommand(host: Host): Command {
   const command = new Command('hand-back-step')
@@ -92,6 +94,15 @@ function hostEngine({ io: { env, clock }, signal }: Cli): HostEngine {
     },
     running: () => foreign.containers(undefined, signal),
     volumes: () => foreign.volumes(signal),
+    all: () => foreign.allContainers(signal),
+    remove: (id) =>
+      engine.call({ what: `remove container ${id.slice(0, 12)}`, signal }, (docker, abortSignal) =>
+        docker.getContainer(id).remove({ abortSignal }),
+      ),
+    removeVolume: (name) =>
+      engine.call({ what: `remove volume ${name}`, signal, deadlineMs: removalMs }, (docker, abortSignal) =>
+        docker.getVolume(name).remove({ abortSignal }),
+      ),
     setRestartPolicy: (id, Name, MaximumRetryCount) =>
       engine.call({ what: `update container ${id.slice(0, 12)}`, signal }, async (docker, abortSignal) => {
         await docker.getContainer(id).update({ RestartPolicy: { Name, MaximumRetryCount }, abortSignal });

@@ -1,4 +1,4 @@
-import { mkdirSync, mkdtempSync, realpathSync, renameSync, rmSync } from 'node:fs';
+import { mkdirSync, mkdtempSync, realpathSync, renameSync, rmSync, symlinkSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { Readable } from 'node:stream';
 import { expect, onTestFinished, test } from 'vitest';
@@ -31,20 +31,24 @@ const buildMigration = (mounts: MigratedMount[]) =>
 function setUp() {
   const root = realpathSync(mkdtempSync(`${tmpdir()}/skep-hand-back-`));
   onTestFinished(() => rmSync(root, { recursive: true }));
-  const [source, volumeDir] = [`${root}/_data`, `${root}/volumes`];
-  mkdirSync(source);
+  const [source, volumeDir] = [`${root}/docker/volumes/shop_data/_data`, `${root}/volumes`];
+  mkdirSync(source, { recursive: true });
 
   const migration = buildMigration([{ source, target: '/data', volume: 'data', dockerVolume: 'shop_data' }]);
   const mount = { Type: 'volume', Name: 'shop_data', Source: source, Destination: '/data', RW: true };
   const log: string[] = [];
   const fake = {
     db: {} as Partial<InspectedContainer>,
+    volumePath: source,
+    isRemoved: false,
     health: 'healthy',
     writers: [] as { name: string; isManaged: boolean }[],
+    others: [] as Awaited<ReturnType<HostEngine['all']>>,
     onSleep: (): unknown => undefined,
   };
   const engine: HostEngine = {
     async inspect(Name) {
+      if (fake.isRemoved) return undefined;
       const Id = `id-${Name.split('-')[1]}`;
       const State = { Running: log.includes(`start ${Id}`), Health: { Status: fake.health } };
       return {
@@ -59,7 +63,10 @@ function setUp() {
       };
     },
     running: async () => fake.writers.map((one) => ({ ...one, mounts: [{ source }] })),
-    volumes: async () => [{ name: 'shop_data', path: source }],
+    volumes: async () => [{ name: 'shop_data', path: fake.volumePath }],
+    all: async () => fake.others,
+    remove: async (id) => void log.push(`remove ${id}`),
+    removeVolume: async (name) => void log.push(`remove volume ${name}`),
     setRestartPolicy: async (...args) => void log.push(args.join(' ')),
     start: async (id) => void log.push(`start ${id}`),
   };
@@ -98,6 +105,52 @@ test('a Docker volume is left in place only while it holds the active copy', asy
   expect((await inspect()).copied).toEqual(['data']);
 });
 
+test.each(['a link to another disk', 'a moved data-root'])(
+  'a detached volume is found through %s',
+  async (change) => {
+    const { root, source, fake, inspect } = setUp();
+    const directories = volumeDirectories({ dataDir: root, clock: systemClock });
+    await directories.adopt(
+      { id: 'one', volumeId: 'v', domain: 'shop', name: 'data', epoch: 1 },
+      { name: 'shop_data', path: source },
+    );
+    await directories.detach('one');
+
+    if (change === 'a moved data-root') {
+      renameSync(`${root}/docker`, `${root}/big`);
+      fake.volumePath = `${root}/big/volumes/shop_data/_data`;
+    } else {
+      renameSync(`${root}/docker/volumes`, `${root}/big`);
+      symlinkSync(`${root}/big`, `${root}/docker/volumes`);
+    }
+    expect((await inspect()).copied).toEqual([]);
+    expect((await inspect('moved')).copied).toEqual(['data']);
+  },
+);
+
+test('a detached volume is unblocked before its removed container can be recreated', async () => {
+  const { root, source, fake, run, inspect } = setUp();
+  const directories = volumeDirectories({ dataDir: root, clock: systemClock });
+  await directories.adopt(
+    { id: 'one', volumeId: 'v', domain: 'shop', name: 'data', epoch: 1 },
+    { name: 'shop_data', path: source },
+  );
+  await directories.detach('one');
+
+  fake.isRemoved = true;
+  expect(await inspect()).toEqual({ blocked: ['shop-db-1'] });
+  await run({ action: 'unblock' });
+  await expect(inspect()).rejects.toThrow('no longer exists');
+  fake.isRemoved = false;
+  expect((await inspect()).copied).toEqual([]);
+});
+
+test('a frozen container is not resumed', async () => {
+  const { fake, inspect } = setUp();
+  fake.db = { State: { Running: true, Paused: true } };
+  await expect(inspect()).rejects.toThrow('shop-db-1 is frozen');
+});
+
 test('every step refuses a record that does not match the host', async () => {
   const { root, source, mount, fake, run } = setUp();
   const steps: Step[] = [
@@ -111,7 +164,7 @@ test('every step refuses a record that does not match the host', async () => {
     await expect(run(step, 'another boot')).rejects.toThrow('this machine is not a');
     fake.db = { Id: 'other' };
     await expect(run(step)).rejects.toThrow('not the one that was migrated');
-    for (const change of [{ Source: `${root}/other` }, { RW: false }, { Name: 'other' }]) {
+    for (const change of [{ Name: '', Source: `${root}/other` }, { RW: false }, { Name: 'other' }]) {
       fake.db = { Mounts: [{ ...mount, ...change }] };
       await expect(run(step)).rejects.toThrow('recorded writable mount');
     }
