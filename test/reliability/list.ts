@@ -4,6 +4,7 @@ import { openApiRow } from './api/rows.ts';
 import { threeBareHosts } from './app-failover/cluster.ts';
 import { powerCutRows } from './app-failover/power-cuts.ts';
 import { rebootWithMoves } from './app-failover/reboot.ts';
+import { composeAgainRows } from './apps/compose-again.ts';
 import { fromCompose } from './apps/from-compose.ts';
 import { interruptedMigration } from './apps/interrupted-migration.ts';
 import { realApplications } from './apps/scenario.ts';
@@ -177,7 +178,15 @@ export const rows: readonly ListedRow[] = [
     soakRow,
   ]),
   ...on(threeBareHosts, [rebootWithMoves, ...powerCutRows]),
-  ...on(testbeds.ownHosts, [isolationRow, meshRow, followRow, rehearsalRow, drillRow, openApiRow]),
+  ...on(testbeds.ownHosts, [
+    isolationRow,
+    meshRow,
+    followRow,
+    rehearsalRow,
+    drillRow,
+    openApiRow,
+    ...composeAgainRows,
+  ]),
   ...on(testbeds.insideOneHost, [watchedImagesRow, sinksRow]),
   ...on(
     testbeds.sharedVm,
