@@ -79,10 +79,6 @@ export const cellSpecSchema = z.object({
 });
 export type CellSpec = Readonly<z.infer<typeof cellSpecSchema>>;
 
-/** Whether the host's volumes are being moved for a drain. */
-export const isPreparingDrain = (spec: CellSpec | undefined): boolean =>
-  spec?.pendingDrain !== undefined && spec.pendingDrain.failure === undefined;
-
 /** Cluster-wide settings for scheduling and servers. */
 export const brainSettingsSchema = z.object({
   v: z.literal(1),

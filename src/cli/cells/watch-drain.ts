@@ -5,8 +5,8 @@
 
 import type { DrainView } from '../../api/cells/cell-shapes.ts';
 import { someLines } from '../../base/core/text.ts';
-import { isPreparingDrain } from '../../model/cell-spec.ts';
 import type { CellId } from '../../model/ids.ts';
+import { isPreparingDrain } from '../../model/pending-drain.ts';
 import { type Cli, isData, printData } from '../cli.ts';
 import { exitCodes } from '../core/exit-codes.ts';
 import { follow } from '../follow.ts';

@@ -1,8 +1,9 @@
 /** The leader loop that moves a host's volumes, one group at a time, and then starts its drain. */
 
 import { SkepError } from '../../base/core/errors.ts';
-import { type DrainMove, isPreparingDrain, type PendingDrain } from '../../model/cell-spec.ts';
+import type { DrainMove, PendingDrain } from '../../model/cell-spec.ts';
 import type { CellId } from '../../model/ids.ts';
+import { isPreparingDrain } from '../../model/pending-drain.ts';
 import { volumeIdOf, volumeText } from '../../model/volume-use.ts';
 import { clipReason } from '../../model/workload.ts';
 import { moveGroupsOn } from '../../store/core/move-groups.ts';

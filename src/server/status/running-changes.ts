@@ -1,7 +1,7 @@
 /** Lists the operations in progress: restarts, updates, drains and a rebalance. */
 
 import type { RunningChange } from '../../api/status/status-shapes.ts';
-import { isPreparingDrain } from '../../model/cell-spec.ts';
+import { isPreparingDrain } from '../../model/pending-drain.ts';
 import { phaseOf } from '../../model/rollout.ts';
 import { rolloutCounts } from '../../store/core/rollouts.ts';
 import type { ClusterState } from '../../store/core/state.ts';

@@ -1,8 +1,8 @@
 /** The requirements for a cell to store a volume. */
 
 import { SkepError } from '../../base/core/errors.ts';
-import { isPreparingDrain } from '../../model/cell-spec.ts';
 import type { CellId, Millis } from '../../model/ids.ts';
+import { isPreparingDrain } from '../../model/pending-drain.ts';
 import { isFuture } from '../../model/stored-time.ts';
 import type { Volume } from '../../model/volume.ts';
 import { standbyHostOf } from '../../model/volume.ts';

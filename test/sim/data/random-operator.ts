@@ -2,7 +2,7 @@
 
 import { SkepError } from '../../../src/base/core/errors.ts';
 import { intBetween, type Rng, seededRng } from '../../../src/base/core/rng.ts';
-import { isPreparingDrain } from '../../../src/model/cell-spec.ts';
+import { isPreparingDrain } from '../../../src/model/pending-drain.ts';
 import { volumeIdOf, volumeText } from '../../../src/model/volume-use.ts';
 import { foundSets, laterSet, latestSet, renamedSet } from '../../../src/server/mounts/found.ts';
 import type { Shop } from './shop.ts';

@@ -1,7 +1,7 @@
 /** The volumes that would have to move so that drained cells become empty, and where they could go. */
 import type { AuctionCell, LrpWork } from '../../../model/auction.ts';
-import { isPreparingDrain } from '../../../model/cell-spec.ts';
 import { type CellId, instanceName } from '../../../model/ids.ts';
+import { isPreparingDrain } from '../../../model/pending-drain.ts';
 import { standbyHostOf } from '../../../model/volume.ts';
 import { isSameVolume, type VolumeId, volumeText } from '../../../model/volume-use.ts';
 import { type MoveGroup, moveGroupsOn } from '../../../store/core/move-groups.ts';

@@ -7,7 +7,7 @@ import { formatMb } from '../../../base/core/text.ts';
 import { roughSpan } from '../../../base/core/words.ts';
 import { outerOf } from '../../../model/address.ts';
 import { cellLabels } from '../../../model/cell-labels.ts';
-import { isPreparingDrain } from '../../../model/cell-spec.ts';
+import { isPreparingDrain } from '../../../model/pending-drain.ts';
 import { requiredTagsOf, rootlessText } from '../../../model/rootless.ts';
 import { grouped } from '../columns-format.ts';
 import { hostProblemLines } from '../hosts/host-summary.ts';
