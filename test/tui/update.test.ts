@@ -26,6 +26,8 @@ let home: string;
 let terminal: TestTerminal;
 beforeEach(async () => {
   server = await startApiServer();
+  const platform = { os: 'linux', arch: 'x64' };
+  server.heldImage = { id: 'local', isFromRegistry: false, entrypoint: [], volumes: [], platform };
   home = mkdtempSync(join(tmpdir(), 'skep-tui-home-'));
   const records = clusterRecords({
     desired: [buildDesired({ instances: 2, image: 'web:1' })],
