@@ -4,30 +4,18 @@ type Field = readonly [kind: string, path: string];
 
 /** A record with one of these fields is stored in format 7, which 0.5.0 does not modify. */
 const guardedFields: readonly Field[] = [
-  // Copies
-  //
-  // Backups
-  //
-  // Migrated volumes
   ['volume', 'adopted.isExclusive'],
   ['volume', 'owner'],
   ['migration', 'containers.mounts.resolvedSource'],
-  //
-  // Migration plans
   ['desired', 'service.publish.mode'],
   ['revision', 'services.lrp.service.publish.mode'],
   ['revision', 'localPorts'],
-  //
-  // Hosts
   ['cellSpec', 'pendingDrain'],
 ];
 
 /** Fields that 0.5.0 can safely drop, such as those that a host reports again. */
 const droppableFields: readonly Field[] = [
-  // Copies
   ['volume', 'standby.failed.missesWrites'],
-  //
-  // Backups
   ['application', 'apply.pausedSchedules'],
   ['clusterBackup', 'bindMounts'],
   ['clusterBackup', 'last.bindMounts'],
@@ -37,13 +25,7 @@ const droppableFields: readonly Field[] = [
   ['volume', 'backup.hasExplicitPauseLimit'],
   ['volume', 'suspendedBackup.hasExplicitKeep'],
   ['volume', 'suspendedBackup.hasExplicitPauseLimit'],
-  //
-  // Migrated volumes
   ['presence', 'runningOriginals'],
-  //
-  // Migration plans
-  //
-  // Hosts
   ['quorum', 'formerServers'],
   ['presence', 'serving.oldState'],
 ];

@@ -53,7 +53,7 @@ test('a stack can use middlewares and entry points from the Traefik stack', asyn
 test('--check shows the routes generated from labels, unless the file is rejected', async () => {
   const { code, said } = await up('--check', proxy + shop.replace('services:\n', ''));
   expect(code).toBe(0);
-  expect(said).toMatch(/^shop.test\/admin\* routes to \w+_web:80; basic auth for ann$/m);
-  expect(said).toMatch(/^db.test:5432 routes to \w+_web:99; TCP/m);
+  expect(said).toMatch(/^shop.test\/admin\* routes to [\w-]+_web:80; basic auth for ann$/m);
+  expect(said).toMatch(/^db.test:5432 routes to [\w-]+_web:99; TCP/m);
   expect((await up('--check', shop)).said).not.toContain('routes to');
 });
