@@ -136,7 +136,7 @@ test('without snapshots, a large file that changes all the time is sent once bef
 test('without snapshots, does not pause if the passes show that the limit would be exceeded', async () => {
   const { copy, home, a } = await twoCells();
   shell('echo row >table', home());
-  a.users.push({ id: 'db', state: 'running' });
+  a.users.push({ id: 'db', state: 'running', identity: { guid: 'db' } });
   const send = a.copier.send;
   vi.spyOn(a.copier, 'send').mockImplementation(async (...asked) => {
     shell('echo row >>table', home());

@@ -175,6 +175,12 @@ test('data in a VOLUME without a mount survives a crash and a restart, and is ke
   await skep(`volume kept ${second} --rm -y`);
   expect(await docker('volume', 'ls', '-q')).not.toContain(second);
   expect(await kept()).toEqual([]);
+
+  // Docker cannot remove an adopted volume until Skep has returned its data.
+  await eventually('the task has released it', () => skep('volume rm saved -y'));
+  await eventually('Docker has the data again', () =>
+    docker('run', '--rm', '-v', `${recovered}:/in`, testImage, 'test', '-f', '/in/log'),
+  );
 }, 600_000);
 
 test("a sidecar's VOLUME survives a restart, and an update prompts about its data, even after a stop", async () => {
