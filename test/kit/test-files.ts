@@ -1,4 +1,4 @@
-/** Splits the test files between `npm test` and `npm run test:slow`, and lists their prerequisites. */
+/** Splits the test files between `npm test`, `npm run test:slow` and the nightly job, and lists their prerequisites. */
 import { globSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
 
@@ -53,6 +53,22 @@ export const slowFiles: readonly string[] = [
   'test/repo/test-counts',
 ];
 
+/** The slowest files. They run only in the nightly job or by name, which keeps CI within an hour. */
+export const nightlyFiles: readonly string[] = [
+  'test/contract/install/dist',
+  'test/e2e/applications/continuity',
+  'test/e2e/applications/parity',
+  'test/e2e/applications/unmanaged',
+  'test/e2e/every-cell',
+  'test/e2e/install/host-restore',
+  'test/e2e/install/install',
+  'test/e2e/install/release',
+  'test/e2e/install/upgrade',
+  'test/e2e/networking/services',
+];
+
+export const isNightly = (path: string): boolean => nightlyFiles.some((name) => fits(name, path));
+
 /** The first matching entry applies, and unlisted files need nothing. `all` means root, Docker and every program. */
 export const fileNeeds: Readonly<Record<string, readonly string[] | 'all'>> = {
   'test/contract/alerts/': [],
@@ -78,15 +94,18 @@ export const fits = (name: string, path: string): boolean =>
   name.endsWith('/') ? path.startsWith(name) : path === `${name}.test.ts`;
 
 export interface FileChoice {
-  /** The files that belong to the other test command. */
+  /** The files that belong to another test command. */
   readonly elsewhere: readonly string[];
   readonly skipped: readonly { readonly path: string; readonly lacking: string }[];
 }
 
-/** @param part `quick` or `slow`; anything else means both */
+/** @param part `quick` or `slow`; anything else means every file */
 export function chooseFiles(paths: readonly string[], part: string, lacks: readonly string[]): FileChoice {
-  const isElsewhere = (path: string): boolean =>
-    part === (path !== smokeTest && slowFiles.some((name) => fits(name, path)) ? 'quick' : 'slow');
+  const partOf = (path: string): string => {
+    if (isNightly(path)) return 'nightly';
+    return path !== smokeTest && slowFiles.some((name) => fits(name, path)) ? 'slow' : 'quick';
+  };
+  const isElsewhere = (path: string): boolean => ['quick', 'slow'].includes(part) && part !== partOf(path);
   const skipped = paths.flatMap((path) => {
     const [, needs = []] = Object.entries(fileNeeds).find(([name]) => fits(name, path)) ?? [];
     const lacking = lacks.find((one) => needs === 'all' || needs.includes(one));

@@ -6,6 +6,7 @@ import { globSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { createInterface } from 'node:readline';
 import { fileURLToPath } from 'node:url';
+import { isNightly } from '../kit/test-files.ts';
 import type { Playable } from './definition.ts';
 import type { Notes } from './notes.ts';
 
@@ -22,8 +23,9 @@ const project = fileURLToPath(new URL('../..', import.meta.url));
 const deadlineMs = 150 * 60_000;
 
 async function playLongRun(notes: Notes): Promise<void> {
-  const files = globSync('{src,test}/**/*.test.ts', { cwd: project }).filter((file) =>
-    /\/(long-run|fixed-seeds)\.ts'/.test(readFileSync(join(project, file), 'utf8')),
+  const files = globSync('{src,test}/**/*.test.ts', { cwd: project }).filter(
+    (file) =>
+      isNightly(file) || /\/(long-run|fixed-seeds)\.ts'/.test(readFileSync(join(project, file), 'utf8')),
   );
 
   const child = spawn('sh', ['scripts/test.sh', ...files], {

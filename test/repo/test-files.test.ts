@@ -1,8 +1,17 @@
-/** Checks that CI's two test commands together run every test file exactly once. */
+/** Checks that CI's two test commands and the nightly job together run every test file. */
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { allTestFiles, chooseFiles, fileNeeds, fits, slowFiles, smokeTest } from '../kit/test-files.ts';
+import {
+  allTestFiles,
+  chooseFiles,
+  fileNeeds,
+  fits,
+  isNightly,
+  nightlyFiles,
+  slowFiles,
+  smokeTest,
+} from '../kit/test-files.ts';
 import { root } from './sources.ts';
 
 const all = allTestFiles();
@@ -12,14 +21,14 @@ function filesOf(part: string): string[] {
   return all.filter((path) => !elsewhere.includes(path) && !skipped.some((one) => one.path === path));
 }
 
-test('every test file is in either the quick or the slow suite, and CI runs both', () => {
-  expect([...filesOf('quick'), ...filesOf('slow')].sort()).toEqual(all);
+test('every test file is in the quick, the slow or the nightly suite, and CI runs the first two', () => {
+  expect([...filesOf('quick'), ...filesOf('slow'), ...all.filter(isNightly)].sort()).toEqual(all);
   expect(filesOf('')).toEqual(all);
   expect(readFileSync(join(root, '.ci/run'), 'utf8')).toContain('\nnpm test\nnpm run test:slow\n');
 });
 
 test('the lists name only files that exist', () => {
-  const names = [...slowFiles, ...Object.keys(fileNeeds)];
+  const names = [...slowFiles, ...nightlyFiles, ...Object.keys(fileNeeds)];
   expect(names.filter((name) => !all.some((path) => fits(name, path)))).toEqual([]);
 });
 
