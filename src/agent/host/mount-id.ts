@@ -33,5 +33,5 @@ async function sysfsInodes(type: string, device: string): Promise<string[]> {
       ({ ino }) => `${ino}`,
       () => '',
     );
-  return await Promise.all(names.sort().map(inodeOf));
+  return await Promise.all(names.sort((a, b) => a.localeCompare(b)).map(inodeOf));
 }

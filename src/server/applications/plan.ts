@@ -82,6 +82,11 @@ async function measureCosts(
   };
 }
 
+const plannedSecrets = (secrets: Prepared['secrets']): ApplicationPlan['secrets'] =>
+  secrets.flatMap(({ kind, name, change }) =>
+    change === undefined ? [] : [{ kind, name, action: change.isFirst ? 'create' : 'update' }],
+  );
+
 export async function planAnswer(
   context: ApiContext,
   prepared: Prepared,
@@ -126,9 +131,7 @@ export async function planAnswer(
       };
     }),
     routes: routes.map(({ isFirst: _isFirst, ...route }) => route),
-    secrets: secrets.flatMap(({ kind, name, change }) =>
-      change === undefined ? [] : [{ kind, name, action: change.isFirst ? 'create' : 'update' }],
-    ),
+    secrets: plannedSecrets(secrets),
     volumes,
     differences,
     failover: judge(

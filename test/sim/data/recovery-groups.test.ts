@@ -295,6 +295,8 @@ test('a mirrored database is not in the group, and the failover alert names it',
   await cutPower(shop);
   await untilGrouped(shop);
   Object.assign(recordOf(shop, data), { mirror: newMirror });
+  // Groups are cached per revision.
+  Object.assign(shop.state, { revision: shop.state.revision + 1 });
 
   expect(groupOf(shop, side)).toEqual(['side']);
   expect(alertsOf(shop, 'volume.failed-over').join()).toMatch(

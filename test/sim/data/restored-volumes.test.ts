@@ -6,6 +6,7 @@ import { foundSets } from '../../../src/server/mounts/found.ts';
 import { allVolumeProblems, oldCopyNotes } from '../../../src/server/volumes/problems.ts';
 import { missedStartProblems } from '../../../src/server/workloads/missed-starts.ts';
 import { Shop } from './shop.ts';
+import { service } from './shop-file.ts';
 
 const data = { domain: 'shop', name: 'data' };
 const problemsOf = (shop: Shop) => allVolumeProblems(shop.state, shop.stage.now);
@@ -255,7 +256,10 @@ test('an instance inherits the anonymous volume of its stray container', async (
 });
 
 test('a service does not start without the anonymous volume of a missed update', async () => {
-  const shop = await Shop.open(1, { hasCache: true });
+  // A deployment would give the image's VOLUME a volume of its own, so this uses `skep run`.
+  const shop = await Shop.start(1, { hasCache: true });
+  await shop.ask('desireLrp', { body: service('cache', { image: 'cache:1' }).lrp });
+  await shop.stage.advance(20_000);
   const backup = await shop.save();
   shop.writes.agreeToLeave('cache');
   await shop.ask('startUpdate', { params: { guid: 'shop_cache' }, body: { change: { image: 'cache:2' } } });

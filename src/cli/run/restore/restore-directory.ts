@@ -14,7 +14,10 @@ export async function restoreDirectory(
   { from, backup, path }: Extract<Step, { step: 'directory' }>,
 ): Promise<undefined> {
   const binds = bindDirectories(clock);
-  if (await binds.hasFiles(path, signal).catch(() => false)) return void print('kept');
+  if (await binds.hasFiles(path, signal).catch(() => false)) {
+    print('kept');
+    return;
+  }
 
   const repositories = resticRepositories(
     resticOptions({ config, clock, rng: systemRng }, 'restic-directories'),
