@@ -9,12 +9,14 @@ import { capabilities } from '../../model/capabilities.ts';
 import { defaults } from '../../model/defaults.ts';
 import { type DesiredLrp, wantedInstances } from '../../model/desired-lrp.ts';
 import { isReady } from '../../model/instance-problem.ts';
+import type { RefusalCause } from '../../model/refusal-cause.ts';
 import type { Volume } from '../../model/volume.ts';
 import { isAutomatic, protectionOf } from '../../model/volume-protection.ts';
+import { volumeIdOf } from '../../model/volume-use.ts';
 import { blockedPairOf } from '../../store/core/failover.ts';
 import { olderServer } from '../../store/core/older-hosts.ts';
 import type { ClusterState } from '../../store/core/state.ts';
-import { volumesKept } from '../../store/core/volumes.ts';
+import { volumeOf, volumesKept } from '../../store/core/volumes.ts';
 import { askCells } from '../ask-cell.ts';
 import type { CellContext } from '../cell-report.ts';
 import { guidOf, isApplying, ownLrp, readRevision } from '../records/applications.ts';
@@ -87,8 +89,18 @@ function isStarting(
     if (one.presence === 'SUSPECT') return false;
     if (one.state === 'CLAIMED' || one.state === 'RUNNING')
       return clock.now() - one.since < defaults.dependencyWaitMs;
-    return one.state === 'UNCLAIMED' && one.placementError === undefined;
+    if (one.state !== 'UNCLAIMED') return false;
+    return one.placementError === undefined || isOutdatedRefusal(state, one.placementError.cause);
   });
+}
+
+/** The volume has just left the host that the refusal names, and the scheduler has yet to place the instance. */
+function isOutdatedRefusal(state: ClusterState, cause: RefusalCause | undefined): boolean {
+  const name = cause?.wanted?.[0];
+  if (name === undefined || (cause?.code !== 'volume-home' && cause?.code !== 'volume-in-use')) return false;
+
+  const home = volumeOf(state, volumeIdOf(name))?.home;
+  return home !== undefined && home !== cause.cellId && state.cells.has(home);
 }
 
 function isFailingOver({ cells }: ClusterState, volume: Volume): boolean {
