@@ -3,13 +3,13 @@
 import type { CellRequestParams, CellRequestResult } from '../../api/cells/cell-protocol.ts';
 import { withDeadline } from '../../base/clock.ts';
 import { SkepError } from '../../base/core/errors.ts';
+import type { ActualLrp } from '../../model/actual-lrp.ts';
 import type { ApplicationService } from '../../model/application.ts';
 import type { Application } from '../../model/application-record.ts';
 import { capabilities } from '../../model/capabilities.ts';
 import { defaults } from '../../model/defaults.ts';
 import { type DesiredLrp, wantedInstances } from '../../model/desired-lrp.ts';
 import { isReady } from '../../model/instance-problem.ts';
-import type { RefusalCause } from '../../model/refusal-cause.ts';
 import type { Volume } from '../../model/volume.ts';
 import { isAutomatic, protectionOf } from '../../model/volume-protection.ts';
 import { volumeIdOf } from '../../model/volume-use.ts';
@@ -90,12 +90,15 @@ function isStarting(
     if (one.state === 'CLAIMED' || one.state === 'RUNNING')
       return clock.now() - one.since < defaults.dependencyWaitMs;
     if (one.state !== 'UNCLAIMED') return false;
-    return one.placementError === undefined || isOutdatedRefusal(state, one.placementError.cause);
+    return one.placementError === undefined || isOutdatedRefusal(state, one.placementError);
   });
 }
 
 /** The volume has just left the host that the refusal names, and the scheduler has yet to place the instance. */
-function isOutdatedRefusal(state: ClusterState, cause: RefusalCause | undefined): boolean {
+function isOutdatedRefusal(
+  state: ClusterState,
+  { cause }: NonNullable<ActualLrp['placementError']>,
+): boolean {
   const name = cause?.wanted?.[0];
   if (name === undefined || (cause?.code !== 'volume-home' && cause?.code !== 'volume-in-use')) return false;
 
