@@ -82,7 +82,7 @@ async function runCommand(work: Work, ask: Ask, when: 'before' | 'after', signal
 
 const redisClient = /\b(redis|valkey)-cli\b/;
 
-/** Redis hides its command line, so a hook could not find the password of `--requirepass` by itself. */
+/** Redis hides its command line, so a hook cannot read the `--requirepass` password from it. */
 async function redisLogin({ cell, signal }: Work, where: NonNullable<Ask['commands']>, command: string) {
   if (!redisClient.test(command)) return [];
   const value = requirePassIn(await cell.secrets.argsOf(where.instanceGuid, where.sidecar, signal));

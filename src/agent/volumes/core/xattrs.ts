@@ -3,7 +3,7 @@
  * capabilities, and labels such as SELinux's belong to the host anyway.
  */
 
-/** With any such rule, rsync no longer skips `system.*` by itself. ACLs are copied separately. */
+/** Any xattr rule turns off rsync's default exclusion of `system.*`. ACLs are copied separately. */
 const rsyncRules = ['+x_security.capability', '-x_security.*', '-x_system.*'];
 
 export const rsyncXattrFlags = rsyncRules.map((rule) => `--filter=${rule}`);
