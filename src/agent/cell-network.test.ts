@@ -58,6 +58,7 @@ test('an instance gets a network address and host ports for its exposed ports', 
     {
       instanceGuid: servers.actual('web').instanceGuid,
       application: 'shop',
+      behindPublished: [{ containerPort: 8443, hostPort: expect.any(Number), protocol: 'tcp' }],
       egress: [],
       mayReach: ['bank'],
       exposed: container?.spec.exposed,

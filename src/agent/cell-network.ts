@@ -22,7 +22,13 @@ import type { Task } from '../model/task.ts';
 import type { LocalContainer, LocalPort, Newcomer, Router } from '../router/ports.ts';
 import type { Container, ContainerSpec } from './core/container.ts';
 import { withInternalIp } from './core/container-spec.ts';
-import { exposedRange, noPorts, portsInTurn, portsToExpose } from './core/exposed-ports.ts';
+import {
+  exposedRange,
+  noPorts,
+  portsBehindPublished,
+  portsInTurn,
+  portsToExpose,
+} from './core/exposed-ports.ts';
 import { staleNetworks } from './core/stale-networks.ts';
 import type { Links } from './links/links.ts';
 import { isLrp, networkOwnerOf, rightsLeft, rightsOf } from './network-rights.ts';
@@ -308,11 +314,15 @@ export class CellNetwork {
     const { instanceGuid, application = work?.domain ?? '' } = container.identity;
     const known = this.#known.get(instanceGuid);
     if (known?.container === container && known.work === work) return known.local;
+    const exposed = this.#exposedOf(held);
+    const behindPublished =
+      work && isLrp(work) ? portsBehindPublished(work, [...exposed, ...container.ports]) : [];
     const now: LocalContainer = {
       instanceGuid,
       application,
       ...(work === undefined ? rightsLeft(container, known?.local) : rightsOf(work)),
-      exposed: this.#exposedOf(held),
+      exposed,
+      ...(behindPublished.length > 0 && { behindPublished }),
       ...instanceOf(container),
       network: container.network ?? defaultNetwork,
       address: container.ipAddress,

@@ -72,6 +72,8 @@ export interface LocalContainer extends Newcomer {
   readonly address: string;
   /** True if the container has its own MAC address and is not running yet. */
   readonly isStarting?: boolean | undefined;
+  /** The host ports to which other hosts forward the service's published ports. */
+  readonly behindPublished?: readonly LocalPort[] | undefined;
   /** Ports that the engine itself publishes. */
   readonly ports: readonly { readonly containerPort: number; readonly hostPort: number }[];
 }

@@ -3,6 +3,7 @@ import { SkepError } from '../../base/core/errors.ts';
 import type { DesiredLrp } from '../../model/desired-lrp.ts';
 import type { ExposedPort } from '../../model/service.ts';
 import { exposedPorts } from '../../router/core/rules.ts';
+import type { ExposedMapping, PortMapping } from './container.ts';
 
 /** Separate from the ports that the engine publishes (20,000 to 29,999), which are open to everyone. */
 export const exposedRange = exposedPorts;
@@ -30,6 +31,19 @@ export function portsToExpose(
     return !seen.has(name) && seen.add(name);
   });
 }
+
+/** Selects the host ports to which other hosts forward the service's published ports. */
+export const portsBehindPublished = (
+  { service }: Pick<DesiredLrp, 'service'>,
+  ports: readonly PortMapping[],
+): ExposedMapping[] =>
+  ports
+    .map(({ protocol = 'tcp', ...port }) => ({ ...port, protocol }))
+    .filter(({ containerPort, protocol }) =>
+      service?.publish?.some(
+        (one) => one.hostOnly !== true && one.containerPort === containerPort && one.protocol === protocol,
+      ),
+    );
 
 /** The next free ports of the range, beginning at `from`. There may be fewer than `count`. */
 export function portsInTurn(from: number, count: number, taken: ReadonlySet<number>): number[] {

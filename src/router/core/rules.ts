@@ -12,6 +12,18 @@ import { nameServers } from './names.ts';
 /** Marks connections that these rules have translated or allowed. Also defined in packaging/network.sh. */
 const ours = '0x1000';
 
+/** Marks connections that another host has forwarded for a client outside the cluster. */
+const external = '0x2000';
+
+/**
+ * The source address of those connections. It is from the retired 6to4 relay range, because some allowlists treat the
+ * documentation ranges as private.
+ */
+export const externalClient = '192.88.99.254';
+
+/** The source port tells the instance's host who is connecting. Unlike a packet mark, it survives any network. */
+const sourcePorts = { external: '1024-32767', cluster: '32768-65535' } as const;
+
 /** Nothing listens on these host ports. The rules forward them to containers, for cluster hosts only. */
 export const exposedPorts = { from: 30_000, to: 32_767 } as const;
 
@@ -54,6 +66,24 @@ export function* fullSteps(
 const meshRules = (range: string): string => `
     iifname "${meshInterface}" ip daddr != ${range} fib daddr type != local accept # a relay must not answer for a dead host
     iifname != "${meshInterface}" ip saddr @cells fib saddr oifname "${meshInterface}" drop # forged: it has not come through the tunnel`;
+
+const sourceNat = (range: string): string => `  chain answers-come-back-here {
+    type nat hook postrouting priority srcnat - 10
+    ct mark & ${external} == ${external} snat to ${externalClient}
+    ip saddr != ${range} oifname "skep-*" accept # a server sees its client, or the host that passed it on
+    ct mark & ${ours} == ${ours} oifname != "lo" ip daddr @cells goto to-host
+    ct mark & ${ours} == ${ours} ip saddr != ${range} fib saddr type != local ip saddr != @cells accept # to the engine's default network
+    ct mark & ${ours} == ${ours} oifname != "lo" masquerade
+    ip saddr ${range} oifname != { "lo", "skep-*" } masquerade # a flush takes the engine's own rule for good
+  }
+  chain to-host {
+    ip saddr != ${range} ip saddr != @cells fib saddr type != local meta l4proto { tcp, udp } masquerade to :${sourcePorts.external}
+    meta l4proto { tcp, udp } masquerade to :${sourcePorts.cluster}
+  }
+  chain to-host-network {
+    type nat hook input priority 90
+    ct mark & ${external} == ${external} snat to ${externalClient}
+  }`;
 
 function tableText(range: string, hasMesh: boolean): string {
   const names = `{ ${nameServers(range).join(', ')} }`;
@@ -115,18 +145,14 @@ ${sets}
   chain arriving {
     type nat hook prerouting priority dstnat - 10
     ip daddr ${names} meta l4proto { tcp, udp } th dport 53 ct mark set ct mark or ${ours} dnat ip to ip daddr : iifname . ip saddr map @name-ports
+    ip saddr @cells meta l4proto . th dport @behind-published th sport ${sourcePorts.external} fib daddr type local ct mark set ct mark or ${external}
     jump dispatch
   }
   chain from-host {
     type nat hook output priority -110
     jump dispatch
   }
-  chain answers-come-back-here {
-    type nat hook postrouting priority srcnat - 10
-    ip saddr != ${range} oifname "skep-*" accept # a server sees its client, or the host that passed it on
-    ct mark & ${ours} == ${ours} oifname != "lo" masquerade
-    ip saddr ${range} oifname != { "lo", "skep-*" } masquerade # a flush takes the engine's own rule for good
-  }
+${sourceNat(range)}
   chain nobody-serves {
     meta l4proto tcp reject with tcp reset
     reject
@@ -159,6 +185,7 @@ const sets = `  set cells { type ipv4_addr; }
   map name-ports { type ifname . ipv4_addr : inet_service; }
   set exposed { type inet_proto . inet_service; }
   set published { type inet_proto . inet_service; }
+  set behind-published { type inet_proto . inet_service; }
   set inside-only { type inet_proto . inet_service; }
   set guarded { type inet_proto . inet_service; }
   set tcp-guests { type inet_service . ipv4_addr; flags interval; }

@@ -31,6 +31,8 @@ export interface HostContainer {
     readonly hostPort: number;
     readonly protocol: Protocol;
   }[];
+  /** The host ports to which other hosts forward the service's published ports. */
+  readonly behindPublished?: readonly Pick<PublishedPort, 'protocol' | 'hostPort'>[] | undefined;
   readonly egress?: readonly EgressRule[] | undefined;
   /** The container can reach only its own application. */
   readonly isSealed?: boolean | undefined;
@@ -182,9 +184,11 @@ const discardPort = 9;
 
 /** The rule elements for a container's inbound and outbound connections. */
 export function containerElements(container: HostContainer, host: string, subnet?: string): Elements {
-  const { bridge, address, mac, exposed, egress, isSealed } = container;
-  if (!isIpv4(address)) return new Map();
-  const all = new Map(mac === undefined || subnet === undefined ? [] : bindingElements(mac, address, subnet));
+  const { bridge, address, mac, exposed, egress, isSealed, behindPublished = [] } = container;
+  const all = new Map(behindPublished.map((port) => [`behind-published ${publishedKey(port)}`, '']));
+  if (!isIpv4(address)) return all;
+  if (mac !== undefined && subnet !== undefined)
+    for (const [key, value] of bindingElements(mac, address, subnet)) all.set(key, value);
   for (const { protocol, hostPort, containerPort } of exposed) {
     all.set(`exposed ${protocol} . ${hostPort}`, '');
     all.set(`services ${host} . ${protocol} . ${hostPort}`, `goto ${protocol}-1`);

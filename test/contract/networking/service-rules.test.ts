@@ -145,7 +145,9 @@ describe.skipIf(because(noNamespaces()))('the kernel rules', () => {
     ]);
     a.router.holds(onA());
     const instance = { guid: 'db', index: 0 };
-    b.router.holds([localContainer('db-0', '198.19.128.11', { instance, exposed: ports })]);
+    b.router.holds([
+      localContainer('db-0', '198.19.128.11', { instance, exposed: ports, behindPublished: ports }),
+    ]);
     for (const { world, router } of [a, b]) {
       world.tells(7, cells, services);
       await eventually('the rules are in force', async () => {
@@ -191,7 +193,7 @@ describe.skipIf(because(noNamespaces()))('the kernel rules', () => {
   });
 
   test('published ports are reachable on every host, from allowed sources', async () => {
-    expect(await lan.tcp('10.0.0.1', 8080)).toBe('db hears 10.0.0.1');
+    expect(await lan.tcp('10.0.0.1', 8080)).toBe('db hears 192.88.99.254');
     expect(await lan.tcp('10.0.0.2', 8080)).toBe('db hears 10.0.0.9');
     expect(await bank.tcp('10.0.0.2', 8080)).toMatch(/^db hears/);
     expect(await b.space.tcp('10.0.0.1', 8081)).toMatch(/^db hears/);
