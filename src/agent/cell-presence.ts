@@ -18,7 +18,10 @@ export function presenceOf(
   cell: CellContext,
   facts: HostFacts,
   boot: { readonly bootId: string; readonly at: number },
-  ofMounts: Pick<CellPresence, 'hostMounts' | 'volumeDisk' | 'outsideWriters' | 'runningOriginals'>,
+  ofMounts: Pick<
+    CellPresence,
+    'hostMounts' | 'volumeDisk' | 'outsideWriters' | 'runningOriginals' | 'exposedVolumes'
+  >,
   running: () => readonly Container[],
   waits: CellPresence['steps'],
 ): CellPresence {

@@ -120,6 +120,7 @@ class RunningCell implements Cell {
     this.#outsideWriters = new OutsideWriters(this.#cell, {
       running: () => this.#running(),
       assigned: () => this.#assigned.volumes,
+      adopted: this.#cell.adopted,
       onChange: () => this.#presence.wake(),
     });
 

@@ -130,6 +130,11 @@ export const cellPresenceSchema = z.object({
     .array(z.object({ set: z.string(), container: z.string() }))
     .max(volumeNotesMax)
     .optional(),
+  /** Adopted copies that could not be renamed out of their Docker volumes. */
+  exposedVolumes: z
+    .array(z.object({ set: z.string(), reason: z.string() }))
+    .max(volumeNotesMax)
+    .optional(),
   /** The running Compose containers that applications were migrated from. */
   runningOriginals: z
     .array(

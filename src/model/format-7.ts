@@ -11,13 +11,13 @@ const guardedFields: readonly Field[] = [
   ['revision', 'services.lrp.service.publish.mode'],
   ['revision', 'localPorts'],
   ['cellSpec', 'pendingDrain'],
+  ['clusterBackup', 'bindMounts'],
 ];
 
 /** Fields that 0.5.0 can safely drop, such as those that a host reports again. */
 const droppableFields: readonly Field[] = [
   ['volume', 'standby.failed.missesWrites'],
   ['application', 'apply.pausedSchedules'],
-  ['clusterBackup', 'bindMounts'],
   ['clusterBackup', 'last.bindMounts'],
   ['clusterBackup', 'hasExplicitKeep'],
   ['clusterBackup', 'hasExplicitPauseLimit'],
@@ -26,6 +26,8 @@ const droppableFields: readonly Field[] = [
   ['volume', 'suspendedBackup.hasExplicitKeep'],
   ['volume', 'suspendedBackup.hasExplicitPauseLimit'],
   ['presence', 'runningOriginals'],
+  ['presence', 'exposedVolumes'],
+  ['restored', 'awaitsRevocations'],
   ['quorum', 'formerServers'],
   ['presence', 'serving.oldState'],
 ];

@@ -20,6 +20,8 @@ export const restoredSchema = z.object({
   keepUntil: z.number(),
   /** Serials of the user certificates in the restored state. Omitted if an older release performed the restore. */
   userSerials: z.array(z.string()).optional(),
+  /** Those users are refused until the leader has read the revocations in the backup target. */
+  awaitsRevocations: z.literal(true).optional(),
 });
 export type Restored = Readonly<z.infer<typeof restoredSchema>>;
 

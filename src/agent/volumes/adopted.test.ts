@@ -1,4 +1,4 @@
-import { cpSync, mkdirSync, mkdtempSync, realpathSync, rmSync } from 'node:fs';
+import { cpSync, mkdirSync, mkdtempSync, realpathSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { expect, onTestFinished, test } from 'vitest';
 import type { AssignedVolume } from '../../api/volumes/volume-protocol.ts';
@@ -91,6 +91,18 @@ test('a planned start detaches the volume unless something uses it, and no longe
   }
   expect(await start(false)).toMatchObject({ isWhole: false });
   expect(await start(true)).toMatchObject({ isWhole: false });
+});
+
+test('a failed rename is reported until a later start succeeds', async () => {
+  const { dataDir, adopted, start } = await setUp();
+  const obstacle = `${dataDir}/docker/skep-volumes`;
+  writeFileSync(obstacle, '');
+  expect(await start(false)).toMatchObject({ isWhole: true });
+  expect(adopted.exposedAmong([record])).toEqual([{ set: 's1', reason: expect.stringContaining('rename') }]);
+
+  rmSync(obstacle);
+  expect(await start(false)).toMatchObject({ isWhole: false });
+  expect(adopted.exposedAmong([record])).toEqual([]);
 });
 
 test('follows a moved data-root, and waits if the volume was left behind', async () => {

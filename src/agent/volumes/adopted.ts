@@ -5,9 +5,11 @@ import type { DockerVolume, EngineSurvey, ForeignAsk } from '../../api/applicati
 import type { AssignedVolume } from '../../api/volumes/volume-protocol.ts';
 import { withDeadline } from '../../base/clock.ts';
 import { messageOf, SkepError } from '../../base/core/errors.ts';
+import type { CellPresence } from '../../model/cell.ts';
 import { keeperOf, matchDockerVolume } from '../../model/docker-volume.ts';
 import { isWithin } from '../../model/host-mounts.ts';
 import { volumeText } from '../../model/volume-use.ts';
+import { clipReason } from '../../model/workload.ts';
 import type { CellParts } from '../cell-parts.ts';
 import type { ContainerMount } from '../core/container.ts';
 import type { Foreign, ForeignVolume } from '../foreign.ts';
@@ -30,6 +32,8 @@ export class AdoptedVolumes {
   readonly #awaitedAt = new Map<string, number>();
   /** The copies that this agent has seen a container use. */
   readonly #wasMounted = new Set<string>();
+  /** Why the last attempt to rename each copy failed. */
+  readonly #renameFailures = new Map<string, string>();
 
   constructor(foreign: Foreign | undefined, cell: () => CellParts) {
     this.#foreign = foreign;
@@ -58,6 +62,14 @@ export class AdoptedVolumes {
       case 'secret':
         return Buffer.from(await foreign.secret(ask.container, ask.secret, signal)).toString('base64');
     }
+  }
+
+  /** The assigned copies that Compose and `docker volume prune` can still reach, because their rename failed. */
+  exposedAmong(records: readonly AssignedVolume[]): NonNullable<CellPresence['exposedVolumes']> {
+    return records.flatMap(({ data: set, isComposeOwned }) => {
+      const reason = isComposeOwned ? undefined : this.#renameFailures.get(set);
+      return reason === undefined ? [] : { set, reason: clipReason(reason) };
+    });
   }
 
   /** Follows a moved `data-root`, and detaches the volumes whose services have stopped. */
@@ -146,10 +158,13 @@ export class AdoptedVolumes {
         { sizes: [], deleted: [], detaching },
         { signal },
       );
-      if (mayDetach && !volumes.isUsed(id)) await volumes.folders.detach(id);
+      if (!mayDetach || volumes.isUsed(id)) return;
+      await volumes.folders.detach(id);
+      this.#renameFailures.delete(id);
     } catch (error) {
-      // The service can still run on the Docker volume, and the next stop tries again.
+      // Refusing the start would take a deployed service down, so report it. The next stop tries again.
       signal.throwIfAborted();
+      this.#renameFailures.set(id, messageOf(error));
       log.warn('volume.detach_failed', { volume: volumeText(record), reason: messageOf(error) });
     }
   }

@@ -10,6 +10,7 @@ import { volumeNotesMax } from '../../model/volume-disk.ts';
 import type { CellParts } from '../cell-parts.ts';
 import type { Container } from '../core/container.ts';
 import type { EngineContainer, Foreign } from '../foreign.ts';
+import type { AdoptedVolumes } from './adopted.ts';
 import { checkOriginals } from './originals.ts';
 
 type Writers = NonNullable<CellPresence['outsideWriters']>;
@@ -17,11 +18,12 @@ type Writers = NonNullable<CellPresence['outsideWriters']>;
 interface Options {
   running(): readonly Container[];
   assigned(): AssignedVolumes;
+  readonly adopted: Pick<AdoptedVolumes, 'exposedAmong'>;
   /** Called when the presence changes. */
   onChange(): void;
 }
 
-type Report = Pick<CellPresence, 'outsideWriters' | 'runningOriginals'>;
+type Report = Pick<CellPresence, 'outsideWriters' | 'runningOriginals' | 'exposedVolumes'>;
 
 export class OutsideWriters {
   readonly #loop: Loop | undefined;
@@ -68,8 +70,10 @@ export class OutsideWriters {
         !runningOriginals.some((one) => one.container === name && one.isOnLiveData && one.isFrozen),
     );
     const outsideWriters = await findWriters(cell, running, others);
+    const exposedVolumes = options.adopted.exposedAmong(assigned.records).slice(0, volumeNotesMax);
 
     const report = {
+      ...(exposedVolumes.length > 0 && { exposedVolumes }),
       ...(outsideWriters.length > 0 && { outsideWriters }),
       ...(runningOriginals.length > 0 && { runningOriginals }),
     };

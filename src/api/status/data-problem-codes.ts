@@ -19,6 +19,11 @@ export const volumeKinds = {
     ...volumeError,
     means: 'a container that Skep does not manage can write to the volume while a service is using it',
   },
+  'volume.exposed': {
+    ...volumeError,
+    means:
+      'its data could not be renamed out of its Docker volume, so Compose can open it and Docker can prune it',
+  },
   'app.original': {
     subject: 'application',
     error: 'applications also run under Compose',

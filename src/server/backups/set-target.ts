@@ -308,6 +308,8 @@ export async function setTarget(context: ApiContext, call: Call, options: Option
   const old = context.replica.state.clusterBackup?.value;
   const snapshots = await openStore(context, call, found, options);
   const settings = settingsOf(inheritedSettings(context, snapshots), options);
+  if (settings.bindMounts)
+    refuseOlderHosts(context.replica.state, capabilities.format7, 'backups of bind mounts');
   const owner = options.takeOver === true ? randomName(context.rng) : ownerFor(context, snapshots);
   if (options.takeOver !== true) refuseForeign(options.target, snapshots, owner, clusterId);
   const lock = await lockToSet(context, call, options.passphrase, found.holds !== 'empty');

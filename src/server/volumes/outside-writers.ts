@@ -22,6 +22,19 @@ export function outsideWriterProblems({ cells }: ClusterState, { home, data }: V
   ];
 }
 
+export function exposedProblems({ cells }: ClusterState, volume: Volume): VolumeProblem[] {
+  const { home, data } = volume;
+  const exposed = home && cells.get(home)?.value.exposedVolumes?.find(({ set }) => set === data);
+  if (!exposed) return [];
+  return [
+    {
+      severity: 'error',
+      text: `Compose can open its data on ${home}, and Docker can prune it: ${exposed.reason}`,
+      hint: 'fix the cause and restart its services, or move the volume to another host',
+    },
+  ];
+}
+
 /** Skep cannot pause or stop such a container, so a move or an export could miss its writes. */
 export function refuseOutsideWriters(state: ClusterState, volume: Volume): void {
   const [problem] = outsideWriterProblems(state, volume);

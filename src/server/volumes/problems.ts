@@ -36,7 +36,7 @@ import { handoverProblems } from './handover-problems.ts';
 import { laterStateProblem } from './later-state.ts';
 import { laterWriterProblems } from './later-writers.ts';
 import { lostWriteProblems } from './lost-writes.ts';
-import { outsideWriterProblems } from './outside-writers.ts';
+import { exposedProblems, outsideWriterProblems } from './outside-writers.ts';
 import { prunedProblems } from './pools.ts';
 import { retainedCopyProblems } from './retained-problems.ts';
 import { standbyProblems } from './standby.ts';
@@ -206,6 +206,7 @@ function codedProblems(
     ...coded('volume.conflict', foundProblems(state, volume)),
     ...coded('volume.fenced', fencedProblems(state, volume)),
     ...coded('volume.outside-writer', outsideWriterProblems(state, volume)),
+    ...coded('volume.exposed', exposedProblems(state, volume)),
     ...coded('volume.blocked', blockedProblems(state, volume)),
     ...coded('volume.newer', laterWriterProblems(state, volume)),
     ...coded('volume.changed', returnProblems(state, volume)),
@@ -299,6 +300,7 @@ export function allVolumeProblems(state: ClusterState, now: Millis): FoundProble
 const shortOf: Readonly<Partial<Record<ProblemCode, (volume: string) => string>>> = {
   'volume.conflict': (volume) => `${volume} has conflicting copies`,
   'volume.outside-writer': (volume) => `${volume} has a second writer`,
+  'volume.exposed': (volume) => `Docker can delete ${volume}`,
   'volume.newer': (volume) => `${volume} was written by a newer image`,
   'volume.backup': (volume) => `backup of ${volume} failed`,
   'volume.drill': (volume) => `restore drill for ${volume} failed`,

@@ -179,6 +179,12 @@ export const volumeScenarios = {
       volume('a'),
     ],
   },
+  'volume.exposed': {
+    records: [
+      { cells: [{ ...cell('a'), exposedVolumes: [{ set: 'set-data', reason: 'EBUSY' }] }] },
+      volume('a'),
+    ],
+  },
   'app.original': {
     records: [{ cells: [{ ...cell('a'), runningOriginals: [frozenOriginal] }] }, volume('a')],
   },
