@@ -6,7 +6,7 @@ import type { BackupFile } from './backup-file.ts';
 import { readBackup } from './backup-file.ts';
 import type { Bbs, Mutation, Put, ReadPages } from './bbs.ts';
 import { encode } from './core/codec.ts';
-import { restoredKey } from './core/keys.ts';
+import { clusterBackupKey, restoredKey } from './core/keys.ts';
 import { onNewHosts, recordsOfMove } from './core/new-hosts.ts';
 import { OldCluster } from './core/old-cluster.ts';
 import { treatmentOf } from './core/restore-plan.ts';
@@ -55,6 +55,7 @@ export async function restoreRecords(options: RestoreOptions): Promise<RestoredR
   let renewed = 0;
   let waiting: Put[] = [];
   let written = 0;
+  let awaitsRevocations: true | undefined;
   const flush = async (): Promise<void> => {
     await commitAll(bbs, waiting, signal);
     written += waiting.length;
@@ -65,6 +66,7 @@ export async function restoreRecords(options: RestoreOptions): Promise<RestoredR
     for (const { key, value } of portion) {
       if (skip.has(key)) continue;
       old.see(key, value);
+      if (key === clusterBackupKey && move === undefined) awaitsRevocations = true;
       const treatment = treatmentOf(key);
       if (treatment === 'renew') renewed += 1;
       else if (treatment !== 'put') leftOut[treatment.leaveOut] = (leftOut[treatment.leaveOut] ?? 0) + 1;
@@ -81,7 +83,10 @@ export async function restoreRecords(options: RestoreOptions): Promise<RestoredR
   await flush();
   const own = [
     ...(move === undefined ? old.heritage(server, restored.at) : recordsOfMove(move, restored)),
-    { key: restoredKey, value: encode('restored', { ...restored, userSerials: old.userSerials }) },
+    {
+      key: restoredKey,
+      value: encode('restored', { ...restored, userSerials: old.userSerials, awaitsRevocations }),
+    },
   ];
   await commitAll(bbs, own, signal);
   await proveCount(bbs.pages, written + own.length, signal);

@@ -3,7 +3,7 @@
 import { expect, test } from 'vitest';
 import { backedUp, hour, markRestored } from '../../../test/kit/volumes/backed-up-shop.ts';
 import type { BackupWorld } from '../../../test/kit/volumes/backup-world.ts';
-import { revokedKey } from '../../store/core/keys.ts';
+import { restoredKey, revokedKey } from '../../store/core/keys.ts';
 import { certificateKey, userKey } from '../auth/records.ts';
 
 async function addUser(world: BackupWorld, name: string, serial: string): Promise<void> {
@@ -55,6 +55,22 @@ test('a user stays revoked after a restore, without a backup in between', async 
   const world = await withAnnRevoked();
   await restoreState(world);
   expect([await users(world), [...world.state.revoked.keys()]]).toEqual([['bob'], ['A1']]);
+});
+
+test('restored users are admitted only once the target has been read', async () => {
+  const world = await withAnnRevoked();
+  const awaits = () => world.state.restored?.value.awaitsRevocations;
+  const { trouble } = world.target;
+  world.target.trouble = () => expect.unreachable('the target is down');
+  const restored = { v: 1, from: 'backup', at: 1, asOf: 1, revision: 1, keepUntil: 0 } as const;
+  await world.put(restoredKey, { ...restored, awaitsRevocations: true });
+  await world.elect();
+  await world.clock.advance(10_000);
+  expect(awaits()).toBe(true);
+
+  world.target.trouble = trouble;
+  await world.clock.advance(60_000);
+  expect(awaits()).toBeUndefined();
 });
 
 test('a new user of the same name is not affected', async () => {

@@ -6,11 +6,11 @@ import { messageOf } from '../../base/core/errors.ts';
 import type { Revocation } from '../../model/auth.ts';
 import { ownerIn } from '../../model/backup-manifest.ts';
 import { mergeRevocations, revocationsNote, revokedAmong } from '../../model/saved-revocations.ts';
-import { revokedKey } from '../../store/core/keys.ts';
+import { restoredKey, revokedKey } from '../../store/core/keys.ts';
 import { allCertificates, userKey } from '../auth/records.ts';
 import { userCertificatesOf } from '../auth/revoke.ts';
 import type { ApiContext, Call } from '../context.ts';
-import { put, putEvent, write } from '../write.ts';
+import { decodeRecord, put, putEvent, write } from '../write.ts';
 import { withNotes } from './faults.ts';
 import { noteIn, writeNote } from './notes.ts';
 import { openTarget } from './target.ts';
@@ -62,6 +62,7 @@ async function syncRevocations(context: ApiContext, call: Call): Promise<void> {
   for (const [name, own] of Map.groupBy(revocations, (revocation) => revocation.name))
     if (own.some(({ serial }) => !revoked.has(serial)))
       await revokeAgain(context, call, name, own, users.includes(name));
+  if (context.replica.state.restored?.value.awaitsRevocations) await admitRestoredUsers(context, call);
 
   const current = certificates.flatMap(({ serial }) => revoked.get(serial)?.value ?? []);
   const isNoted = current.every(({ serial }) => noted.some((entry) => entry.serial === serial));
@@ -74,6 +75,14 @@ async function syncRevocations(context: ApiContext, call: Call): Promise<void> {
       latest,
     ),
   );
+}
+
+async function admitRestoredUsers(context: ApiContext, call: Call): Promise<void> {
+  await write(context, call, [restoredKey], ([record]) => {
+    const restored = decodeRecord('restored', record);
+    const puts = restored ? [put(restoredKey, { ...restored, awaitsRevocations: undefined })] : [];
+    return { puts, result: undefined };
+  });
 }
 
 async function revokeAgain(

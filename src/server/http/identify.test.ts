@@ -2,12 +2,13 @@
 import { expect, onTestFinished, test } from 'vitest';
 import { type Holder, holderOf, startTlsServer } from '../../../test/kit/tls-server.ts';
 import type { Role } from '../../model/identity.ts';
+import { backupDefaults } from '../../model/volume-backup.ts';
 import { encode } from '../../store/core/codec.ts';
-import { recoveryKey, restoredKey } from '../../store/core/keys.ts';
+import { clusterBackupKey, recoveryKey, restoredKey } from '../../store/core/keys.ts';
 
 const limits = () => ({ signal: AbortSignal.timeout(10_000) });
 
-async function restoredServer(keepsSerials: boolean) {
+async function restoredServer(keepsSerials: boolean, awaitsRevocations?: true) {
   const server = await startTlsServer();
   onTestFinished(() => server.close());
   const known = await server.holder('ann', ['admin']);
@@ -15,13 +16,21 @@ async function restoredServer(keepsSerials: boolean) {
   const cell = await server.holder('host-b', ['cell']);
   await server.clock.advance(3_000);
   const at = server.clock.now();
-  const restored = { v: 1, from: 'backup', at, asOf: 1, revision: 1, keepUntil: at } as const;
+  const restored = {
+    v: 1,
+    from: 'backup',
+    at,
+    asOf: 1,
+    revision: 1,
+    keepUntil: at,
+    awaitsRevocations,
+  } as const;
   const value = encode('restored', keepsSerials ? { ...restored, userSerials: [known.serial] } : restored);
   await server.bbs.commit([{ compare: [], puts: [{ key: restoredKey, value }] }], limits());
   await expect.poll(() => server.replica.state.restored).toBeDefined();
   const later = await server.holder('bob', ['admin']);
   const nameOf = async (holder: Holder) => (await server.client(holder).call('whoAmI', {}, limits())).name;
-  return { nameOf, known, unknown, cell, later };
+  return { server, nameOf, known, unknown, cell, later };
 }
 
 test('rejects a user certificate that is missing from the backup, since it could not be revoked', async () => {
@@ -30,6 +39,25 @@ test('rejects a user certificate that is missing from the backup, since it could
   expect(await Promise.all([known, later].map(nameOf))).toEqual(['ann', 'bob']);
   // A host that joined after the backup is still authenticated.
   await expect(nameOf(cell)).rejects.toThrow('host-b (cell) is not allowed to');
+});
+
+test('refuses restored users while a backup target may list their revocation', async () => {
+  const { server, nameOf, known, later } = await restoredServer(true, true);
+  expect(await nameOf(known)).toBe('ann');
+
+  const backup = {
+    ...backupDefaults,
+    v: 1,
+    target: '/backups',
+    since: 0,
+    owner: 'o',
+    repository: 'r',
+  } as const;
+  const puts = [{ key: clusterBackupKey, value: encode('clusterBackup', backup) }];
+  await server.bbs.commit([{ compare: [], puts }], limits());
+  await expect.poll(() => server.replica.state.clusterBackup).toBeDefined();
+  await expect(nameOf(known)).rejects.toThrow('has yet to read the revoked users');
+  expect(await nameOf(later)).toBe('bob');
 });
 
 test('a restore by an earlier release locks nobody out', async () => {

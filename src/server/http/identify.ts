@@ -115,6 +115,10 @@ function tlsCaller(options: IdentifyOptions, socket: TLSSocket, address: string)
     const why = `the certificate for ${name} is newer than the backup that the cluster was restored from`;
     return nobody(address, `${why}. An admin must add the user again`);
   }
+  if (mayHaveBeenRevoked(options.replica.state, certificate)) {
+    const why = 'the cluster was restored, and has yet to read the revoked users from its backup target';
+    return nobody(address, `${why}. Try again in a minute, or run the command as root on a server`);
+  }
   const old = whyOfOldCluster(options.replica.state, identity, certificate);
   if (old !== undefined) return nobody(address, old);
   const revocation = options.replica.state.revoked.get(certificate.serialNumber)?.value;
@@ -141,6 +145,12 @@ function isLostInRestore({ restored }: ClusterState, roles: readonly Role[], cer
   const { at, userSerials } = restored?.value ?? {};
   if (at === undefined || userSerials === undefined || hasHostRole(roles)) return false;
   return madeBy(certificate.validFromDate.getTime()) < at && !userSerials.includes(certificate.serialNumber);
+}
+
+/** True for a user whose revocation the restored state may lack, until the backup target has been read. */
+function mayHaveBeenRevoked({ restored, clusterBackup }: ClusterState, { serialNumber }: X509Certificate) {
+  const { awaitsRevocations, userSerials = [] } = restored?.value ?? {};
+  return awaitsRevocations === true && clusterBackup !== undefined && userSerials.includes(serialNumber);
 }
 
 /** An expired caller has no roles. Only the route for rejoining hosts uses its key. */
