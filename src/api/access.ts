@@ -86,7 +86,7 @@ export function authorize(caller: Caller, right: Right): void {
   }
   if (caller.application !== undefined) throw closedTo(caller);
   if (caller.lost !== undefined && rolesWith(right).includes('server')) {
-    throw new SkepError('Unauthorized', caller.lost, { hint: serverAgain(caller.name) });
+    throw new SkepError('Unauthorized', caller.lost, { field: 'server', hint: serverAgain(caller.name) });
   }
   const has = caller.roles.length === 0 ? 'no role' : caller.roles.join('+');
   const message = `${caller.name} (${has}) is not allowed to ${rightMeanings[right]}`;

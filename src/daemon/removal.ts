@@ -69,27 +69,36 @@ export async function untilRemoved(
 
 const askDeadlineMs = 3_000;
 
-/** Queries all known servers, since any one may itself have been removed. Returns undefined without TLS. */
-export function membershipChecker(context: AgentContext): RemovalSigns['standing'] {
-  const { config, certificates, clock } = context;
-  if (certificates === undefined) return undefined;
+type Certificates = NonNullable<AgentContext['certificates']>;
+
+function knownServers({ config }: AgentContext): string[] {
   const own = withPort(config.address, config.ports.api);
+  return [...new Set([...readServers(config.dataDir), ...config.join])].filter((address) => address !== own);
+}
+
+/** Queries all known servers, since any one may itself have been removed, and returns their errors. */
+async function askWhoAmI(context: AgentContext, tls: Certificates, signal: AbortSignal): Promise<unknown[]> {
+  const answers = await Promise.allSettled(
+    knownServers(context).map(async (address) => {
+      const client = createClient({ servers: [address], tls, dial: wsDial, clock: context.clock });
+      return await client.call('whoAmI', {}, { signal, deadlineMs: askDeadlineMs });
+    }),
+  );
+  return answers.flatMap((one): unknown[] => (one.status === 'rejected' ? [one.reason] : []));
+}
+
+/** Returns undefined without TLS. */
+export function membershipChecker(context: AgentContext): RemovalSigns['standing'] {
+  const { certificates, clock } = context;
+  if (certificates === undefined) return undefined;
   return async (signal) => {
-    const known = [...new Set([...readServers(config.dataDir), ...config.join])];
-    const servers = known.filter((address) => address !== own);
+    const servers = knownServers(context);
     if (certificates.hasExpired(clock.now())) {
       // This is the only call allowed with an expired certificate, and it is denied to current servers.
       await certificates.requestInTurn(() => returnToCluster(context, certificates, servers, signal));
       return 'removed by the cluster while it was down';
     }
-    const answers = await Promise.allSettled(
-      servers.map(async (address) => {
-        const client = createClient({ servers: [address], tls: certificates, dial: wsDial, clock });
-        return await client.call('whoAmI', {}, { signal, deadlineMs: askDeadlineMs });
-      }),
-    );
-    const errors: unknown[] = answers.flatMap((one) => (one.status === 'rejected' ? [one.reason] : []));
-    return whyRemoved(errors, answers.length);
+    return whyRemoved(await askWhoAmI(context, certificates, signal), servers.length);
   };
 }
 
@@ -107,4 +116,20 @@ export async function removalBehind(
   const reason = isRefused && wasServer ? await membershipChecker(context)?.(signal) : undefined;
   if (reason === undefined) throw error;
   return reason;
+}
+
+const demotionChecks = 10;
+
+/**
+ * Whether a quorum has revoked this host's server role, which it does just after the removal. A recovery or restore
+ * rejects the host for other reasons, and its state may then be the newest.
+ */
+export async function isDemoted(context: AgentContext, signal: AbortSignal): Promise<boolean> {
+  const { certificates, clock } = context;
+  for (let count = 0; certificates !== undefined && count < demotionChecks; count++) {
+    const errors = await askWhoAmI(context, certificates, signal);
+    if (errors.some((error) => error instanceof SkepError && error.field === 'server')) return true;
+    await clock.sleep(lookMs, signal);
+  }
+  return false;
 }

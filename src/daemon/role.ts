@@ -17,6 +17,7 @@ import { trialLeftMs, whyNoServer } from './core/server-role.ts';
 import { joinAsServer } from './joining.ts';
 import { deleteOldServerState, findOldServerState } from './old-server-state.ts';
 import { PkiDirectory } from './pki-files.ts';
+import { isDemoted } from './removal.ts';
 import { defaultEtcd } from './script-path.ts';
 import { otherServers, readServers, readServing, writeServers, writeServing } from './serving-file.ts';
 
@@ -231,16 +232,23 @@ class Role implements HostRole {
     };
     // Do this first, so a crash cannot leave the keys on a non-server host.
     await persist(this.#context, this.#signal, forgetKeys);
-    if (!config.cell.enabled) throw noServerHere(config, reason);
+    const isServerOnly = !config.cell.enabled;
+    if (isServerOnly && !(await isDemoted(this.#context, this.#signal))) throw noServerHere(config, reason);
     log.warn('server.stands_down', { reason });
-    await this.#note({ serves: false, reason });
+    // Even a server-only host needs this file, or it could create a new cluster at its next start.
+    await this.#note({ serves: isServerOnly, reason });
     ending.abort(new SkepError('Cancelled', `this host is no longer a server: ${reason}`));
     await handle.stop();
     // The server may have written the file again while it stopped.
     await forgetKeys();
     const aside = keepAsOldData(join(config.dataDir, 'etcd'), clock.now());
-    certificates?.forgetStore();
     this.#server = undefined;
+    if (isServerOnly) {
+      // The leader gives this order only to hosts that have a cell.
+      await deleteOldServerState(config.dataDir, false);
+      throw noServerHere(config, reason);
+    }
+    certificates?.forgetStore();
     this.#isBegun = false;
     this.#ending = undefined;
     await this.notice.open();

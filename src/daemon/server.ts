@@ -63,6 +63,7 @@ import { removalBehind } from './removal.ts';
 import { keepRenewed } from './renewal.ts';
 import type { RunningServer } from './role.ts';
 import { ownEtcdMetrics, serverDoctor } from './server-doctor.ts';
+import { rememberServers } from './serving-file.ts';
 import { keepTrust } from './trust-keeper.ts';
 import { ServerVault } from './vault.ts';
 import { keepVault } from './vault-keeper.ts';
@@ -240,6 +241,15 @@ class Server implements RunningServer {
   }
 
   /** Opens the API and joins the leader election. Runs only once. */
+  /** A host without a cell needs the other servers' addresses too, to find out that it was removed. */
+  #rememberServers(replica: Replica): void {
+    const remember = rememberServers(this.#context.config.dataDir, this.#context.log);
+    replica.subscribe(({ all, servers }) => {
+      if (all || servers)
+        remember([...replica.state.servers.values()].map(({ value }) => value.apiAddress).sort());
+    });
+  }
+
   async #serve(store: StoreAccess, clusterId: string): Promise<void> {
     if (this.#listening) return;
     this.#listening = true;
@@ -247,6 +257,7 @@ class Server implements RunningServer {
     const replica = createReplica({ bbs: store.bbs, clock, log });
     void this.#guard(replica.run(this.#replica.signal));
     this.#keepTrust(store.bbs, replica);
+    if (!config.cell.enabled) this.#rememberServers(replica);
     const figures = new LiveMetrics(clock);
     const vault = this.#keepVault(store.bbs, replica);
     const basics = { replica, bbs: store.bbs, clock, rng, log };

@@ -32,10 +32,7 @@ export const quorumSchema = z.object({
     .optional(),
   /** Hosts excluded from automatic promotion, and why. Without `until`, they must be added manually. */
   passedOver: z.record(z.string(), z.object({ until: z.number().optional(), why: z.string() })).default({}),
-  /**
-   * When a quorum removed each server that has yet to delete its cluster state. A recovery or restore clears this,
-   * because such a server may then have the newest state.
-   */
+  /** When a quorum removed each server that has yet to delete its cluster state. */
   formerServers: z.record(z.string(), z.number()).optional(),
   /** Servers expected to rejoin after a restore. They are not replaced before `until`. */
   awaited: z.object({ servers: z.array(z.string()), until: z.number() }).optional(),

@@ -14,6 +14,7 @@ import {
   leaderKey,
   presenceKey,
   quorumKey,
+  restoredKey,
   revokedKey,
   serverKey,
   settingsKey,
@@ -369,6 +370,15 @@ test('a removed server is told to delete its state once it has stood down, until
   world.refusal = undefined;
   await world.clock.advance(10_000);
   expect([world.cleaned, former()]).toEqual([['h3'], []]);
+});
+
+test('a server that was removed before a restore keeps its state, and stays reported', async () => {
+  const { world, former } = await withFormerServer();
+  const at = world.clock.now();
+  await world.put(restoredKey, { v: 1, from: 'backup', at, asOf: 1, revision: 1, keepUntil: at });
+  await world.host('h3', { can: false, is: false, oldState });
+  await world.clock.advance(10_000);
+  expect([world.cleaned, former()]).toEqual([[], ['h3']]);
 });
 
 test('a server that no quorum removed keeps its state', async () => {

@@ -149,7 +149,9 @@ class Keeper {
   /** Tells former servers to delete their state, and returns the record without those that are now harmless. */
   async #cleanFormerServers(state: ClusterState, record: Quorum): Promise<Quorum> {
     const { orders, certificates, clock, log } = this.#options;
-    for (const host of Object.keys(record.formerServers ?? {})) {
+    for (const [host, since] of Object.entries(record.formerServers ?? {})) {
+      // A server that was removed before a restore may have rejoined since, and have the newest state.
+      if (since <= (state.restored?.value.at ?? 0)) continue;
       const { serving } = state.cells.get(host as CellId)?.value ?? {};
       const isStandingDown = serving?.is === true && !state.servers.has(host);
       if (serving?.oldState === undefined || isStandingDown || this.#cleaned.has(host)) continue;

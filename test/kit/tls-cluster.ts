@@ -53,6 +53,8 @@ export class TlsCluster {
   readonly folder: string;
   readonly ports: { readonly api: number; readonly etcdClient: number; readonly etcdPeer: number };
   readonly agents: TlsAgent[] = [];
+  /** The hosts that run no containers from their next start. */
+  readonly withoutCell = new Set<string>();
 
   readonly #program: readonly string[];
 
@@ -77,6 +79,7 @@ export class TlsCluster {
       socket: join(agent.folder, 's.sock'),
     };
     const cell = {
+      enabled: !this.withoutCell.has(name),
       memoryMb: 512,
       backupFolders: [join(agent.folder, 'backups')],
       allowOptions: ['log-driver=*'],

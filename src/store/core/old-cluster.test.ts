@@ -54,6 +54,11 @@ test('awaits the other servers', () => {
   );
 });
 
+test('remembers the removed servers that may still have the CA keys', () => {
+  const raw = { [`${root}brain/quorum`]: JSON.stringify({ v: 1, formerServers: { h4: 5 } }) };
+  expect(heritage({ raw }).get('brain/quorum')).toMatchObject({ formerServers: { h4: 5 } });
+});
+
 test("records each cell's known containers", () => {
   const actual = [
     buildActual({ state: 'RUNNING', cellId: 'a', instanceGuid: 'i0' }),

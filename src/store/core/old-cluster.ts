@@ -6,7 +6,7 @@ import { certificateSchema } from '../../model/auth.ts';
 import { defaultZone } from '../../model/cell.ts';
 import { hasHostRole } from '../../model/identity.ts';
 import type { CellId, Millis } from '../../model/ids.ts';
-import { quorumAwaiting } from '../../model/quorum.ts';
+import { type Quorum, quorumAwaiting } from '../../model/quorum.ts';
 import type { Strays } from '../../model/restored.ts';
 import type { Roster, RosterMember } from '../../model/roster.ts';
 import { claimant } from './claims.ts';
@@ -21,6 +21,7 @@ export class OldCluster {
   readonly #known = new Map<CellId, string[]>();
   readonly #userSerials: string[] = [];
   #roster: Roster | undefined;
+  #formerServers: Quorum['formerServers'];
 
   /** The servers of the old cluster. */
   get servers(): readonly string[] {
@@ -60,6 +61,11 @@ export class OldCluster {
         if (roster.ok) this.#roster = roster.value;
         return;
       }
+      case 'quorum': {
+        const quorum = decode('quorum', value);
+        if (quorum.ok) this.#formerServers = quorum.value.formerServers;
+        return;
+      }
       default:
     }
   }
@@ -68,9 +74,10 @@ export class OldCluster {
   heritage(server: string, at: Millis): Put[] {
     const others = this.#servers.filter((name) => name !== server);
     const cellIds = new Set([...this.#zones.keys(), ...this.#known.keys()]);
+    const quorum = { ...quorumAwaiting(others, at), formerServers: this.#formerServers };
     return [
       { key: rosterKey, value: encode('roster', this.#awaitedRoster(at)) },
-      { key: quorumKey, value: encode('quorum', quorumAwaiting(others, at)) },
+      { key: quorumKey, value: encode('quorum', quorum) },
       ...[...cellIds].map((cellId) => {
         const known = this.#known.get(cellId) ?? [];
         const strays: Strays = { v: 1, cellId, epoch: at, known, instances: [], tasks: [] };
