@@ -1,7 +1,7 @@
 /** Runs restic on one repository, with its credentials and an inactivity timeout. */
 
 import { lookup } from 'node:dns/promises';
-import { readFile } from 'node:fs/promises';
+import { readFile, statfs } from 'node:fs/promises';
 import { networkInterfaces } from 'node:os';
 import { join } from 'node:path';
 import type { Clock } from '../../base/clock.ts';
@@ -13,6 +13,7 @@ import { isLoopback } from '../../model/address.ts';
 import { type BackupTarget, parseTarget } from '../../model/backup-target.ts';
 import type { BackupKeys, Repository } from '../../model/volume-backup.ts';
 import type { SecretDirectory } from '../secrets/directory.ts';
+import type { TargetSpace } from '../volumes/backups/ports.ts';
 import {
   isOnNetworkDisk,
   lastingFailure,
@@ -180,6 +181,12 @@ export class Restic {
     const own = Object.values(networkInterfaces()).flatMap((all = []) => all.map(({ address }) => address));
     const found = await lookup(target.host, { all: true }).catch(() => []);
     return found.some(({ address }) => isLoopback(address) || own.includes(address));
+  }
+
+  async space(): Promise<TargetSpace | undefined> {
+    if (this.#target.kind !== 'folder') return undefined;
+    const { bavail, blocks, bsize } = await statfs(this.#target.path);
+    return { freeBytes: bavail * bsize, totalBytes: blocks * bsize };
   }
 
   async create(): Promise<void> {

@@ -57,6 +57,10 @@ class VolumeRepository implements OpenRepository {
     return this.#restic.isLocal();
   }
 
+  space() {
+    return this.#restic.space();
+  }
+
   async snapshots() {
     return snapshotsIn(await this.#restic.list(['snapshots', '--no-lock']));
   }

@@ -146,7 +146,7 @@ export async function planAnswer(
         ...ofPauses,
         ...failoverWarnings(prepared, planned),
         ...ofBinds,
-        ...(await newBindMountNotes(context, services, call)),
+        ...(await newBindMountNotes(context, prepared, call)),
         ...portWarnings(context, prepared),
         ...ownerWarnings(prepared),
         ...loginWarnings(context, prepared),

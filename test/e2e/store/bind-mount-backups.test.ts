@@ -24,10 +24,12 @@ beforeAll(async () => {
   const cell = { allowFolders: [at()], backupFolders: [join(top, 'target')] };
   for (const name of ['www/cache', 'www/uploads', 'films']) mkdirSync(at(name), { recursive: true });
   mkdirSync(join(top, 'target'));
+  execFileSync('mount', ['-t', 'tmpfs', '-o', 'size=400m', 'tmpfs', join(top, 'target')]);
   cluster = await e2eCluster({ cells: 1, servers: 1, settings: { cell } });
 }, 300_000);
 afterAll(async () => {
   await cluster?.stop();
+  execFileSync('umount', [join(top, 'target')]);
   rmSync(top, { recursive: true });
 }, 120_000);
 
@@ -81,4 +83,8 @@ test('bind mounts are backed up from one instant, and restored only where there 
   await skep('app restore site --yes');
   expect(readFileSync(at('www/index.html'), 'utf8')).toBe('hello');
   expect(statSync(at('www/uploads/log')).size).toBeGreaterThanOrEqual(inner);
+
+  execFileSync('fallocate', ['-l', '370m', join(top, 'target/other')]);
+  await cluster.skep(['backup', 'now'], { deadlineMs: 900_000 });
+  expect(await skep('backup show')).toMatch(/has only an earlier backup: .*reserved for volumes/s);
 }, 1_500_000);

@@ -132,6 +132,7 @@ export class MemoryTarget {
     const asRestic = ({ id, at, tags }: Tagged) => ({ id, time: new Date(at).toISOString(), tags });
     return {
       isLocal: open.isLocal,
+      space: async () => undefined,
       create: open.create,
       snapshots: async () => snapshotsIn(JSON.stringify((await open.snapshots()).map(asRestic))),
       pass: async (_folder, { notes }) => ({

@@ -7,7 +7,8 @@ import { defaultDomain } from '../../../model/defaults.ts';
 import { hostMountRefusal, isDataDirectory, isWithin } from '../../../model/host-mounts.ts';
 import { writersOf } from '../host-directories.ts';
 import { asVolumes, type BoundDirectory } from './as-volumes.ts';
-import type { OpenRepository } from './ports.ts';
+import type { OpenRepository, Repositories } from './ports.ts';
+import { leavingRoomForVolumes } from './room.ts';
 import type { Work } from './work.ts';
 
 function toolsOf({ cell: { hostPaths }, binds }: Work) {
@@ -80,7 +81,12 @@ export async function directoryBackup(work: Work, { directories, writers }: AskO
     const volume = { id, data: id, domain: defaultDomain, name: id, epoch: 0 };
     parts.push({ volume, repository, exclude, mayCreate: false, writers: [] });
   }
-  return { work: asVolumes(work, binds, bound, writers), parts };
+
+  const repositories: Repositories = {
+    open: (repository, signal, use) =>
+      work.repositories.open(repository, signal, (open) => use(leavingRoomForVolumes(open, work.cell.clock))),
+  };
+  return { work: { ...asVolumes(work, binds, bound, writers), repositories }, parts };
 }
 
 export async function restoreDirectory(

@@ -39,10 +39,17 @@ export interface Pass {
   readonly addedBytes: number;
 }
 
+export interface TargetSpace {
+  readonly freeBytes: number;
+  readonly totalBytes: number;
+}
+
 /** Calls throw `ResourceNotFound` if the repository does not exist, and `Timeout` if the target stops responding. */
 export interface OpenRepository {
   /** Whether the target is on this host. */
   isLocal(): Promise<boolean>;
+  /** Undefined unless the target is a directory. */
+  space(): Promise<TargetSpace | undefined>;
   snapshots(): Promise<Snapshot[]>;
   create(): Promise<void>;
   /** Writes an unfinished snapshot of the directory. */

@@ -4,8 +4,9 @@ import { expect, test } from 'vitest';
 import { buildActual } from '../../../../test/kit/builders.ts';
 import { codes, full, hour, loss, runLrp, shop } from '../../../../test/kit/volumes/backed-up-shop.ts';
 import { type BackupWorld, login, target } from '../../../../test/kit/volumes/backup-world.ts';
+import { buildVolume, mountOf } from '../../../../test/kit/volumes/volume-play.ts';
 import type { CellId } from '../../../model/ids.ts';
-import { actualKey } from '../../../store/core/keys.ts';
+import { actualKey, volumeKey } from '../../../store/core/keys.ts';
 import { lossChecks } from '../core/problems.ts';
 
 const bindMounts = { exclude: [] };
@@ -64,6 +65,23 @@ test('leaves out system paths, shares, files, read-only mounts and exclusions, w
     { writers: ['web'], directories: [{ omit: ['/uploads', '/cache'] }, { omit: [] }] },
   ]);
   expect([codes(world), verdict(world)]).toEqual([[], expect.not.stringContaining('warn')]);
+});
+
+test('a volume with o=bind is backed up as its directory', async () => {
+  const world = await siteWith();
+  const driver = { name: 'local', options: { type: 'none', o: 'bind', device: '/srv/media' } };
+  await world.put(
+    volumeKey({ domain: 'default', name: 'media' }),
+    buildVolume('media', undefined, { driver }),
+  );
+  await runLrp(world, { guid: 'gallery', mounts: [mountOf('media')] });
+  world.directories.set('a /srv/media', 'directory');
+  await world.backUpTo({ bindMounts });
+  await world.backUpNow();
+  expect(await latest(world)).toMatchObject({
+    gaps: [],
+    directories: [{ path: '/srv/media', users: ['gallery'] }],
+  });
 });
 
 test('a directory that fails leaves the volumes and other directories backed up, and is retried', async () => {

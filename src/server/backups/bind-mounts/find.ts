@@ -10,6 +10,7 @@ import type { Gap, ManifestDirectory } from '../../../model/backup-manifest.ts';
 import { capabilities, cellKnows } from '../../../model/capabilities.ts';
 import type { DataUser } from '../../../model/data-places.ts';
 import type { CellId } from '../../../model/ids.ts';
+import type { ClusterState } from '../../../store/core/state.ts';
 import type { ApiContext, Call } from '../../context.ts';
 import {
   type BindMount,
@@ -119,10 +120,16 @@ export async function findDirectories(
   return { ...findings, gaps };
 }
 
+interface Deployment {
+  readonly services: readonly { readonly guid: string; readonly next?: DataUser | undefined }[];
+  /** The cluster with the deployment's volumes. */
+  readonly state: ClusterState;
+}
+
 /** Tells a deployment's plan which bind mounts it adds to the backups. */
 export async function newBindMountNotes(
   context: ApiContext,
-  services: readonly { readonly guid: string; readonly next?: DataUser | undefined }[],
+  { services, state: withVolumes }: Deployment,
   { signal }: Call,
 ): Promise<string[]> {
   const { state } = context.replica;
@@ -131,6 +138,7 @@ export async function newBindMountNotes(
 
   const covered = bindMounts(state).flatMap(({ path, isWritten }) => (isWritten ? path : []));
   const added = bindMountsOf(
+    withVolumes,
     services.flatMap(({ guid, next }) => (next ? { user: guid, work: next } : [])),
   ).filter((mount) => !covered.includes(mount.path) && whySkipped(mount, backup) === undefined);
   const { found, gaps } = await findDirectories(context, added, { measureMs: measureMs.deployment }, signal);

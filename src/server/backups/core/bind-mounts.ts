@@ -4,9 +4,11 @@ import { someOf } from '../../../base/core/text.ts';
 import type { Gap } from '../../../model/backup-manifest.ts';
 import type { BindMountSettings, ClusterBackup } from '../../../model/cluster-backup.ts';
 import { type DataUser, dataPlaces } from '../../../model/data-places.ts';
-import { isDataDirectory, isWithin } from '../../../model/host-mounts.ts';
+import { boundDirectory, isDataDirectory, isWithin } from '../../../model/host-mounts.ts';
 import type { CellId, ProcessGuid } from '../../../model/ids.ts';
+import { allMounts } from '../../../model/volume-use.ts';
 import type { ClusterState } from '../../../store/core/state.ts';
+import { volumeOf } from '../../../store/core/volumes.ts';
 
 export interface BindMount {
   readonly path: string;
@@ -17,12 +19,19 @@ export interface BindMount {
 
 type Named = { readonly user: string; readonly work: DataUser };
 
-export function bindMountsOf(all: readonly Named[]): BindMount[] {
-  const uses = all.flatMap(({ user, work }) =>
-    dataPlaces(work).flatMap(({ kind, source, isWritten }) =>
+/** Includes the directories behind volumes with `o=bind`. */
+export function bindMountsOf(state: ClusterState, all: readonly Named[]): BindMount[] {
+  const uses = all.flatMap(({ user, work }) => [
+    ...dataPlaces(work).flatMap(({ kind, source, isWritten }) =>
       kind === 'host' ? { source, user, isWritten } : [],
     ),
-  );
+    ...allMounts(work).flatMap((mount) => {
+      const bound =
+        mount.kind === 'volume' &&
+        boundDirectory(volumeOf(state, { domain: work.domain, name: mount.volume }) ?? {});
+      return bound ? { source: bound.source, user, isWritten: !bound.readOnly && !mount.readOnly } : [];
+    }),
+  ]);
   return [...Map.groupBy(uses, ({ source }) => source)].map(([path, own]) => {
     const isWritten = own.some((use) => use.isWritten);
     const users = own.flatMap((use) => (use.isWritten === isWritten ? use.user : []));
@@ -30,7 +39,8 @@ export function bindMountsOf(all: readonly Named[]): BindMount[] {
   });
 }
 
-export function bindMounts({ desired, schedules }: ClusterState): BindMount[] {
+export function bindMounts(state: ClusterState): BindMount[] {
+  const { desired, schedules } = state;
   const services = [...desired.values()].flatMap(({ value }) =>
     (value.mounts ?? value.sidecars) && (value.removedAt ?? value.rehearsal) === undefined
       ? { user: value.guid, work: value }
@@ -39,7 +49,7 @@ export function bindMounts({ desired, schedules }: ClusterState): BindMount[] {
   const jobs = [...schedules.values()].flatMap(({ value: { name, job } }) =>
     job.kind === 'image' ? { user: `schedule ${name}`, work: job.task } : [],
   );
-  return bindMountsOf([...services, ...jobs]);
+  return bindMountsOf(state, [...services, ...jobs]);
 }
 
 export const overlaps = (a: string, b: string): boolean => isWithin(a, b) || isWithin(b, a);
@@ -97,8 +107,8 @@ export function hostsOfWriters({ actual }: ClusterState, { users }: BindMount) {
 /** The services and tasks that can write to any of the paths. */
 export function writersOfPaths(state: ClusterState, paths: readonly string[]): string[] {
   const tasks = [...state.tasks.values()].map(({ value }) => ({ user: value.guid, work: value }));
-  const writers = [...bindMounts(state), ...bindMountsOf(tasks)].flatMap(({ path, users, isWritten }) =>
-    isWritten && paths.some((other) => overlaps(path, other)) ? users : [],
+  const writers = [...bindMounts(state), ...bindMountsOf(state, tasks)].flatMap(
+    ({ path, users, isWritten }) => (isWritten && paths.some((other) => overlaps(path, other)) ? users : []),
   );
   return [...new Set(writers)];
 }

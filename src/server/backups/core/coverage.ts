@@ -12,6 +12,7 @@ import { type Gap, volumePath } from '../../../model/backup-manifest.ts';
 import { capabilities } from '../../../model/capabilities.ts';
 import type { ClusterBackup } from '../../../model/cluster-backup.ts';
 import { type DataPlace, dataPlaces, placeText } from '../../../model/data-places.ts';
+import { boundDirectory } from '../../../model/host-mounts.ts';
 import type { Volume } from '../../../model/volume.ts';
 import {
   backupDefaults,
@@ -48,12 +49,16 @@ export const isCovered = (state: ClusterState, volume: Volume): boolean =>
 export const coveredVolumes = (state: ClusterState): Volume[] =>
   realVolumes(state).filter((volume) => gapOfVolume(volume) === undefined);
 
+/** A volume with `o=bind` is backed up as a bind mount. */
+const volumeGaps = (state: ClusterState): Gap[] =>
+  realVolumes(state).flatMap((volume) => (boundDirectory(volume) ? [] : (gapOfVolume(volume) ?? [])));
+
 /** Data that even a successful cluster backup does not include. */
 export const lastingGaps = (
   state: ClusterState,
   rules: BindRules = state.clusterBackup?.value ?? {},
 ): Gap[] => [
-  ...realVolumes(state).flatMap((volume) => gapOfVolume(volume) ?? []),
+  ...volumeGaps(state),
   ...bindMountGaps(state, rules),
   ...gapsOf('unmounted', unmountedPlaces(state), 'is not in a named volume'),
 ];
