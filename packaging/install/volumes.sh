@@ -36,12 +36,32 @@ volume_sets() {
   done
 }
 
+# label_field SET NAME: a path in the copy's label.
+label_field() { sed -n 's|.*"docker":{[^}]*"'"$2"'":"\([^"\\]*\)".*|\1|p' "$1/set.json"; }
+
+# An adopted Docker volume's files are in Docker's data directory.
+data_of() {
+  for path in "$(label_field "$1" movedTo)" "$(label_field "$1" path)"; do
+    if [ -d "$path" ]; then
+      echo "$path"
+      return 0
+    fi
+  done
+  echo "$1/data"
+}
+
+# As with "skep volume rm", an adopted volume goes back to Docker instead of being deleted.
+return_to_docker() {
+  moved=$(label_field "$1" movedTo) original=$(label_field "$1" path)
+  if [ -d "$moved" ] && [ -L "$original" ] && [ ! -e "$original" ]; then rm -- "$original" && mv -T -- "$moved" "$original"; fi
+}
+
 has_volumes() { [ -n "$(volume_sets)" ] || has_pool; }
 
 list_volumes() {
   volume_sets | while IFS= read -r set; do
     name=$(sed -n 's|.*"domain":"\([A-Za-z0-9._-]*\)","name":"\([A-Za-z0-9._-]*\)".*|\1/\2|p' "$set/set.json")
-    echo "    ${name#default/}  $set/data"
+    echo "    ${name#default/}  $(data_of "$set")"
   done | sort
   if has_pool; then echo "    the storage pool  $POOL"; fi
 }
@@ -49,7 +69,7 @@ list_volumes() {
 announce_volumes() {
   if ! has_volumes; then return 0; fi
   if [ -n "$DELETE_VOLUMES" ]; then
-    echo '  and these volumes, copies and snapshots, permanently:'
+    echo '  and these volumes, copies and snapshots, permanently. Adopted volumes go back to Docker instead:'
   else
     echo 'These volumes, copies and snapshots will remain on disk. The cluster cannot use them until this host rejoins:'
   fi
@@ -68,7 +88,7 @@ ask_about_volumes() {
 
 # The folder itself may be a mount point, with other people's files in it.
 delete_volumes() {
-  volume_sets | while IFS= read -r set; do rm -rf -- "$set"; done
+  volume_sets | while IFS= read -r set; do return_to_docker "$set" && rm -rf -- "$set"; done
   printf '%s\n' "$VOLUME_ROOTS" | while IFS= read -r root; do rm -f -- "$root/.skep-volumes"; done
   delete_pool
 }

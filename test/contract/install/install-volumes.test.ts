@@ -1,6 +1,14 @@
 /** Tests how install.sh --purge handles a host's volumes. */
 import { execFileSync } from 'node:child_process';
-import { existsSync, mkdirSync, mkdtempSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
+import {
+  existsSync,
+  mkdirSync,
+  mkdtempSync,
+  readdirSync,
+  realpathSync,
+  rmSync,
+  writeFileSync,
+} from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
@@ -149,4 +157,33 @@ test('purge keeps an unmounted storage pool unless the volumes are deleted', () 
 
   purge('1');
   expect(existsSync(at('data'))).toBe(false);
+});
+
+test.each([
+  ['names the renamed data of an adopted volume', ''],
+  ['returns an adopted volume to Docker when told to delete volumes', '1'],
+])('purge %s', async (_name, DELETE_VOLUMES) => {
+  const root = realpathSync(mkdtempSync(join(tmpdir(), 'skep-purge-')));
+  onTestFinished(() => rmSync(root, { recursive: true }));
+  const [DATA, path] = [`${root}/data`, `${root}/docker/volumes/shop_db/_data`];
+  for (const directory of [DATA, path]) mkdirSync(directory, { recursive: true });
+  writeFileSync(`${path}/rows`, '');
+  const folders = volumeDirectories({ dataDir: DATA, clock: systemClock });
+  await folders.adopt(
+    { id: 's1', volumeId: 'v1', domain: 'shop', name: 'db', epoch: 1 },
+    { name: 'shop_db', path },
+  );
+  await folders.detach('s1');
+
+  const paths = {
+    PARTS: parts,
+    DATA,
+    CONFIG: `${root}/etc/a`,
+    LOG: `${root}/log/a`,
+    DOCKERD_PID: `${root}/pid`,
+  };
+  const env = { PATH: process.env['PATH'], PURGE: '1', YES: '1', DRY_RUN: '', DELETE_VOLUMES, ...paths };
+  const said = execFileSync('sh', ['-euc', script], { env, stdio: 'pipe' }).toString();
+  expect(said).toContain(`shop/db  ${root}/docker/skep-volumes/s1`);
+  expect(readdirSync(DELETE_VOLUMES ? path : folders.pathOf('s1'))).toEqual(['rows']);
 });
