@@ -5,7 +5,14 @@ import { SkepError } from '../../base/core/errors.ts';
 import { someOf } from '../../base/core/text.ts';
 import type { Revision } from '../../model/application-record.ts';
 import type { CellId } from '../../model/ids.ts';
-import { imagesToRun, imageToRun, isBuiltName, isExact, repositoryOf } from '../../model/image-name.ts';
+import {
+  imagesToRun,
+  imageToRun,
+  isBuiltName,
+  isExact,
+  repositoryOf,
+  withoutDigest,
+} from '../../model/image-name.ts';
 import { originalOf } from '../../model/tool.ts';
 import type { ClusterState } from '../../store/core/state.ts';
 import { askCell } from '../ask-cell.ts';
@@ -30,6 +37,8 @@ interface Outcome {
   readonly isPulled?: boolean;
   /** The hosts that kept Skep from finding or pulling the image, because they did not respond. */
   readonly silent?: readonly CellId[];
+  /** Why the hosts could not pull it. */
+  readonly failure?: string | undefined;
 }
 
 /** Each server's current and recently failed pulls, by image. */
@@ -43,7 +52,8 @@ export interface EarlyPulls {
 }
 
 /**
- * Throws `Busy` while a pull is running. After a failed pull, the plan warns that the image is unknown.
+ * Throws `Busy` while a pull is running. Refuses a service's first start if the pull fails, because a retry would
+ * start it without its volumes. A failed update leaves the old version running.
  * @param pendingImages the images that a migration loads before it deploys
  */
 export async function pullUnknownImages(
@@ -69,6 +79,12 @@ export async function pullUnknownImages(
   const results = await withDeadline(context.clock, waitMs, signal, late, () =>
     Promise.all(uses.map(pullOne)),
   );
+  const failed = results.find(({ failure, hosts }) => failure !== undefined && hosts.length === 0);
+  if (failed !== undefined)
+    throw new SkepError('Unavailable', `cannot pull ${withoutDigest(failed.image)}: ${failed.failure}`, {
+      hint: "check the image's name. For a private registry, run 'skep registry login'; for a local image, 'skep image push'",
+    });
+
   return {
     hasPulledSidecar: results.some(({ isSidecar, isPulled }) => isSidecar && isPulled),
     uncheckedHosts: new Map(results.flatMap(({ guid, silent }) => (silent ? [[guid, silent] as const] : []))),
@@ -106,7 +122,9 @@ async function sharePull(context: ApiContext, image: string, preferred: readonly
     return {};
   };
   const pulling = pull(context, image, preferred).then((outcome) => {
-    forget();
+    // A refused first start is retried as soon as the user has fixed the cause.
+    if (outcome.failure === undefined || preferred.length === 0) forget();
+    else remember();
     return outcome;
   }, remember);
   pulls.set(image, pulling);
@@ -125,11 +143,14 @@ async function pull(context: ApiContext, image: string, preferred: readonly Cell
   const sources = await sourcesOf(context, repositoryOf(image), detached);
   const needs = { images: [{ image, sources }], hostPaths: [] };
   const candidates = new Set([...preferred.filter((host) => responding.includes(host)), ...responding]);
+  let failure: string | undefined;
   for (const host of [...candidates].slice(0, pullingHostsMax)) {
     const answer = await askCell(context, host, 'prepare', needs, detached, earlyPullTimeoutMs).catch(
       () => undefined,
     );
     if (answer !== undefined && answer.failure === undefined) return { isPulled: true };
+    failure ??= answer?.failure;
   }
+  if (failure !== undefined) return { failure };
   throw new SkepError('Unavailable', `no host could pull ${image}`);
 }

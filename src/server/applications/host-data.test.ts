@@ -47,6 +47,19 @@ test('services that share a directory run on the same cell, including one added 
   expect(others).toEqual([home, home, home]);
 });
 
+test.each([
+  [['a'], /a/, 0],
+  [['c'], /c/, 0],
+  [['b', 'c'], /b|c/, 1],
+  [[], /./, 0],
+])('a new service starts where its directory has files: %j', async (hosts, chosen, warnings) => {
+  const world = await begin('a', 'b', 'c');
+  world.hostsWithFiles = hosts;
+  expect((await world.plan(fileOf({ db: data }))).warnings).toHaveLength(warnings);
+  await world.up(fileOf({ db: data }));
+  expect(cellsOf(world, 'db')[0]).toMatch(chosen);
+});
+
 test('the chosen cell is kept after skep down, until the file specifies another', async () => {
   const world = await begin('a', 'b');
   await world.call('cordonCell', { params: { id: 'a' }, body: {} });

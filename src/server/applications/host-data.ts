@@ -51,6 +51,13 @@ const pinText = (cellId: string): string => `node.id == ${cellId}`;
 const pinOf = (lrp: DesiredLrpSpec | undefined): string | undefined =>
   /^node\.id == (\S+)$/.exec(lrp?.placement.constraints?.at(-1) ?? '')?.[1];
 
+/** Lets the next deployment pin the service again, to the cell that has its files by then. */
+export function withoutPin(lrp: DesiredLrpSpec): DesiredLrpSpec {
+  if (pinOf(lrp) === undefined || writtenPaths(lrp).length === 0) return lrp;
+  const own = lrp.placement.constraints?.slice(0, -1);
+  return { ...lrp, placement: { ...lrp.placement, constraints: own?.length ? own : undefined } };
+}
+
 /** Whether Skep may choose the cell: the service neither names one nor asks to be spread over several. */
 const isFree = ({ lrp }: Service): boolean =>
   (hostNamedBy(lrp) ?? lrp.placement.sameCellAs ?? lrp.placement.spreadBy) === undefined;
@@ -101,6 +108,13 @@ interface Steps<Compared> {
   compare(target: Revision): Promise<Compared>;
   /** Simulates the instances' placement. */
   play(services: readonly ServiceChange[]): Promise<Pick<Plan, 'moves' | 'unplaced'> | undefined>;
+  /** Returns the cells on which one of the paths has files. `isSure` is false if a cell did not respond. */
+  findFiles(paths: string[], cells: readonly string[]): Promise<FoundFiles>;
+}
+
+export interface FoundFiles {
+  readonly cells: readonly string[];
+  readonly isSure: boolean;
 }
 
 interface WithChanges {
@@ -118,8 +132,8 @@ interface Group {
   readonly members: readonly Service[];
   /** The members that still need a pin. */
   readonly unpinned: readonly Service[];
-  /** The cell that has their data, if known. */
-  readonly dataCell: string | undefined;
+  /** The cells that have their data. */
+  readonly dataCells: readonly string[];
 }
 
 /** Trying a cell takes one simulated auction. */
@@ -143,13 +157,31 @@ export async function compareOnOneCell<Compared extends WithChanges>(
     const unpinned = members.filter((one) => needsPin(plan, one) && canStayOnOneCell(state, one));
     if (unpinned.length === 0) continue;
 
-    const [dataCell] = members.flatMap((one) => dataCellOf(state, plan.pins, one) ?? []);
-    const group = { members, unpinned, dataCell };
+    const found = await findData(state, steps, plan.pins, members);
+    const group = { members, unpinned, dataCells: found.cells };
     plan = await pinGroup(comparing, steps, plan, group);
-    hostWarnings.push(...choiceWarnings(state, plan.pins, group));
+    if (!found.isSure || found.cells.length > 1)
+      hostWarnings.push(...choiceWarnings(state, plan.pins, group));
   }
   return { ...plan.compared, hostWarnings };
 }
+
+/** A new service's directories may have files already, for example after a restore or `skep down --forget`. */
+async function findData(
+  state: ClusterState,
+  { findFiles }: Pick<Steps<unknown>, 'findFiles'>,
+  pins: Pins,
+  members: readonly Service[],
+): Promise<FoundFiles> {
+  const known = members.flatMap((one) => dataCellOf(state, pins, one) ?? []).slice(0, 1);
+  const cells = cellsFor(state, members);
+  if (known.length > 0 || cells.length < 2) return { cells: known, isSure: true };
+  return await findFiles(pathsOf(members), cells);
+}
+
+const pathsOf = (group: readonly Service[]): string[] => [
+  ...new Set(group.flatMap(({ lrp }) => writtenPaths(lrp))),
+];
 
 const needsPin = ({ pins, compared }: Pinned<WithChanges>, service: Service): boolean =>
   compared.services.some((change) => change.guid === service.lrp.guid && startsAnew(change)) &&
@@ -173,13 +205,15 @@ async function pinGroup<Compared extends WithChanges>(
   { state, target }: Comparing,
   steps: Steps<Compared>,
   plan: Pinned<Compared>,
-  { members, unpinned, dataCell }: Group,
+  { members, unpinned, dataCells }: Group,
 ): Promise<Pinned<Compared>> {
   const withoutPins = await steps.play(plan.compared.services);
   const moves = withoutPins?.moves.filter(({ guid }) => members.some(({ lrp }) => lrp.guid === guid)) ?? [];
-  const auctioned = [...new Set(moves.map(({ to }) => to))].slice(0, triedCellsMax);
+  const auctioned = moves
+    .map(({ to }) => to)
+    .filter((to) => dataCells.length === 0 || dataCells.includes(to));
 
-  for (const cellId of dataCell === undefined ? auctioned : [dataCell]) {
+  for (const cellId of [...new Set([...auctioned, ...dataCells])].slice(0, triedCellsMax)) {
     const added = unpinned.map((one) => [one.lrp.guid, dataCellOf(state, plan.pins, one) ?? cellId] as const);
     const pins = new Map([...plan.pins, ...added]);
     const compared = await steps.compare(withPins(target, pins));
@@ -192,15 +226,15 @@ async function pinGroup<Compared extends WithChanges>(
 }
 
 /** Warns when Skep has chosen one of several cells for a group, because the data may be on another. */
-function choiceWarnings(state: ClusterState, pins: Pins, { members, unpinned, dataCell }: Group): string[] {
+function choiceWarnings(state: ClusterState, pins: Pins, { members, unpinned }: Group): string[] {
   const [first] = unpinned;
-  const chosen = first && dataCell === undefined ? pins.get(first.lrp.guid) : undefined;
+  const chosen = first && pins.get(first.lrp.guid);
   const cells = cellsFor(state, members);
   return chosen !== undefined && cells.length > 1 ? [choiceText(members, chosen, cells)] : [];
 }
 
 function choiceText(group: readonly Service[], cellId: string, cells: readonly string[]): string {
   const names = listed(group.map(({ name }) => name));
-  const paths = listed([...new Set(group.flatMap(({ lrp }) => writtenPaths(lrp)))]);
+  const paths = listed(pathsOf(group));
   return `Skep chose host ${cellId} (out of ${listed(cells)}) for ${names}, and will keep using it because the data in ${paths} is local to that host. If your data is on another host, add a placement constraint: x-skep: {lrp: {placement: {constraints: [${pinText('HOST')}]}}}`;
 }

@@ -63,6 +63,17 @@ test('warns if no cell has the image, and adds the volume only at the next updat
   expect(world.lrp('db')?.mounts).toEqual([own]);
 });
 
+test('a new service is refused while its image cannot be pulled, because it would later start without volumes', async () => {
+  const world = await worldWith(undefined);
+  world.pullFailure = 'pull access denied';
+  await expect(world.plan(shopOf())).rejects.toThrow('cannot pull db:1: pull access denied');
+
+  world.pullFailure = undefined;
+  world.imageVolumes.set('db:1', ['/data']);
+  await world.up(shopOf());
+  expect(world.lrp('db')?.mounts).toEqual([own]);
+});
+
 test('a migration job that uses the database image has no data to lose', async () => {
   const world = await worldWith(['/data']);
   const job = { completes: 'must' } as const;

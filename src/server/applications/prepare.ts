@@ -18,7 +18,7 @@ import { admissionOf, admitRoute } from '../routes/handlers.ts';
 import { refuseSameServerName } from '../routes/save.ts';
 import { applyPasswordWarnings } from '../secrets/database-password.ts';
 import { hostnameWarnings } from '../volumes/core/hostnames.ts';
-import { refuseHiddenHostData } from '../volumes/replaced-binds.ts';
+import { findHostFiles, refuseHiddenHostData } from '../volumes/replaced-binds.ts';
 import { catchUp, readBeforeWrite } from '../write.ts';
 import { withAdopted } from './adopt.ts';
 import { guidsOf, plannedBasis } from './basis.ts';
@@ -186,6 +186,7 @@ async function computeChanges(
       compareWithoutReruns(context, { ...inputs, target: amended, pendingImages }, adoptions, signal),
     play: (changes) =>
       play(context, { state: withVolumes, target: revision, services: changes, preferredHost }, { signal }),
+    findFiles: (paths, cells) => findHostFiles(context, paths, cells, signal),
   });
 
   // Everything else is compared with the amended revision.

@@ -60,6 +60,19 @@ export async function refuseHiddenHostData(
   }
 }
 
+/** Returns the hosts on which one of the paths has files. */
+export async function findHostFiles(
+  context: ApiContext,
+  paths: string[],
+  hosts: readonly string[],
+  signal: AbortSignal,
+) {
+  const questions = toEach(hosts as CellId[], { paths });
+  const { answers, silent } = await askCells(context, 'usedPaths', questions, signal, askDeadlineMs);
+  const cells = answers.flatMap(({ cellId, answer }) => (answer.length > 0 ? cellId : []));
+  return { cells, isSure: silent.length + awayCells(context.replica.state).length === 0 };
+}
+
 /** A service on the host that can write to the directory. */
 function writerOf(state: ClusterState, cellId: CellId, path: string): string | undefined {
   const running = [...(state.claimsByCell.get(cellId)?.values() ?? [])].flatMap(

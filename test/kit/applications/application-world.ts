@@ -110,7 +110,9 @@ export class ApplicationWorld {
   readonly storedImages: object[] = [];
   /** The image named in each check for a newer version. */
   readonly newsQuestions: string[] = [];
-  /** Why no cell can pull the image of an update. */
+  /** The hosts on which every bind-mounted directory has files. If unset, the hosts do not say. */
+  hostsWithFiles: string[] | undefined;
+  /** Why no cell can pull an image. */
   pullFailure: string | undefined;
   /** Images whose containers exit with status 1. */
   readonly badImages = new Set<string>();
@@ -177,7 +179,7 @@ export class ApplicationWorld {
             'stdout',
             Buffer.from(
               JSON.stringify(
-                sizes ?? ofMirror ?? this.#fromRegistry(request) ?? this.#keptOn(cellId, request) ?? answer,
+                sizes ?? ofMirror ?? this.#fromRegistry(request) ?? this.#storedOn(cellId, request) ?? answer,
               ),
             ),
           ),
@@ -219,9 +221,11 @@ export class ApplicationWorld {
     return { sets: ask.volumes.map(() => ({ bytes, canSnapshot: false })), freeBytes: 0, totalBytes: 0 };
   }
 
-  #keptOn(cellId: CellId, request: StreamRequest): KeptData[] | undefined {
-    const isAsked = request.kind === 'volume' && request.ask.action === 'kept';
-    return isAsked ? this.keptData.filter((one) => one.cellId === cellId) : undefined;
+  #storedOn(cellId: CellId, request: StreamRequest): KeptData[] | string[] | undefined {
+    const ask = request.kind === 'volume' ? request.ask : undefined;
+    if (ask?.action === 'foreign' && ask.foreign.action === 'usedPaths')
+      return this.hostsWithFiles && (this.hostsWithFiles.includes(cellId) ? ask.foreign.paths : []);
+    return ask?.action === 'kept' ? this.keptData.filter((one) => one.cellId === cellId) : undefined;
   }
 
   #held(image: string): HeldImage | undefined {

@@ -18,7 +18,6 @@ import { clipReason } from '../../../model/workload.ts';
 import { refuseOlderHosts } from '../../../store/core/older-hosts.ts';
 import { type ApiContext, type Call, currentState, type Handler } from '../../context.ts';
 import { putEvent, write } from '../../write.ts';
-import { hostsOfWriters } from '../core/bind-mounts.ts';
 import { manifestsOf, openTarget, type Target } from '../target.ts';
 import { askAboutBackups } from '../volumes/repository.ts';
 import { inspectOn } from './find.ts';
@@ -100,7 +99,6 @@ export async function planDirectories(
   { services, cell }: { readonly services: readonly string[]; readonly cell: CellId | undefined },
   signal: AbortSignal,
 ): Promise<{ restores: DirectoryRestore[]; notes: string[] }> {
-  const { state } = context.replica;
   const own = (manifest.directories ?? []).filter(({ users }) =>
     users.some((user) => services.includes(user)),
   );
@@ -129,14 +127,7 @@ export async function planDirectories(
       throw refusal('it is empty, but in use', `first run: skep stop ${entry.users.join(' ')}`);
 
     restores.push({ entry, host, path });
-    const isPlaced =
-      state.cells.size === 1 || hostsOfWriters(state, { ...entry, isWritten: true }).known.has(host);
-    const pin = isPlaced
-      ? ''
-      : `. If other hosts allow that path too, make sure that its services run on ${host}`;
-    notes.push(
-      `${name} has no files, and is restored from the backup (${sizeText(entry.backup.bytes)})${pin}`,
-    );
+    notes.push(`${name} has no files, and is restored from the backup (${sizeText(entry.backup.bytes)})`);
   }
   return { restores, notes };
 }

@@ -23,6 +23,7 @@ import {
   secretKey,
   secretValueKey,
 } from '../../../store/core/keys.ts';
+import { withoutPin } from '../../applications/host-data.ts';
 import { askedFor } from '../../applications/kept.ts';
 import { specOf } from '../../applications/resolve-request.ts';
 import type { NamedManifest, Target } from '../../backups/target.ts';
@@ -121,7 +122,9 @@ export async function restoredDefinition(
   const services = revision.services.map((service) => {
     const { guid } = service.lrp;
     const running = savedRecord(records, 'desired', desiredKey(guid));
-    const lrp = running && running.removedAt === undefined ? askedFor(running, service.lrp) : service.lrp;
+    const asked = running && running.removedAt === undefined ? askedFor(running, service.lrp) : service.lrp;
+    const hasDirectory = saved.manifest.directories?.some(({ users }) => users.includes(guid));
+    const lrp = hasDirectory ? withoutPin(asked) : asked;
     const digest = running ? running.imageDigest : revision.digests[guid];
     if (digest !== undefined) digests[guid] = digest;
 
