@@ -10,6 +10,7 @@ import { imageReferenceSchema } from './image-reference.ts';
 import { watchImageSchema } from './image-watch.ts';
 import { serviceSettingsSchema } from './service.ts';
 import { utf8Length, workloadShape } from './workload.ts';
+import { containerPathSchema } from './mount.ts';
 
 const instancesSchema = z
   .number()
@@ -22,6 +23,8 @@ const routesSchema = z
   .refine((routes) => utf8Length(JSON.stringify(routes)) <= defaults.routesMaxBytes, {
     message: `must be at most ${defaults.routesMaxBytes} bytes`,
   });
+
+const sharedMountsSchema = z.array(containerPathSchema).max(64);
 
 const { imageDigest, ...askedShape } = definitionShape;
 
@@ -38,6 +41,8 @@ const specShape = {
   autoscale: autoscaleSchema.optional(),
   /** Checks the registry for newer images in the same series, and reports or deploys them. */
   watchImage: watchImageSchema.optional(),
+  /** Container paths of the mounts that several instances may write to. Other local data allows only one writer. */
+  sharedMounts: sharedMountsSchema.optional(),
   ...askedShape,
   annotation: workloadShape.annotation,
   /** DNS names, published ports and access rules. */
@@ -111,6 +116,8 @@ export const desiredLrpUpdateSchema = z.strictObject({
   autoscale: autoscaleSchema.nullable().optional(),
   /** Replaces the entire value. Use `null` to stop checking for newer images. */
   watchImage: watchImageSchema.nullable().optional(),
+  /** Replaces the list of mounts that several instances may write to. Use `null` to clear it. */
+  sharedMounts: sharedMountsSchema.nullable().optional(),
 });
 export type DesiredLrpUpdate = z.infer<typeof desiredLrpUpdateSchema>;
 
@@ -133,6 +140,8 @@ export const desiredLrpSchema = z.object({
    * name. Read-only.
    */
   rehearsal: z.object({ id: z.string(), of: processGuidSchema }).optional(),
+  /** Instance counts that the service has had on a volume or host directory, and may return to. Read-only. */
+  formerWriters: z.array(z.object({ source: z.string(), instances: instancesSchema })).optional(),
   /** The desired definition number. The fields above come from this definition. */
   generation: z.number().int().min(1),
   /** Set to the definition number if the last update skipped volume snapshots. Cleared by the next update. */
@@ -168,14 +177,15 @@ export function isDefinitionOf({ epoch }: DesiredLrp, definition: string | undef
 
 /** Applies an update. An empty update also raises the modification index, as in Diego. */
 export function updateLrp(lrp: DesiredLrp, update: DesiredLrpUpdate, now: number): DesiredLrp {
-  const { service: before, autoscale: _policy, autoscaled: _step, watchImage: watched, ...rest } = lrp;
-  const { watchImage = watched } = update;
+  const { service: before, autoscale: _policy, autoscaled: _step, watchImage: watched, sharedMounts: shared, ...rest } = lrp;
+  const { watchImage = watched, sharedMounts = shared } = update;
   const service = (update.service === undefined ? before : update.service) ?? {};
   return {
     ...rest,
     ...(Object.keys(service).length === 0 ? {} : { service }),
     ...scaledBy(lrp, update),
     ...(watchImage && { watchImage }),
+    ...(sharedMounts?.length ? { sharedMounts } : {}),
     routes: update.routes ?? lrp.routes,
     annotation: update.annotation ?? lrp.annotation,
     modificationIndex: lrp.modificationIndex + 1,

@@ -10,6 +10,7 @@ const guardedFields: readonly Field[] = [
   ['desired', 'service.publish.mode'],
   ['revision', 'services.lrp.service.publish.mode'],
   ['revision', 'localPorts'],
+  ['revision', 'services.lrp.sharedMounts'],
   ['cellSpec', 'pendingDrain'],
   ['clusterBackup', 'bindMounts'],
 ];
@@ -18,6 +19,8 @@ const guardedFields: readonly Field[] = [
 const droppableFields: readonly Field[] = [
   ['volume', 'standby.failed.missesWrites'],
   ['application', 'apply.pausedSchedules'],
+  ['desired', 'sharedMounts'],
+  ['desired', 'formerWriters'],
   ['clusterBackup', 'last.bindMounts'],
   ['clusterBackup', 'hasExplicitKeep'],
   ['clusterBackup', 'hasExplicitPauseLimit'],

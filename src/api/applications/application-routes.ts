@@ -41,6 +41,8 @@ const requestShape = {
   empty: z.array(volumeNameSchema).max(applicationLimits.volumes).optional(),
   /** The host for the instances that this deployment starts, if they can run there. */
   preferredHost: cellIdSchema.optional(),
+  /** Marks a migration from Compose or Swarm, whose replicas may keep sharing their mounts. */
+  isMigration: z.boolean().optional(),
   /** Images that will be pushed before the deployment, so the plan does not report them as missing. */
   pendingImages: z.array(z.string().max(1_024)).max(1_000).optional(),
   /** Skips volume snapshots, so data cannot be rolled back. Not available to application users. */

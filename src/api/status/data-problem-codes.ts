@@ -24,6 +24,11 @@ export const volumeKinds = {
     means:
       'its data could not be renamed out of its Docker volume, so Compose can open it and Docker can prune it',
   },
+  'lrp.writers': {
+    subject: 'service',
+    error: 'databases have several writers',
+    means: "several instances of the service write to one database's files, through a mount that is not marked as shared",
+  },
   'app.original': {
     subject: 'application',
     error: 'applications also run under Compose',

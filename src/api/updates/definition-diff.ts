@@ -265,3 +265,11 @@ function shortened(before: string | undefined, after: string | undefined): Omit<
     ...(after === undefined ? {} : { after: cut(after) }),
   };
 }
+
+type Sharing = { readonly sharedMounts?: readonly string[] | undefined };
+
+/** Sharing a mount is not part of the definition, so it restarts nothing. */
+export function sharedMountDifferences(before: Sharing, after: Sharing): Difference[] {
+  const [old, next] = [before, after].map(({ sharedMounts = [] }) => sharedMounts.toSorted().join(', ') || 'none');
+  return old === next ? [] : [{ field: 'shared mounts', before: old, after: next }];
+}

@@ -20,6 +20,8 @@ export const updateShape = {
   autoscale: desiredLrpUpdateSchema.shape.autoscale,
   /** Replaces the image update settings without restarting instances. Use `null` to disable. */
   watchImage: desiredLrpUpdateSchema.shape.watchImage,
+  /** Replaces the list of mounts that several instances may write to, without restarting instances. */
+  sharedMounts: desiredLrpUpdateSchema.shape.sharedMounts,
   /** A note for the history. */
   message: z.string().max(1_024).default(''),
   /** Applies the change only if this is still the current definition. */

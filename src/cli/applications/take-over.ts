@@ -67,7 +67,8 @@ const finalErrors = [
 ];
 
 /** Returns the exit status. */
-export async function takeOver(cli: Cli, asked: Move): Promise<number> {
+export async function takeOver(cli: Cli, given: Move): Promise<number> {
+  const asked: Move = { ...given, request: { ...given.request, isMigration: true } };
   if (asked.flags.detach === true)
     throw new SkepError(
       'InvalidRequest',

@@ -8,7 +8,7 @@ const containers: Groups = {
   'Command and image': 'user dir entrypoint download setup sidecar pull',
   'Ports, names and routes':
     'port allow-from expose service alias name-instances may-reach egress route route-port host-port network hostname add-host',
-  Volumes: 'volume volume-each standby tmpfs',
+  Volumes: 'volume volume-each shared-mount standby tmpfs',
   'Health checks and shutdown': 'check ready start-timeout stop-grace stop-signal',
   Limits: 'memory disk cpus cpu-weight pids shm-size ulimit log-lines log-bytes',
   'Privileges and devices': 'privileged cap-add cap-drop read-only init tty sysctl gpu device',

@@ -27,8 +27,8 @@ export interface NamedFields {
 
 type Named = EnvVar | SecretUse;
 type Fields = Readonly<Record<string, unknown>>;
-/** Service names and published ports are not part of the definition. */
-type Change = UpdatedFields & { readonly service?: ServiceSettings };
+/** Service names, published ports and shared mounts are not part of the definition. */
+type Change = UpdatedFields & { readonly service?: ServiceSettings; readonly sharedMounts?: string[] | null };
 
 /**
  * Returns complete fields, because the server replaces each field as a whole. Removals are applied before additions.
@@ -81,6 +81,7 @@ function withoutPart(whole: unknown, usual: unknown, part: string): Fields {
 function merged(field: string, before: unknown, value: unknown): unknown {
   if (field === 'secrets' || field === 'files')
     return mergeUses((before ?? []) as SecretUse[], value as SecretUse[]);
+  if (field === 'sharedMounts') return [...new Set([before ?? [], value].flat())];
   if (field === 'mounts') return mergeMounts((before ?? []) as Mount[], value as Mount[]);
   if (field === 'sidecars') return mergeSidecars((before ?? []) as NamedSidecar[], value as NamedSidecar[]);
   if (field === 'env') {

@@ -221,7 +221,7 @@ function requestOf(
   const sidecar = name === undefined ? undefined : sidecarNamed(desired, name, image);
   const changed = sidecar ? lrpOfSidecar(desired, sidecar) : desired;
   for (const line of unknownNames(changed, named)) cli.warn(line);
-  const { service, ...own } = changeOf(changed, named);
+  const { service, sharedMounts, ...own } = changeOf(changed, named);
   const change = sidecar ? sidecarChange(desired, sidecar, own) : own;
   refuseHidden(desired.guid, change);
   if (sidecar && before !== undefined) throw beforeOfSidecar(desired.guid, sidecar.name);
@@ -235,7 +235,7 @@ function requestOf(
   const autoscale = autoscaleOf(flags, desired.autoscale);
   const isSame = Object.keys(change).length === 0 && service === undefined && autoscale === undefined;
   const watchImage = watchImageOf(flags, desired.watchImage);
-  if (isSame && watchImage === undefined && (instances ?? everyCell) === undefined) return undefined;
+  if (isSame && [watchImage, sharedMounts, instances, everyCell].every((one) => one === undefined)) return undefined;
   const request: RouteInput<'startUpdate'>['body'] = {
     change,
     ...(service === undefined ? {} : { service }),
@@ -243,6 +243,7 @@ function requestOf(
     ...(everyCell === undefined ? {} : { everyCell }),
     ...(autoscale === undefined ? {} : { autoscale }),
     ...(watchImage === undefined ? {} : { watchImage }),
+    ...(sharedMounts === undefined ? {} : { sharedMounts }),
     ...policyOf(flags),
     ...(canary === undefined ? {} : { canary }),
     ...(before === undefined ? {} : { before: ['/bin/sh', '-c', before] }),

@@ -26,12 +26,14 @@ Skep creates volumes on first use, and only 'skep volume rm' deletes their data.
 Mount volumes with -v SOURCE:PATH[:OPTION,…] in 'skep run', 'skep update' or
 'skep task run':
 
-  -v data:/data             the application's "data" volume, shared by all instances
+  -v data:/data             the application's "data" volume
   --volume-each data:/data  one per instance: data.0, data.1, … (data.HOST with --every-cell)
   -v /srv/www:/www          a bind mount, if the host's settings allow it
   ro                        mount read-only
   nocopy                    do not populate a new volume from the image
   create                    create the host directory if it does not exist
+
+Only one instance may write to a volume or host directory, unless you add --shared-mount PATH.
 
 Examples:
   $ skep run db postgres:17 --volume data:/var/lib/postgresql/data

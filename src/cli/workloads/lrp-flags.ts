@@ -20,6 +20,7 @@ export interface LrpFlags extends SpecFlags, LrpPlacementFlags, ServiceFlags {
   readonly logLines?: number;
   readonly logBytes?: number;
   readonly volumeEach?: readonly Mount[];
+  readonly sharedMount?: readonly string[];
   readonly sidecar?: readonly NamedSidecar[];
 }
 
@@ -50,6 +51,7 @@ export function withLrpFlags(command: Command): Command {
     'mount a separate volume in each instance, named NAME.0, NAME.1 and so on',
     collectMounts('--volume-each'),
   );
+  command.option('--shared-mount <path>', 'let several instances write to the mount at this container path', collect);
   command.option(
     '--sidecar <name=image>',
     "add a sidecar container that shares each instance's network (repeatable)",
@@ -80,6 +82,7 @@ export function lrpFieldsOf(cli: Pick<Cli, 'io' | 'note'>, flags: LrpFlags, args
     ...(flags.logBytes === undefined ? {} : { logBytesPerSecond: flags.logBytes }),
     ...specOf(cli, flags, args),
     ...(flags.volumeEach === undefined ? {} : { mounts: [...(flags.volume ?? []), ...flags.volumeEach] }),
+    ...(flags.sharedMount === undefined ? {} : { sharedMounts: [...flags.sharedMount] }),
     ...(flags.sidecar === undefined ? {} : { sidecars: [...flags.sidecar] }),
     ...lrpPlacementOf(flags, reached.ports ?? []),
   };
@@ -107,6 +110,7 @@ export const flagFields: Readonly<Record<Exclude<keyof LrpFlags, 'allowFrom'>, s
     file: 'files',
     volume: 'mounts',
     volumeEach: 'mounts',
+    sharedMount: 'sharedMounts',
     download: 'setup.download',
     setup: 'setup.run',
     sidecar: 'sidecars',

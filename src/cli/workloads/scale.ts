@@ -3,18 +3,15 @@
 import { leavesText } from '../../api/volumes/kept-data.ts';
 import { plural } from '../../base/core/text.ts';
 import { maxInstances } from '../../model/instance-name.ts';
-import { volumesOf, volumeText } from '../../model/volume-use.ts';
 import { previewScale } from '../cells/preview.ts';
 import { type Cli, isData, printData, runCli } from '../cli.ts';
 import { Command, planOption } from '../command.ts';
 import { parseWhole } from '../core/quantity.ts';
-import { mayAsk, type WaitFlags, withGlobals, withWaitFlags } from '../flags.ts';
+import { type WaitFlags, withGlobals, withWaitFlags } from '../flags.ts';
 import type { Host } from '../io.ts';
 import { findLrp, requireWholeName } from '../lookup.ts';
-import { confirm } from '../prompt.ts';
 import { tellLostLogins } from '../routes/of-login.ts';
 import { tellImageData } from '../volumes/image-data.ts';
-import { volumeIfAny } from '../volumes/new-data.ts';
 import { awaitLrp } from './await-lrp.ts';
 
 const manual = `
@@ -39,28 +36,12 @@ export function scaleCommand(host: Host): Command {
     runCli(host, command, async (cli) => {
       if (flags.plan === true) return await previewScale(cli, name, instances);
 
-      await confirmSharedVolumes(cli, name, instances);
       const code = await scale(cli, name, instances, flags);
       if (isData(cli)) await printData(cli, await findLrp(cli, name));
       return code;
     }),
   );
   return withGlobals(command);
-}
-
-/** A second instance on the same data corrupts most databases. Scripts only get the server's warning. */
-async function confirmSharedVolumes(cli: Cli, name: string, instances: number): Promise<void> {
-  if (instances < 2 || !mayAsk(cli)) return;
-  const { desired } = await findLrp(cli, name);
-  if (desired.instances > 1) return;
-
-  for (const { mount, ...id } of volumesOf(desired)) {
-    if (mount.each || mount.readOnly || (await volumeIfAny(cli, id))?.driver !== undefined) continue;
-    return await confirm(
-      cli,
-      `All ${instances} instances of ${desired.guid} would write to volume ${volumeText(id)}, which corrupts most databases. Continue?`,
-    );
-  }
 }
 
 /** For `-o json`: the LRPs after a change, as `skep ps` lists them. */

@@ -145,6 +145,7 @@ const fieldFlags: Readonly<Record<string, string>> = {
   sidecars: '--sidecar',
   'sidecars.image': '--sidecar image',
   mounts: '--volume',
+  sharedMounts: '--shared-mount',
   'mounts.volume': '--volume name',
   'mounts.source': '--volume directory',
   'mounts.path': '--volume path',

@@ -142,6 +142,7 @@ function fileOf(
       priority: priority || undefined,
       reload: reloadOf(service.lrp),
       autoscale,
+      sharedMounts: service.lrp.sharedMounts,
       logLinesPerSecond: service.lrp.logLinesPerSecond,
       logBytesPerSecond: service.lrp.logBytesPerSecond,
       schedules: schedulesOf(schedules.filter((one) => !joined.some(({ name }) => name === one.sidecar))),

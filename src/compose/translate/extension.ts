@@ -127,6 +127,8 @@ export const serviceExtensionSchema = z.strictObject({
       'requires requests or cpuPercent, the target load per instance',
     )
     .optional(),
+  /** The container paths of mounts that several instances may write to. */
+  sharedMounts: desiredLrpSpecSchema.shape.sharedMounts,
   /** Checks the registry for a newer image in the same series. `true` reports new images without updating. */
   watchImage: withShortForm(
     { type: ['boolean', 'null'] },

@@ -7,7 +7,7 @@ import { cleanPath } from '../read/paths.ts';
 import type { Mount } from '../read/project.ts';
 import { localPathOf } from './disk.ts';
 import { type Carried, carry } from './files.ts';
-import { isGlobal, type Job, type Member, replicasOf } from './job.ts';
+import { isGlobal, type Job, type Member } from './job.ts';
 import { cut } from './location.ts';
 import type { Line, Lines } from './mount-lines.ts';
 import type { Volumes } from './volumes.ts';
@@ -39,6 +39,10 @@ export function mountsOf(job: Job, volumes: Volumes, member: Member, lines: Line
       mounted.tmpfs.push({ path, options: options.filter(Boolean).join(',') || undefined });
     } else line.location.at('type').refuse(`Mount type ${type} is not supported. Use volume, bind or tmpfs.`);
   }
+
+  for (const [index, path] of (member.extension.sharedMounts ?? []).entries())
+    if (!lines.has(path) && !job.members.some(({ main }) => main === member))
+      member.location.at('x-skep', 'sharedMounts', index).warn(`Nothing is mounted at ${path}. Use the mount's path in the container.`);
   return mounted;
 }
 
@@ -82,10 +86,6 @@ function isOnePerCell({ owner: { service }, location }: Line, name: string): boo
     );
     return true;
   }
-  if (replicasOf(service) > 1)
-    location.note(
-      `All instances share ${name}, so they run on the same host. For one volume per instance, set x-skep: {each: true} on the volume.`,
-    );
   return false;
 }
 

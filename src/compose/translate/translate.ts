@@ -209,6 +209,7 @@ function servicesOf(
       ...lrpOf(job, draft),
       ...endpointFields(job, draft, names, needsTasksName),
       ...networkFields(job, member, names, usesDottedNames),
+      sharedMounts: some(distinct(containers.flatMap(({ member }) => member.extension.sharedMounts ?? []))),
     };
     return {
       name: member.name,

@@ -4,7 +4,7 @@ import type { ServicePlan } from '../../api/applications/application-shapes.ts';
 import { watchDifferences } from '../../api/images/watch-text.ts';
 import { serviceDifferences } from '../../api/networking/service-diff.ts';
 import type { Difference } from '../../api/status/plan-shapes.ts';
-import { differencesOf } from '../../api/updates/definition-diff.ts';
+import { differencesOf, sharedMountDifferences } from '../../api/updates/definition-diff.ts';
 import { autoscaleDifferences } from '../../api/workloads/autoscale-text.ts';
 import { SkepError } from '../../base/core/errors.ts';
 import { withParts } from '../../base/core/with-parts.ts';
@@ -186,6 +186,7 @@ function lrpDifferences(before: DesiredLrp, next: DesiredLrp, { lrp }: Applicati
     ...(isScaled ? differing('instances', instancesText(before), instancesText(next)) : []),
     ...autoscaleDifferences(before, next),
     ...watchDifferences(before, next),
+    ...sharedMountDifferences(before, next),
     ...serviceDifferences(before.service, next.service),
     ...(hasOtherNotes(before, lrp) ? [{ field: 'annotation', before: 'as it runs', after: 'changed' }] : []),
   ];

@@ -50,6 +50,7 @@ import {
   volumesAfter,
 } from './volumes.ts';
 import { watchedUntil, withoutWatch } from './watched.ts';
+import { refuseSecondWriter } from '../mounts/writers.ts';
 
 export interface Prepared {
   /** The cluster state, plus the volumes that the deployment creates. */
@@ -98,6 +99,7 @@ export async function prepare(
 
   const { projected, ...changes } = await computeChanges(context, deployed, resolved, request, signal);
   const { target, services, adoptions, schedules } = changes;
+  refuseNewWriters(changes, deployed, request);
   const portWarnings = await checkPorts(
     context,
     withoutCell(projected, request.releasesPortsOn),
@@ -142,6 +144,13 @@ export async function prepare(
     hasChanges,
     basis,
   };
+}
+
+/** A rollback, restore or migration returns to counts that have already run. */
+function refuseNewWriters({ state, services }: Omit<Changes, 'projected'>, { current }: Deployed, request: PlanRequest): void {
+  if (request.to !== undefined || request.restored || request.isMigration) return;
+  for (const { guid, before, next } of services)
+    if (next) refuseSecondWriter(state, next, [before, current?.services.find(({ lrp }) => lrp.guid === guid)?.lrp]);
 }
 
 /** Pulls the images that no host has. A restore brings its own. */

@@ -29,6 +29,8 @@ export function refuseForm(state: ClusterState, name: string, spec: ApplicationS
   if (spec.routes.some(({ targets }) => targets.some(({ port }) => port === imagePort)))
     refuseOlderHosts(state, capabilities.imagePorts);
   if (spec.localPorts) refuseOlderHosts(state, capabilities.format7, 'migrations from Compose');
+  if (spec.services.some(({ lrp }) => lrp.sharedMounts))
+    refuseOlderHosts(state, capabilities.format7, 'shared mounts');
   if (spec.services.some(({ lrp }) => logLimitOf(lrp))) refuseOlderHosts(state, capabilities.logLimits);
   if (spec.services.some(({ lrp }) => hasHttpOptions(lrp)))
     refuseOlderHosts(state, capabilities.httpCheckOptions);

@@ -58,6 +58,8 @@ export function updateFor(
     instances: isChosen ? undefined : instances,
     autoscale: lrp.autoscale ?? null,
     watchImage: lrp.watchImage ?? null,
+    sharedMounts: lrp.sharedMounts ?? null,
+    isDeployment: true,
     service: lrp.service ?? null,
   };
   // If this reverts a stuck update, the instances that it has not replaced yet can stay.

@@ -5,8 +5,6 @@ import { hasMounts, type VolumeMount, volumeMounts, volumesOf, volumeText } from
 import type { ClusterState } from '../../store/core/state.ts';
 import { hostDirectoriesOf, volumeOf } from '../../store/core/volumes.ts';
 
-const mostOf = ({ autoscale, instances }: DesiredLrp): number => autoscale?.max ?? instances;
-
 /** Reports each note only when it first applies. */
 export function mountNotes(state: ClusterState, before: DesiredLrp | undefined, next: DesiredLrp): string[] {
   if (!hasMounts(before) && !hasMounts(next)) return [];
@@ -17,19 +15,11 @@ export function mountNotes(state: ClusterState, before: DesiredLrp | undefined, 
 
 function standingNotes(state: ClusterState, lrp: DesiredLrp): string[] {
   if (lrp.everyCell === true) return driverNotes(state, lrp);
-  const shared = volumesOf(lrp).filter(
-    (use) =>
-      use.mount.each !== true && use.mount.readOnly !== true && volumeOf(state, use)?.driver === undefined,
-  );
   const folders = (lrp.placement.sticky ? [] : hostDirectoriesOf(state, lrp))
     .filter(({ source, readOnly }) => readOnly !== true && !engineSockets.includes(source))
     .map(({ source }) => source);
   return [
     ...driverNotes(state, lrp),
-    ...(mostOf(lrp) > 1 ? shared : []).map(
-      (use) =>
-        `all instances of ${lrp.guid} run on the same host and write to volume ${volumeText(use)}, which corrupts most databases. To give each instance its own volume, use --volume-each with skep run or skep update, or x-skep.each in a Compose file`,
-    ),
     ...folders.map(
       (source) =>
         `each host has its own ${source}, and an instance can start on any host that allows this bind mount. Use --sticky to keep the instance on one host, or use a named volume, which Skep can move and copy`,

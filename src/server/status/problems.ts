@@ -37,6 +37,7 @@ import {
   placementProblems,
   taskProblems,
 } from '../workloads/problems.ts';
+import { writerProblems } from '../mounts/writers.ts';
 
 /** Lists causes before their effects. Makes no requests, so it works without quorum. */
 export const findProblems = (context: ApiContext, state: ClusterState, health: ServerHealth, now: Millis) =>
@@ -98,6 +99,7 @@ function allProblems(
     ...loginProblems(state),
     ...certificateProblems(state, now),
     ...originalProblems(state),
+    ...writerProblems(state),
     ...allVolumeProblems(state, now),
     ...verdictProblems(context),
     ...alertProblems(state),

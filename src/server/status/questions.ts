@@ -6,7 +6,7 @@ import { serviceDifferences } from '../../api/networking/service-diff.ts';
 import type { Difference, Plan, PlanRequest } from '../../api/status/plan-shapes.ts';
 import { explain } from '../../api/status/why.ts';
 import { questionsOf } from '../../api/status/why-groups.ts';
-import { differencesOf } from '../../api/updates/definition-diff.ts';
+import { sharedMountDifferences, differencesOf } from '../../api/updates/definition-diff.ts';
 import { uncheckedDataText } from '../../api/volumes/unchecked-data.ts';
 import { autoscaleDifferences } from '../../api/workloads/autoscale-text.ts';
 import { hiddenDifference, hiddenWords } from '../../api/workloads/hidden-values.ts';
@@ -45,6 +45,7 @@ import { rolloutView } from '../views/rollouts.ts';
 import { homesText, withAges } from '../volumes/why.ts';
 import { refusedScheduleNotes } from '../workloads/without-sidecars.ts';
 import { askWhatCellsDo } from './instance-questions.ts';
+import { deployedWriter, refuseSecondWriter } from '../mounts/writers.ts';
 
 const why: Handler<'why'> = async (context, { params, query }, call) => {
   const state = await currentState(context, call.signal);
@@ -84,9 +85,10 @@ const plan: Handler<'plan'> = async (context, { body }, call) => {
     const planned = withLossVerdicts(context, body, await planOf(context, state, body, call));
     const warnings = leavingNotes(state, [...planned.stops, ...planned.moves]);
     if (body.kind === 'drain') warnings.push(...drainWarnings(state, body.cells));
-    if (body.kind === 'scale') {
-      const lrp = state.desired.get(body.guid)?.value;
-      if (lrp) warnings.push(...mountNotes(state, lrp, { ...lrp, instances: body.instances }));
+    const scaled = body.kind === 'scale' && state.desired.get(body.guid)?.value;
+    if (scaled) {
+      const deployed = await deployedWriter(context, scaled, call.signal);
+      refuseSecondWriter(state, { ...scaled, instances: body.instances }, [scaled, deployed]);
     }
     return warnings.length === 0 ? planned : { ...planned, warnings };
   }
@@ -130,14 +132,16 @@ async function planUpdate(
   const reached = serviceDifferences(desired.service, next.service);
   const isScaled = differences.length > 0;
   const watched = watchDifferences(desired, next);
+  const shared = sharedMountDifferences(desired, next);
   differences.push(...reached, ...autoscaleDifferences(desired, next), ...watched);
+  differences.push(...shared);
   const { notes = [] } = reached.length === 0 ? {} : await admitService(context, next, desired, call.signal);
   notes.push(...autoscaleNotes(state, desired, next), ...mountNotes(state, desired, next));
   notes.push(...passwordWarnings(state, desired, next), ...(isDone ? [] : sidecarNotes(context, guid, next)));
   if (request.before !== undefined) notes.push(...leftOutBefore(next));
   const known = { definition, differences, ...(notes.length === 0 ? {} : { warnings: notes }) };
   if (isDone && next !== desired && !isScaled) {
-    return { ...emptyPlan(settingsSummary(reached, watched)), ...known };
+    return { ...emptyPlan(settingsSummary(reached, watched, shared)), ...known };
   }
   if (isDone && next !== desired) {
     return { ...(await planOf(context, state, { kind: 'reshape', next }, call)), ...known };
@@ -182,9 +186,11 @@ async function planUpdate(
 
 const emptyPlan = (summary: string): Plan => ({ summary, moves: [], stops: [], unplaced: [], tasks: 0 });
 
-function settingsSummary(networking: readonly Difference[], imageWatch: readonly Difference[]): string {
-  const setting = imageWatch.length === 0 ? 'autoscaling changes' : 'image watch settings change';
-  const what = networking.length === 0 ? setting : 'names and published ports change';
+function settingsSummary(...[networking, imageWatch, shared]: (readonly Difference[])[]): string {
+  const what =
+    (networking?.[0] && 'names and published ports change') ??
+    (imageWatch?.[0] && 'image watch settings change') ??
+    (shared?.[0] ? 'shared mounts change' : 'autoscaling changes');
   return `no instances would be replaced: ${what} immediately`;
 }
 

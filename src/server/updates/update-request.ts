@@ -33,6 +33,8 @@ import { admitMounts, refuseSwitch } from '../mounts/admit.ts';
 import { refuseReached } from '../networking/service-refusals.ts';
 import { refuseLostPort } from '../routes/ports.ts';
 import { pinSecrets } from '../secrets/pin.ts';
+import { refuseSecondWriter, withFormerWriters } from '../mounts/writers.ts';
+import { sharedMountDifferences } from '../../api/updates/definition-diff.ts';
 
 export interface PinnedRequest extends UpdateRequest {
   /** The digest of the image in `change`, from `pinRequested`. */
@@ -41,6 +43,8 @@ export interface PinnedRequest extends UpdateRequest {
   readonly ownRoutes?: readonly string[];
   /** The routes after the update. */
   readonly nextRoutes?: readonly RouteSpec[];
+  /** Set for a deployment, whose plan checks the number of writers against the application's history. */
+  readonly isDeployment?: boolean;
 }
 
 export interface RequestedUpdate {
@@ -73,10 +77,12 @@ export function requestedUpdate(
   const defined = definedBy(admitMounts(state, { ...pinSecrets(state, named), domain, everyCell }));
   const fields = changedFields(desired, defined);
   const isSame = number === desired.generation || (!isKnown && fields.length === 0);
-  const next = isSame ? scaled : redefineLrp(awake(scaled, now), defined, number, now);
+  const updated = isSame ? scaled : redefineLrp(awake(scaled, now), defined, number, now);
+  const next = withFormerWriters(state, desired, updated);
   refuseAutoscale(next);
   if (request.watchImage) refuseWatch(state, next);
   refuseSwitch(desired, next);
+  if (!request.isDeployment) refuseSecondWriter(state, next, [desired]);
   if (next.service !== desired.service || fields.some((field) => portFields.has(field)))
     refuseReached(state, next);
   refuseLostPort(state, desired, next, request.ownRoutes);
@@ -109,18 +115,18 @@ const portFields: ReadonlySet<string> = new Set(['expose', 'fixedPorts', 'ports'
 /** Applies the requested instance count and names. Returns the same object if nothing changes. */
 function scaledAs(desired: DesiredLrp, request: UpdateRequest, now: Millis): DesiredLrp {
   const before = desired.everyCell === true;
-  const { everyCell = before, instances, autoscale, watchImage } = request;
+  const { everyCell = before, instances, autoscale, watchImage, sharedMounts } = request;
   if (request.instances !== undefined) refuseScaling({ guid: desired.guid, everyCell });
   const service = serviceDifferences(desired.service, request.service ?? undefined);
   const isReached = request.service !== undefined && service.length > 0;
   const scaled = updateLrp(
     desired,
-    { instances, autoscale, watchImage, ...(isReached ? { service: request.service } : {}) },
+    { instances, autoscale, watchImage, sharedMounts, ...(isReached ? { service: request.service } : {}) },
     now,
   );
   const isScaled = scaled.instances !== desired.instances || autoscaleDifferences(desired, scaled).length > 0;
-  const isWatched = watchDifferences(desired, scaled).length > 0;
-  if (everyCell === before && !isScaled && !isReached && !isWatched) return desired;
+  const settings = [...watchDifferences(desired, scaled), ...sharedMountDifferences(desired, scaled)];
+  if (everyCell === before && !isScaled && !isReached && settings.length === 0) return desired;
   return everyCell === before ? scaled : switchEveryCell(scaled, everyCell);
 }
 

@@ -37,6 +37,7 @@ import { findAwaitedPorts } from './awaited-ports.ts';
 import { firstDefinition, newDefinition } from './definitions.ts';
 import { type PinnedRequest, type RequestedUpdate, requestedUpdate } from './update-request.ts';
 import { taskBefore, taskName } from './update-task.ts';
+import { sharedMountDifferences } from '../../api/updates/definition-diff.ts';
 
 interface Begun {
   readonly definition: number;
@@ -239,6 +240,7 @@ function describe(
   const isReached = serviceDifferences(before.service, next.service).length > 0;
   const scaled = [...scaledText(before, next), ...(isReached ? ['names and published ports changed'] : [])];
   scaled.push(...autoscaleChanges(before, next), ...watchChanges(before, next));
+  if (sharedMountDifferences(before, next).length > 0) scaled.push('shared mounts changed');
   if (isDone) return scaled.join(', ');
   const what = `${to === undefined ? 'update' : 'rollback'} to version ${next.generation}`;
   const image =

@@ -48,6 +48,7 @@ import { refuseLostPort } from '../routes/ports.ts';
 import { pinSecrets } from '../secrets/pin.ts';
 import { lrpView } from '../views/rows.ts';
 import { decodeRecord, put, putEvent, write } from '../write.ts';
+import { deployedWriter, refuseSecondWriter, withFormerWriters } from '../mounts/writers.ts';
 
 const listLrps: Handler<'listLrps'> = async (context, { query }, call) => {
   const state = await currentState(context, call.signal);
@@ -74,6 +75,7 @@ function knownView({ figures }: ApiContext, state: ClusterState, desired: Desire
 
 /** Throws `ResourceExists` if the name is in use, including by a removed LRP whose instances are still stopping. */
 const desireLrp: Handler<'desireLrp'> = async (context, { body }, call) => {
+  refuseSecondWriter(await currentState(context, call.signal), body);
   await admitNewVolumes(context, body, undefined, call.signal);
   const pin = () => pinImage(context, context.replica.state, undefined, body, call.signal);
   const sidecars = await pinSidecars(context, undefined, body, call.signal);
@@ -168,14 +170,17 @@ export const updateLrp: Handler<'updateLrp'> = async (context, { params, query, 
   if (shown !== undefined) await admitNewVolumes(context, { ...shown, ...scaled }, shown, call.signal);
   const service = body.service ?? undefined;
   const notes = shown && service && (await admitService(context, { ...shown, service }, shown, call.signal));
+  const deployed = shown && body.instances ? await deployedWriter(context, shown, call.signal) : undefined;
   const written = await write(context, call, [key, ...uniquesOf({ service })], ([record]) => {
     const before = livingLrp(context.replica.state, params.guid, record);
     refuseOther(before, query.ifInstances);
     if (body.instances !== undefined) refuseScaling(before);
-    const desired = applyUpdate(before, body, context.clock.now());
+    const updated = applyUpdate(before, body, context.clock.now());
+    const desired = withFormerWriters(context.replica.state, before, updated);
     if (service !== undefined) refuseReached(context.replica.state, desired);
     refuseLostPort(context.replica.state, before, desired);
     refuseAutoscale(desired);
+    refuseSecondWriter(context.replica.state, desired, [before, deployed]);
     const message = describeUpdate(before, desired, body);
     const cause = scaledCause(before, desired);
     const event = putEvent(context, call, { type: 'lrp.changed', subject: params.guid, message, cause });
@@ -205,6 +210,7 @@ function describeUpdate(before: DesiredLrp, next: DesiredLrp, update: DesiredLrp
     changes.push(`instances ${before.instances} → ${next.instances}`);
   if (update.routes !== undefined) changes.push('routes changed');
   if (update.annotation !== undefined) changes.push('annotation changed');
+  if (update.sharedMounts !== undefined) changes.push('shared mounts changed');
   if (update.service !== undefined) changes.push('names and published ports changed');
   return changes.length === 0 ? 'nothing changed' : changes.join(', ');
 }

@@ -161,6 +161,10 @@ export const workScenarios = {
     { records: crashingAfterUpdate(now), advises: ['why web', 'rollback web 1'] },
     { records: crashingAfterUpdate(now - 25 * hourMs), advises: ['why web'] },
   ],
+  'lrp.writers': {
+    records: [lrp('db', [running, running], { mounts: [{ kind: 'host', source: '/srv/db', path: '/var/lib/mysql' }] })],
+    advises: ['scale db 1'],
+  },
   'lrp.memory': {
     records: [web],
     prepare: ({ figures }) =>

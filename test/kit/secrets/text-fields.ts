@@ -50,7 +50,7 @@ export const shownFields = words({
     domainname extraHosts.name extraHosts.address dns dnsSearch dnsOptions devices labels.*
     placement.os placement.arch
     placement.tags placement.runtime placement.volumeDrivers placement.spreadBy placement.constraints
-    annotation service.name service.aliases service.publish.allowFrom service.egress.destinations routes.*
+    annotation sharedMounts service.name service.aliases service.publish.allowFrom service.egress.destinations routes.*
     sidecars.name sidecars.waitsFor sidecars.imageDigest resultFile watchImage.autoUpdate watchImage.timeZone`,
   update: 'zone message',
   setMeshHost: 'publicKey address endpoint',

@@ -162,6 +162,7 @@ const needsOfLrp = by<DesiredLrpSpec>({
   everyCell: 'own',
   autoscale: 'own',
   watchImage: 'own',
+  sharedMounts: 'own',
   // Steps, including downloads, run inside the container.
   setup: 'own',
   main: 'own',

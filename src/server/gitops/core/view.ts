@@ -27,6 +27,7 @@ function lrpsOf(state: ClusterState, { name, services }: Application): Map<strin
 const settingsOf = (lrp: DesiredLrp): Record<string, string> => ({
   instances: JSON.stringify(lrp.everyCell || (lrp.autoscale ?? lrp.instances)),
   'ports or names': JSON.stringify(lrp.service ?? null),
+  'shared mounts': JSON.stringify(lrp.sharedMounts?.toSorted() ?? []),
   'watched image': JSON.stringify(lrp.watchImage ?? null),
 });
 
