@@ -20,6 +20,8 @@ export const alertChannelSchema = z.object({
   applications: z.array(z.string()),
   /** Minimum severity to send. */
   severity: severitySchema,
+  /** Whether alerts include container output. */
+  logLines: z.boolean().optional(),
   addedAt: z.number(),
   addedBy: z.string(),
 });

@@ -21,6 +21,7 @@ const droppableFields: readonly Field[] = [
   ['application', 'apply.pausedSchedules'],
   ['desired', 'sharedMounts'],
   ['desired', 'formerWriters'],
+  ['alertChannel', 'logLines'],
   ['clusterBackup', 'last.bindMounts'],
   ['clusterBackup', 'hasExplicitKeep'],
   ['clusterBackup', 'hasExplicitPauseLimit'],

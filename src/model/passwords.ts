@@ -44,13 +44,23 @@ const passwordPlace = [
   /\w:(?=[^\s@]{1,256}@(?:tcp|unix)\()/,
 ].map(
   ({ source }) =>
-    new RegExp(`${source}(?:'([^'$\`][^']*)'|"([^"$\`][^"]*)"|["']?([^\\s"'$\`][^\\s"';&|]*))`, 'g'),
+    new RegExp(`${source}(?:'([^'$\`][^']*)'|"([^"$\`][^"]*)"|["']?([^\\s"'$\`][^\\s"';&|]*))`, 'dg'),
 );
 
-/** Returns literal passwords in positions that `innerPassword` does not cover. */
-export const spelledPasswords = (line: string): string[] =>
+/** Returns the start and end of each literal password that `innerPassword` does not cover. */
+export const spelledPasswordSpans = (line: string): [start: number, end: number][] =>
   passwordPlace
     .flatMap((place) => [...line.matchAll(place)])
-    .map(([, single, double, bare = '']) => single ?? double ?? bare.replace(/@(tcp|unix)\(.*/, ''));
+    .map(({ 1: single, 2: double, 3: bare = '', indices = [] }) => {
+      const [start = 0] = indices[1] ?? indices[2] ?? indices[3] ?? [];
+      return [start, start + (single ?? double ?? bare.replace(/@(tcp|unix)\(.*/, '')).length];
+    });
+
+export const spelledPasswords = (line: string): string[] =>
+  spelledPasswordSpans(line).map(([start, end]) => line.slice(start, end));
+
+/** The name of a secret that holds such a password ends with this, and possibly a number. */
+export const inlinePasswordSuffix = '_inline_password';
+export const inlinePasswordRef = new RegExp(`${inlinePasswordSuffix}(_\\d+)?$`);
 
 export const spellsPassword = (line: string): boolean => spelledPasswords(line).length > 0;

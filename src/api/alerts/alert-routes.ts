@@ -64,6 +64,8 @@ export const alertRoutes = {
       applications: z.array(domainNameSchema).max(100).default([]),
       /** Minimum severity to send. */
       severity: z.enum(['error', 'warning']).default('warning'),
+      /** Includes a failed container's last log lines, which may contain sensitive data. */
+      logLines: z.boolean().optional(),
       /** Replaces the channel with the same name, keeping its signing key. Active alerts are not resent. */
       replace: z.boolean().default(false),
     }),

@@ -12,11 +12,12 @@ export const reachesNobody = (channels: readonly ChannelView[]): boolean =>
   channels.every(({ kind }) => kind === 'heartbeat');
 
 /** Describes which alerts a channel receives, such as `all alerts` or `errors for shop, blog`. */
-export function filterText({ kind, severity, applications }: ChannelView): string {
+export function filterText({ kind, severity, applications, logLines }: ChannelView): string {
   if (kind === 'heartbeat') return 'a ping every minute';
   const isAll = severity === 'warning';
-  if (applications.length === 0) return isAll ? 'all alerts' : 'errors';
-  return `${isAll ? 'alerts' : 'errors'} for ${applications.join(', ')}`;
+  const suffix = logLines ? ', with log lines' : '';
+  if (applications.length === 0) return `${isAll ? 'all alerts' : 'errors'}${suffix}`;
+  return `${isAll ? 'alerts' : 'errors'} for ${applications.join(', ')}${suffix}`;
 }
 
 export function healthText({ kind, failure, sentAt, waiting }: ChannelView, now: Millis): string {

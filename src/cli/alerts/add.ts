@@ -39,6 +39,7 @@ interface Flags {
   readonly fromFile?: string;
   readonly app?: string[];
   readonly severity?: 'error' | 'warning';
+  readonly logLines?: boolean;
   readonly to?: string[];
   readonly from?: string;
   readonly ca?: string;
@@ -64,6 +65,7 @@ export function addCommand(host: Host): Command {
     .addOption(
       choiceOption('--severity <level>', 'minimum severity to send (default: warning)', ['warning', 'error']),
     )
+    .option('--log-lines', "include a failed container's last log lines, which may contain sensitive data")
     .option('--to <address>', 'email recipient (repeatable; default: the SMTP user)', collect)
     .option(
       '--from <address>',
@@ -79,13 +81,13 @@ export function addCommand(host: Host): Command {
 }
 
 async function add(cli: Cli, args: readonly string[], flags: Flags): Promise<number> {
-  const { name, from, severity, replace, app: applications } = flags;
+  const { name, from, severity, logLines, replace, app: applications } = flags;
   const oneHint = 'run the command once for each channel or heartbeat';
   const url = await readSecretUrl(cli, 'skep alert add', args, flags.fromFile, oneHint);
   const to = flags.to?.flatMap((list) => list.split(',').map((address) => address.trim()));
   const { kind } = parseChannelUrl(url, { kind: flags.heartbeat ? 'heartbeat' : flags.type, to, from });
   const ca = await readCa(cli, flags.ca);
-  const body = { name, url, kind, to, from, ca, applications, severity, replace };
+  const body = { name, url, kind, to, from, ca, applications, severity, logLines, replace };
   const { channel, signingKey, notes } = await inFlags(
     cli.client.call('addAlertChannel', { body }, { signal: cli.signal }),
   );

@@ -1,6 +1,5 @@
 /** Translates a service's container command, options and resource limits. */
 
-import { spellsPassword } from '../../model/passwords.ts';
 import { type TextPart, withReferences } from '../../model/references.ts';
 import { withoutTemplates } from '../../model/templates.ts';
 import type { Path } from '../read/finding.ts';
@@ -14,16 +13,21 @@ import { stepTexts } from './steps.ts';
 export function textFields({ project, extension }: Job, passwords: Passwords, member: Member): Fields {
   const { service, location } = member;
   const steps = stepTexts(member, passwords);
-  const words = (list: readonly string[] | undefined, ...path: Path): TextPart[][] | undefined =>
-    list?.map((_word, at) => passwords.ofWord(location.at(...path, at)));
+  const words = (list: readonly string[] | undefined, ...path: Path): TextPart[][] =>
+    list?.map((_word, at) => passwords.ofWord(location.at(...path, at))) ?? [];
+  const secured = (command: TextPart[][]): TextPart[][] => passwords.ofCommand(member.name, command);
   const { healthcheck: check = {}, environment = {} } = service;
-  const env = Object.entries(environment).flatMap(([name, value]) =>
-    value === null ? [] : [{ name, parts: passwords.ofVariable(location.at('environment', name), value) }],
-  );
+  const env = Object.entries(environment).flatMap(([name, value]) => {
+    if (value === null) return [];
+    const parts = passwords.ofVariable(location.at('environment', name), value);
+    return { name, parts: extension.plain.includes(name) ? parts : secured([parts]).flat() };
+  });
   const isChecked = check.disable !== true && check.test?.[0] !== 'NONE';
-  const args = words(service.command, 'command');
-  const entrypoint = words(service.entrypoint, 'entrypoint');
-  const test = isChecked ? words(some(check.test), 'healthcheck', 'test') : undefined;
+  const commandWords = words(service.command, 'command');
+  const line = secured([...words(service.entrypoint, 'entrypoint'), ...commandWords]);
+  const entrypoint = service.entrypoint && line.slice(0, service.entrypoint.length);
+  const args = service.command && line.slice(entrypoint?.length ?? 0);
+  const test = isChecked ? some(secured(words(check.test, 'healthcheck', 'test'))) : undefined;
   const all = [env.map(({ parts }) => parts), args, entrypoint, test, steps.parts].flat(2);
   const refs = new Set(all.flat().flatMap((part) => (typeof part === 'object' ? part.ref : [])));
   const text = (parts: readonly TextPart[]): string => withReferences(parts, refs);
@@ -34,13 +38,6 @@ export function textFields({ project, extension }: Job, passwords: Passwords, me
         "An empty command is ignored, so the image's default command runs. To clear it, also set entrypoint.",
       );
   const variables = env.map(({ name, parts }) => ({ name, value: text(parts) }));
-  const line = (...lists: (TextPart[][] | undefined)[]): string =>
-    lists.flatMap((list) => list?.map(text) ?? []).join(' ');
-  const start = spellsPassword(line(entrypoint)) ? 'entrypoint' : 'command';
-  notePassword(location.at(start), line(entrypoint, args));
-  notePassword(location.at('healthcheck', 'test'), line(test));
-  for (const { name, value } of variables)
-    if (!extension.plain.includes(name)) notePassword(location.at('environment', name), value);
   return {
     env: variables,
     templates: variables.some(({ value }) => withoutTemplates(value) !== value) || undefined,
@@ -64,17 +61,6 @@ export function textFields({ project, extension }: Job, passwords: Passwords, me
       : undefined,
     secrets: [...refs].sort().map((ref) => ({ name: `${project.name}_${ref}`, ref })),
   };
-}
-
-/**
- * The password stays in the definition, because a new secret would restart the service even though the file is
- * unchanged.
- */
-function notePassword(location: Location, text: string): void {
-  if (spellsPassword(text))
-    location.note(
-      'This value appears to contain a password. It is stored unencrypted and is visible to operators. To make it a secret, move it to .env and use ${NAME} here.',
-    );
 }
 
 /** Rounds up to whole milliseconds. 0 becomes undefined, which selects Docker's default. */

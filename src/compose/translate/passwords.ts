@@ -1,10 +1,10 @@
 /** Decides which values are secrets, and extracts them from service definitions. */
-import { holdsPassword, innerPassword, isPassword } from '../../model/passwords.ts';
+import { holdsPassword, inlinePasswordSuffix, innerPassword, isPassword, spelledPasswordSpans } from '../../model/passwords.ts';
 import type { TextPart } from '../../model/references.ts';
 import type { Path } from '../read/finding.ts';
 import type { Part } from '../read/reading.ts';
 import { base64Of } from './contents.ts';
-import type { Job } from './job.ts';
+import type { Job, Member } from './job.ts';
 import { type Location, walk } from './location.ts';
 
 /** True for fields where the cell substitutes secrets, and for fields that are not stored in a definition. */
@@ -19,8 +19,46 @@ function mayHoldSecrets(path: Path): boolean {
   return keys.includes(key ?? '') || ['healthcheck.test', 'build.args'].includes(`${key}.${inner}`);
 }
 
+/**
+ * Replaces the passwords that follow a flag such as `--requirepass`. It takes a whole command, because a flag and its
+ * value are often separate arguments.
+ */
+export function replaceSpelled(
+  words: readonly (readonly TextPart[])[],
+  replace: (password: string) => TextPart,
+): TextPart[][] {
+  const textOf = (part: TextPart): string => (typeof part === 'string' ? part : '$');
+  const line = words.map((parts) => parts.map(textOf).join('')).join(' ');
+  const spans = spelledPasswordSpans(line).sort(([a], [b]) => a - b);
+
+  let offset = 0;
+  return words.map((parts) => {
+    const wordStart = offset;
+    const replaced = parts.flatMap((part): TextPart[] => {
+      const partEnd = offset + textOf(part).length;
+      const pieces: TextPart[] = [];
+      for (const [start, end] of typeof part === 'string' ? spans : []) {
+        // An argument of its own is a password as a whole. A Swarm template is left for the host to fill in.
+        const stop = start === wordStart ? partEnd : Math.min(end, partEnd);
+        if (start < offset || start >= stop || line.slice(start, stop).includes('{{')) continue;
+        pieces.push(line.slice(offset, start), replace(line.slice(start, stop)));
+        offset = stop;
+      }
+      pieces.push(typeof part === 'string' ? line.slice(offset, partEnd) : part);
+      offset = partEnd;
+      return pieces;
+    });
+    offset += 1;
+    return replaced;
+  });
+}
+
+type Scope = Pick<Job, 'project' | 'top' | 'extension' | 'contents'> & {
+  readonly members: readonly Pick<Member, 'name' | 'service' | 'location'>[];
+};
+
 export class Passwords {
-  readonly #job: Job;
+  readonly #job: Scope;
   /** Variables that are not secrets, because the plan shows them anyway or the file marks them as plain. */
   readonly #plain: Set<string>;
   /** Values to redact from messages, and the names to show instead. */
@@ -28,7 +66,7 @@ export class Passwords {
   /** Literal passwords in the file, and the names of their secrets. */
   readonly #spelled = new Map<string, string>();
 
-  constructor(job: Job) {
+  constructor(job: Scope) {
     this.#job = job;
     this.#plain = new Set(job.extension.plain);
     walk(job.project, [], (value, path) => {
@@ -104,6 +142,11 @@ export class Passwords {
     );
   }
 
+  /** Stores the passwords that follow a flag in a command as secrets. */
+  ofCommand(service: string, words: readonly (readonly TextPart[])[]): TextPart[][] {
+    return replaceSpelled(words, (password) => this.#store(service + inlinePasswordSuffix, password, false));
+  }
+
   #withoutPasswords(text: string, request: string): TextPart[] {
     return this.#withoutSpelled(text).flatMap((piece): TextPart[] => {
       if (typeof piece !== 'string') return [piece];
@@ -156,6 +199,11 @@ export class Passwords {
     const ref = name.slice(project.name.length + 1);
     if (isHidden && value !== undefined) this.#hidden.set(value, ref);
     return { ref };
+  }
+
+  /** Redacts the literal passwords of environment variables, wherever the text repeats them. */
+  hideLiterals(text: string, mask: string): string {
+    return [...this.#spelled.keys()].reduce((shown, value) => shown.replaceAll(value, mask), text);
   }
 
   /** Redacts passwords from a message, which may quote values from the file. */

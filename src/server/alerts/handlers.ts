@@ -107,7 +107,7 @@ function checkedAddress(body: NewChannel) {
 
 const addAlertChannel: Handler<'addAlertChannel'> = async (context, { body }, call) => {
   const { kind, shown } = checkedAddress(body);
-  const { url, to, from, applications, severity } = body;
+  const { url, to, from, applications, severity, logLines } = body;
   const ca = body.ca === undefined ? undefined : readCertificates(body.ca, 'CA').join('');
   const state = await latestState(context, call.signal);
   refuseOlderHosts(state, capabilities.alerts);
@@ -132,7 +132,7 @@ const addAlertChannel: Handler<'addAlertChannel'> = async (context, { body }, ca
     }
     const id = decodeRecord('alertChannel', record)?.id ?? randomName(context.rng);
     const added = { addedAt: context.clock.now(), addedBy: call.actor };
-    const channel: AlertChannel = { v: 1, name, id, kind, shown, applications, severity, ...added };
+    const channel: AlertChannel = { v: 1, name, id, kind, shown, applications, severity, logLines, ...added };
     const before = alertStateIn(stateRecord);
     const { [id]: _old, ...health } = before.health;
     const alerts = { ...before, health };

@@ -13,6 +13,7 @@ import type { Situation } from './core/decide.ts';
 import { withHealth } from './core/health.ts';
 import { presentIn } from './core/history.ts';
 import { burstMax, nextMessage, type Outgoing, ownMessage, refillMs, withDelivery } from './core/messages.ts';
+import { withoutOutput } from './core/without-output.ts';
 
 const retries = { firstMs: 5_000, maxMs: 120_000 };
 export const retryAfterMaxMs = 600_000;
@@ -121,10 +122,11 @@ export class Outbox {
     const began = clock.monotonic();
     let failure: string | undefined;
     try {
-      const [target, lastLines] = await Promise.all([targetOf(channel), this.#linesOf(message.id, incident)]);
+      const lines = channel.logLines ? this.#linesOf(message.id, incident) : [];
+      const [target, lastLines] = await Promise.all([targetOf(channel), lines]);
       const details = (incident && (await this.#options.detailsOf?.(incident))) ?? [];
-      const text = [message.text, ...details].join('. ');
-      await sender.send(target, { ...message, text, lastLines }, signal);
+      const allowed = channel.logLines ? { ...message, lastLines } : withoutOutput(message);
+      await sender.send(target, { ...allowed, text: [allowed.text, ...details].join('. ') }, signal);
       Object.assign(lane, { failures: 0, failedId: undefined, tokens: Math.max(0, lane.tokens - 1) });
       if (channel.kind === 'heartbeat') lane.notBefore = began + heartbeatMs;
       else log.info('alert.sent', { channel: channel.name, state: message.state, title: message.title });

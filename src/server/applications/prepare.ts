@@ -23,7 +23,7 @@ import { catchUp, readBeforeWrite } from '../write.ts';
 import { withAdopted } from './adopt.ts';
 import { guidsOf, plannedBasis } from './basis.ts';
 import { compareRoutes, goneRoutes, type RouteChange } from './compare-routes.ts';
-import { refusalOf, type ServiceChange } from './compare-services.ts';
+import { type Comparing, refusalOf, type ServiceChange } from './compare-services.ts';
 import { idleWarnings, rerunWarnings, sparingCompleted } from './completed.ts';
 import { checkConvertedBinds } from './converted-binds.ts';
 import { withRestartNotes } from './dependant-restarts.ts';
@@ -51,6 +51,7 @@ import {
 } from './volumes.ts';
 import { watchedUntil, withoutWatch } from './watched.ts';
 import { refuseSecondWriter } from '../mounts/writers.ts';
+import { sparingInlinePasswords } from './inline-passwords.ts';
 
 export interface Prepared {
   /** The cluster state, plus the volumes that the deployment creates. */
@@ -192,7 +193,7 @@ async function computeChanges(
   const inputs = { state, after: projected, application, current, target: revision, kept, noSnapshot, now };
   const { target, services, dataWarnings, hostWarnings } = await compareOnOneCell(inputs, {
     compare: (amended) =>
-      compareWithoutReruns(context, { ...inputs, target: amended, pendingImages }, adoptions, signal),
+      compareWithoutReruns(context, { ...inputs, target: amended, pendingImages }, request, adoptions, signal),
     play: (changes) =>
       play(context, { state: withVolumes, target: revision, services: changes, preferredHost }, { signal }),
     findFiles: (paths, cells) => findHostFiles(context, paths, cells, signal),
@@ -256,12 +257,19 @@ function changesAnything(changes: Omit<Changes, 'projected'>): boolean {
   );
 }
 
-/** Compares the services, and again if the revision can be amended so that a completed service need not rerun. */
-const compareWithoutReruns: typeof compareKeepingData = async (context, comparing, adoptions, signal) => {
+/** Compares the services, and again if the revision can be amended so that a new default restarts nothing. */
+async function compareWithoutReruns(
+  context: ApiContext,
+  comparing: Comparing,
+  { spec }: PlanRequest,
+  adoptions: readonly Adoption[],
+  signal: AbortSignal,
+) {
   const first = await compareKeepingData(context, comparing, adoptions, signal);
-  const target = sparingCompleted(comparing.state, comparing.target, first.services);
+  const spared = sparingCompleted(comparing.state, comparing.target, first.services);
+  const target = sparingInlinePasswords(spared ?? comparing.target, spec?.secrets ?? [], first.services) ?? spared;
   return target ? await compareKeepingData(context, { ...comparing, target }, adoptions, signal) : first;
-};
+}
 
 async function readDeployed(
   context: ApiContext,

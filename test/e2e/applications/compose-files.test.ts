@@ -148,7 +148,7 @@ test('a service that reads stdin runs to completion once a reload allows its bin
 test('built images, uploaded files and secrets reach the container, and reapplying the export changes nothing', async () => {
   const file = join(folder, 'shop/compose.yml');
   const checked = await skep(0, 'up', '--check', '-f', file, '-o', 'json');
-  expect(JSON.parse(checked.stdout).services.web.environment).toEqual({ URL: 'db://me:hunter-2@db' });
+  expect(JSON.parse(checked.stdout).services.web.environment).toEqual({ URL: 'db://me:${PASSWORD}@db' });
   expect((await skep(11, 'up', '--plan', '-f', file)).stdout).not.toContain('registry');
   expect(execFileSync('docker', ['images', '-q', image]).toString()).toBe('');
 
