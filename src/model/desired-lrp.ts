@@ -8,9 +8,9 @@ import { type Defined, definedBy, definitionShape, withoutDefinition } from './d
 import { type CellId, cellIdSchema, domainNameSchema, maxInstances, processGuidSchema } from './ids.ts';
 import { imageReferenceSchema } from './image-reference.ts';
 import { watchImageSchema } from './image-watch.ts';
+import { containerPathSchema } from './mount.ts';
 import { serviceSettingsSchema } from './service.ts';
 import { utf8Length, workloadShape } from './workload.ts';
-import { containerPathSchema } from './mount.ts';
 
 const instancesSchema = z
   .number()
@@ -177,7 +177,14 @@ export function isDefinitionOf({ epoch }: DesiredLrp, definition: string | undef
 
 /** Applies an update. An empty update also raises the modification index, as in Diego. */
 export function updateLrp(lrp: DesiredLrp, update: DesiredLrpUpdate, now: number): DesiredLrp {
-  const { service: before, autoscale: _policy, autoscaled: _step, watchImage: watched, sharedMounts: shared, ...rest } = lrp;
+  const {
+    service: before,
+    autoscale: _policy,
+    autoscaled: _step,
+    watchImage: watched,
+    sharedMounts: shared,
+    ...rest
+  } = lrp;
   const { watchImage = watched, sharedMounts = shared } = update;
   const service = (update.service === undefined ? before : update.service) ?? {};
   return {

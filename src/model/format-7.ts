@@ -6,6 +6,9 @@ type Field = readonly [kind: string, path: string];
 const guardedFields: readonly Field[] = [
   ['volume', 'adopted.isExclusive'],
   ['volume', 'owner'],
+  ['volume', 'failover.mirror=true'],
+  ['revision', 'failover.mirror=true'],
+  ['revision', 'volumes.failover.mirror=true'],
   ['migration', 'containers.mounts.resolvedSource'],
   ['desired', 'service.publish.mode'],
   ['revision', 'services.lrp.service.publish.mode'],
@@ -21,6 +24,7 @@ const droppableFields: readonly Field[] = [
   ['application', 'apply.pausedSchedules'],
   ['desired', 'sharedMounts'],
   ['desired', 'formerWriters'],
+  ['volume', 'failover.cannotFence'],
   ['alertChannel', 'logLines'],
   ['clusterBackup', 'last.bindMounts'],
   ['clusterBackup', 'hasExplicitKeep'],

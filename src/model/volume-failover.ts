@@ -14,8 +14,8 @@ export const failoverSettingSchema = z
       .int()
       .max(maxLossMaxMs, 'must be at most 7 days')
       .refine((ms) => ms === 0 || ms >= maxLossMinMs, 'must be at least 3m'),
-    /** `false` always uses periodic copies, even for a database. */
-    mirror: z.literal(false).optional(),
+    /** Whether PostgreSQL gets a mirror. By default, only if it is its application's only protected data. */
+    mirror: z.boolean().optional(),
   })
   .refine(
     ({ maxLossMs, mirror }) => maxLossMs > 0 || mirror !== false,
@@ -78,11 +78,13 @@ export const failoverSchema = z.object({
   attemptAt: z.number().optional(),
   /** The ID of a standby copy that is too old, or of unknown age. */
   staleCopy: z.string().optional(),
+  /** The home kept running without its agent, so it cannot fence itself. Cleared when its agent reconnects. */
+  cannotFence: z.literal(true).optional(),
 });
 export type Failover = Readonly<z.infer<typeof failoverSchema>>;
 
 /** Keeps only the setting, so that both hosts must confirm a new pair. */
 export const disarmed = ({ maxLossMs, mirror }: FailoverSetting): FailoverSetting => ({
   maxLossMs,
-  ...(mirror === false && { mirror }),
+  ...(mirror !== undefined && { mirror }),
 });

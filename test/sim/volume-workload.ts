@@ -26,7 +26,7 @@ const mount = (volume: string, more: object = {}) => ({
 const lrps: Readonly<Record<string, object>> = {
   db: { instances: 1, mounts: [mount('data')] },
   pg: { instances: 1, mounts: [mount('base'), mount('wal')] },
-  app: { instances: 2, mounts: [mount('files')] },
+  app: { instances: 2, mounts: [mount('files')], sharedMounts: [mount('files').path] },
   reader: { instances: 1, mounts: [mount('files', { readOnly: true })] },
   shard: { instances: 2, mounts: [mount('part', { each: true })] },
 };

@@ -170,6 +170,9 @@ export function consent(watch: Watch, copy: CopyFacts, silentMs: number, now: nu
 
 // Rules for the servers.
 
+/** A host that runs this long without its agent was not shutting down, and has nothing left to fence its containers. */
+export const agentlessMaxMs = 120_000;
+
 /** A gap between probes counts only up to this long, since the home may have been reachable during it. */
 const probeGapMaxMs = 10_000;
 

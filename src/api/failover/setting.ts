@@ -20,7 +20,12 @@ export function withFailover(volume: Volume, setting: FailoverSetting | false, n
 
   return {
     ...next,
-    failover: { ...next.failover, pair: failover?.pair, attempt: failover?.attempt },
+    failover: {
+      ...next.failover,
+      pair: failover?.pair,
+      attempt: failover?.attempt,
+      cannotFence: failover?.cannotFence,
+    },
     fallback: allowsMirror(setting) ? fallback : undefined,
   };
 }
@@ -31,5 +36,6 @@ export function failoverText(setting: FailoverSetting | false | undefined, isMir
     isMirrored || isLossless(setting)
       ? 'no confirmed commits'
       : `at most ${exactSpan(setting.maxLossMs)} of writes`;
-  return `automatic, losing ${loss}${setting.mirror === false ? ', without a mirror' : ''}`;
+  const choice = setting.mirror ? ', with a mirror for PostgreSQL' : ', without a mirror';
+  return `automatic, losing ${loss}${setting.mirror === undefined ? '' : choice}`;
 }

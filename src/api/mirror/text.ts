@@ -45,5 +45,10 @@ export function rebuildWarnings(
 export const mirrorRemovalText = (volume: string): string =>
   `this deletes the mirror of volume ${volume}, so recent commits can be lost if its host fails`;
 
+/** Begins the reason for a database that could be mirrored, but whose application has other data. */
+export const otherDataText = 'it recovers to the same instant as';
+
 export const fallbackText = (reason: string): string =>
-  `uses periodic copies, because it cannot be mirrored: ${reason}`;
+  reason.startsWith(otherDataText)
+    ? `uses periodic copies, so that ${reason}`
+    : `uses periodic copies, because it cannot be mirrored: ${reason}`;

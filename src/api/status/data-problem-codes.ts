@@ -27,13 +27,20 @@ export const volumeKinds = {
   'lrp.writers': {
     subject: 'service',
     error: 'databases have several writers',
-    means: "several instances of the service write to one database's files, through a mount that is not marked as shared",
+    means:
+      "several instances of the service write to one database's files, through a mount that is not marked as shared",
   },
   'app.original': {
     subject: 'application',
     error: 'applications also run under Compose',
     means:
       'a container that the application was migrated from is running again. If it has opened live data, Skep freezes it',
+  },
+  'cell.unfenced': {
+    subject: 'host',
+    error: 'hosts cannot fence their containers',
+    means:
+      'the host kept running for two minutes after its agent stopped, so its volumes do not fail over automatically until the agent is back',
   },
   'volume.fenced': {
     ...volumeError,

@@ -270,6 +270,8 @@ type Sharing = { readonly sharedMounts?: readonly string[] | undefined };
 
 /** Sharing a mount is not part of the definition, so it restarts nothing. */
 export function sharedMountDifferences(before: Sharing, after: Sharing): Difference[] {
-  const [old, next] = [before, after].map(({ sharedMounts = [] }) => sharedMounts.toSorted().join(', ') || 'none');
+  const [old, next] = [before, after].map(
+    ({ sharedMounts = [] }) => sharedMounts.toSorted().join(', ') || 'none',
+  );
   return old === next ? [] : [{ field: 'shared mounts', before: old, after: next }];
 }

@@ -2,12 +2,12 @@
 import { settingsOf, targetsText } from '../../api/routes/route-text.ts';
 import type { Finding } from '../../compose/read/finding.ts';
 import { printable } from '../../compose/read/printable.ts';
+import { redactedProject } from '../../compose/translate/redact.ts';
 import { routeName } from '../../model/route.ts';
 import { type Cli, printData } from '../cli.ts';
 import { exitCodes } from '../core/exit-codes.ts';
 import type { Loaded } from './load.ts';
 import { defaultLines, settingLines } from './plan-end.ts';
-import { redactedProject } from '../../compose/translate/redact.ts';
 
 /** Uses the compiler format that editors understand: `compose.yml:12: warning: services.web.ipc: …`. */
 export function printFindings(cli: Cli, findings: readonly Finding[]): void {
@@ -21,7 +21,10 @@ export function printFindings(cli: Cli, findings: readonly Finding[]): void {
 /** Returns the exit status, which is 0 only when everything can be honoured. */
 export async function printCheck(cli: Cli, { reading, findings, spec }: Loaded): Promise<number> {
   if (reading !== undefined && cli.flags.quiet !== true)
-    await printData(cli.format === 'json' ? cli : { ...cli, format: 'yaml' }, printable(redactedProject(reading)));
+    await printData(
+      cli.format === 'json' ? cli : { ...cli, format: 'yaml' },
+      printable(redactedProject(reading)),
+    );
   // Print routes to standard error, because programs parse standard output as a Compose file.
   for (const route of spec?.routes ?? []) {
     const settings = settingsOf({ ...route, users: route.users?.map(({ name }) => name) });

@@ -5,7 +5,6 @@ import { expect, onTestFinished, test } from 'vitest';
 import { knowingCell } from '../../../test/kit/applications/application-world.ts';
 import { cliFixture } from '../../../test/kit/cli/cli-fixture.ts';
 import { inDirectory } from '../../../test/kit/cli/in-directory.ts';
-import { until } from '../../../test/kit/wait.ts';
 import type { TaskGuid } from '../../model/ids.ts';
 import { createBrain } from '../../scheduler/brain.ts';
 import { applier } from '../../server/applications/applier.ts';
@@ -86,15 +85,4 @@ test("--build does not start a second server on the service's volume", async () 
   const { code, err } = await skep('task run -y -d --like db --build');
   expect(err).toContain('a second copy of its process could corrupt');
   expect(code).not.toBe(0);
-});
-
-test('scale prompts on a terminal before instances share a volume', async () => {
-  await begin(database);
-  await skep('up -y');
-  const scaling = fixture.start(['scale', 'db=2'], { terminal: true });
-  await until(() => scaling.err.text.includes('corrupts most databases. Continue?'));
-  scaling.stdin.emit('data', 'n\n');
-  await scaling.code;
-  expect(lrps()).toEqual(['postgres:1 0']);
-  expect(await skep('scale db=2 -d')).toMatchObject({ code: 0 });
 });

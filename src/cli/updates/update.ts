@@ -235,7 +235,8 @@ function requestOf(
   const autoscale = autoscaleOf(flags, desired.autoscale);
   const isSame = Object.keys(change).length === 0 && service === undefined && autoscale === undefined;
   const watchImage = watchImageOf(flags, desired.watchImage);
-  if (isSame && [watchImage, sharedMounts, instances, everyCell].every((one) => one === undefined)) return undefined;
+  if (isSame && [watchImage, sharedMounts, instances, everyCell].every((one) => one === undefined))
+    return undefined;
   const request: RouteInput<'startUpdate'>['body'] = {
     change,
     ...(service === undefined ? {} : { service }),

@@ -22,8 +22,9 @@ too old for that, or damaged, Skep waits for you to run 'skep volume takeover'.
 You can lose more if the old host cannot fence itself, because its agent is stopped or its
 virtual machine was paused. Clients that still reach it can then write to the old copy.
 
-A PostgreSQL database gets a synchronous mirror instead, which fails over in seconds with
-every confirmed commit. One that cannot be mirrored gets periodic copies, unless you specify
+A PostgreSQL database that is its application's only protected data gets a synchronous mirror
+instead, which fails over in seconds with every confirmed commit. Other databases need
+--mirror. One that cannot be mirrored gets periodic copies, unless you specify
 "lossless". To return to a mirror, fix the cause and run this command again.
 
 Failover requires at least three servers. Volumes that are mounted together share the
@@ -42,10 +43,11 @@ export function volumeFailoverCommand(host: Host): Command {
     )
     .argument(...volumeArgument)
     .argument('<max-loss>', 'maximum acceptable data loss, as a duration such as 15m, "lossless" or "off"')
+    .option('--mirror', 'mirror a PostgreSQL database even if its application has other protected data')
     .option('--no-mirror', 'use periodic copies even for a PostgreSQL database')
     .details(manual)
     .plannable()
-    .action((volume: string, maxLoss: string, { mirror }: { mirror: boolean }) =>
+    .action((volume: string, maxLoss: string, { mirror }: { mirror?: boolean }) =>
       runCli(host, command, (cli) =>
         maxLoss === 'off'
           ? disable(cli, parseVolume(volume))
@@ -55,9 +57,12 @@ export function volumeFailoverCommand(host: Host): Command {
   return withGlobals(command);
 }
 
-function parseSetting(text: string, mirror: boolean): FailoverSetting {
+function parseSetting(text: string, mirror: boolean | undefined): FailoverSetting {
   const maxLossMs = text === 'lossless' ? 0 : Math.max(parseDurationMs('MAX-LOSS', withShortUnits(text)), 1);
-  const { data, error } = failoverSettingSchema.safeParse({ maxLossMs, ...(!mirror && { mirror }) });
+  const { data, error } = failoverSettingSchema.safeParse({
+    maxLossMs,
+    ...(mirror !== undefined && { mirror }),
+  });
   if (data !== undefined) return data;
 
   throw new SkepError('InvalidRequest', `the maximum data loss ${error?.issues[0]?.message} (got ${text})`);

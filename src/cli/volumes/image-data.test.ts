@@ -28,7 +28,7 @@ test.each([
   ['', true],
   [' -v data:/data', false],
   [' -v data:/data:ro', true],
-  [' -v data:/data -n 2', true],
+  [' -v data:/data -n 2 --shared-mount /data', true],
   [' --volume-each data:/data -n 2', false],
   [` -v data:${path}`, false],
   [` --tmpfs ${path}`, false],

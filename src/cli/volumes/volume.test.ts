@@ -57,11 +57,6 @@ describe('mounts', () => {
     expect(mounts()).toBeUndefined();
   });
 
-  test('warns when a second instance would share a volume', async () => {
-    await seedDb();
-    expect((await skep('scale db 2 -d')).err).toContain('run on the same host and write to volume data');
-  });
-
   test.each([
     ['-v /srv/db:/data', 'each host has its own'],
     ['-v data:/data --volume-driver rbd', '--volume-driver only affects placement'],

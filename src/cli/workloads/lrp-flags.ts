@@ -51,7 +51,11 @@ export function withLrpFlags(command: Command): Command {
     'mount a separate volume in each instance, named NAME.0, NAME.1 and so on',
     collectMounts('--volume-each'),
   );
-  command.option('--shared-mount <path>', 'let several instances write to the mount at this container path', collect);
+  command.option(
+    '--shared-mount <path>',
+    'let several instances write to the mount at this container path',
+    collect,
+  );
   command.option(
     '--sidecar <name=image>',
     "add a sidecar container that shares each instance's network (repeatable)",

@@ -26,7 +26,7 @@ export const failoverExtensionSchema = z.union([
       {
         /** The longest period of writes that a failover may lose, such as `15m`. */
         maxLoss: maxLossSchema,
-        /** `false` always uses periodic copies, even for a database. */
+        /** Whether PostgreSQL gets a mirror. By default, only if it is the application's only protected data. */
         mirror: z.literal([true, false, 'true', 'false'], { error: 'must be true or false' }).optional(),
       },
       { error: expected },
@@ -41,9 +41,11 @@ type FailoverExtension = z.infer<typeof failoverExtensionSchema>;
 export function failoverOf(value: FailoverExtension | undefined): { failover?: FailoverSetting | false } {
   if (value === undefined) return {};
 
-  const { maxLoss, mirror } = typeof value === 'object' ? value : { maxLoss: value || 'off', mirror: true };
+  const { maxLoss, mirror } =
+    typeof value === 'object' ? value : { maxLoss: value || 'off', mirror: undefined };
   const maxLossMs = maxLoss === 'lossless' ? 0 : durationMs(withShortUnits(maxLoss));
-  return { failover: maxLossMs !== undefined && { maxLossMs, ...(isFalse(mirror) && { mirror: false }) } };
+  const choice = mirror !== undefined && maxLossMs !== 0 && { mirror: !isFalse(mirror) };
+  return { failover: maxLossMs !== undefined && { maxLossMs, ...choice } };
 }
 
 export function failoverExtensionOf(
@@ -52,5 +54,5 @@ export function failoverExtensionOf(
   if (!setting) return setting === false ? 'off' : undefined;
 
   const maxLoss = isLossless(setting) ? 'lossless' : exactSpan(setting.maxLossMs);
-  return setting.mirror === false ? { maxLoss, mirror: false } : maxLoss;
+  return setting.mirror === undefined ? maxLoss : { maxLoss, mirror: setting.mirror };
 }

@@ -42,7 +42,9 @@ export function mountsOf(job: Job, volumes: Volumes, member: Member, lines: Line
 
   for (const [index, path] of (member.extension.sharedMounts ?? []).entries())
     if (!lines.has(path) && !job.members.some(({ main }) => main === member))
-      member.location.at('x-skep', 'sharedMounts', index).warn(`Nothing is mounted at ${path}. Use the mount's path in the container.`);
+      member.location
+        .at('x-skep', 'sharedMounts', index)
+        .warn(`Nothing is mounted at ${path}. Use the mount's path in the container.`);
   return mounted;
 }
 

@@ -1,10 +1,12 @@
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { lineOf, specOf, translated, whatRuns } from '../../../test/kit/applications/compose-apps.ts';
+import { readingOf, readTexts } from '../../../test/kit/applications/compose-files.ts';
 import type { ApplicationSpec } from '../../model/application.ts';
 import { holdsPassword } from '../../model/passwords.ts';
 import { fillReferences } from '../../model/references.ts';
 import { exportApplication } from '../export/export.ts';
+import { redactedProject } from './redact.ts';
 
 const valuesOf = ({ secrets }: ApplicationSpec) =>
   Object.fromEntries(
@@ -158,20 +160,48 @@ test('keeps build passwords off the docker command line', () => {
 const notesOf = (line: string) => translated(`services: {a: {image: a, ${line}}}`).findings.map(lineOf);
 
 test.each([
-  ['command', 'command: [redis-server, --requirepass, one-pw]'],
-  ['command', 'entrypoint: [serve, --password], command: [one-pw]'],
-  ['command', 'command: [proxy, --cookie-secret=one-pw]'],
-  ['command', 'command: tunnel run --token one-pw'],
-  ['entrypoint', 'entrypoint: serve --db-password one-pw'],
-  ['healthcheck.test', 'healthcheck: {test: mysqladmin ping -uroot -pone-pw}'],
-  ['healthcheck.test', 'healthcheck: {test: [CMD, redis-cli, -a, one-pw, ping]}'],
-  ['environment.DSN', 'environment: {DSN: "me:one-pw@tcp(db:3306)/x"}'],
-  ['environment.ARGS', 'environment: {ARGS: "--requirepass one-pw"}'],
-])('notes a password left in %s: %s', (key, line) => {
-  expect(notesOf(line)).toEqual([
-    expect.stringContaining(`note services.a.${key}: This value appears to contain a password`),
-  ]);
-  expect(notesOf(line).join()).not.toContain('one-pw');
+  'command: [redis-server, --requirepass, one-pw]',
+  'entrypoint: [serve, --password], command: [one-pw]',
+  'command: [proxy, --cookie-secret=one-pw]',
+  'command: tunnel run --token one-pw',
+  'entrypoint: serve --db-password one-pw',
+  'healthcheck: {test: mysqladmin ping -uroot -pone-pw}',
+  'healthcheck: {test: [CMD, redis-cli, -a, one-pw, ping]}',
+  'environment: {DSN: "me:one-pw@tcp(db:3306)/x"}',
+  'environment: {ARGS: "--requirepass one-pw"}',
+  'command: [redis-server, --requirepass, "one-pw; and more"]',
+])('stores the password in %s as a secret', (line) => {
+  const text = `services: {a: {image: a, ${line}}}`;
+  const spec = specOf(translated(text));
+  expect(valuesOf(spec)).toEqual({ shop_a_inline_password: /one-pw(; and more)?/.exec(line)?.[0] });
+  expect(JSON.stringify(spec.services)).toContain('${a_inline_password}');
+  expect(JSON.stringify([spec.services, redactedProject(readingOf(readTexts(text)))])).not.toMatch(
+    /one-pw|more/,
+  );
+});
+
+test('the project that --check prints has placeholders instead of passwords', () => {
+  const reading = readingOf(
+    readTexts({
+      'compose.yml': `
+x-common: {API_TOKEN: pw-anchor}
+services:
+  a:
+    image: "a:\${TAG}"
+    env_file: a.env
+    command: [serve, Pw-literal-1]
+    build: {context: ., args: {NPM_TOKEN: "\${DB}"}}
+    environment: {URL: "db://me:\${DB}@db", DB_PASSWORD: Pw-literal-1, DSN: "db://me:pw-url@db", MODE: fast}`,
+      '.env': 'TAG=7\nDB=pw-env',
+      'a.env': 'OTHER=pw-file',
+    }),
+  );
+  const project = redactedProject(reading);
+  expect(JSON.stringify(project)).not.toMatch(/pw-/i);
+  expect(project.services['a']).toMatchObject({
+    image: 'a:7',
+    environment: { URL: 'db://me:${DB}@db', DB_PASSWORD: '(hidden)', OTHER: '${OTHER}', MODE: 'fast' },
+  });
 });
 
 test.each([

@@ -1,5 +1,11 @@
 /** Decides which values are secrets, and extracts them from service definitions. */
-import { holdsPassword, inlinePasswordSuffix, innerPassword, isPassword, spelledPasswordSpans } from '../../model/passwords.ts';
+import {
+  holdsPassword,
+  inlinePasswordSuffix,
+  innerPassword,
+  isPassword,
+  spelledPasswordSpans,
+} from '../../model/passwords.ts';
 import type { TextPart } from '../../model/references.ts';
 import type { Path } from '../read/finding.ts';
 import type { Part } from '../read/reading.ts';

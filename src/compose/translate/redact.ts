@@ -38,10 +38,21 @@ export function redactedProject({ project, sources }: Reading): Project {
       return items.every((item) => typeof item === 'string') ? hideInWords(items) : items;
     }
     if (!isObject(value)) return value;
-    return Object.fromEntries(Object.entries(value).map(([key, item]) => [key, redact(item, location.at(key))]));
+    return Object.fromEntries(
+      Object.entries(value).map(([key, item]) => [key, redact(item, location.at(key))]),
+    );
   }
 
-  return redact(project, top) as Project;
+  const redacted = redact(project, top) as Project;
+  const services = Object.entries(redacted.services).map(([name, service]) => {
+    // A flag at the end of the entrypoint takes its value from the command.
+    const { entrypoint = [], command } = service;
+    return [
+      name,
+      { ...service, command: command && hideInWords([...entrypoint, ...command]).slice(entrypoint.length) },
+    ];
+  });
+  return { ...redacted, services: Object.fromEntries(services) };
 }
 
 const hideInWords = (words: readonly string[]): string[] =>

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import { AlertWorld, fullDisk, urlOf } from '../../../test/kit/alerts/alert-world.ts';
-import { crashedOn, lrp } from '../../../test/kit/alerts/unhealthy-cluster.ts';
+import { crashedOn, lrp, running, update } from '../../../test/kit/alerts/unhealthy-cluster.ts';
 import { type ClusterRecords, clusterRecords } from '../../../test/kit/builders.ts';
 import { restoredKey } from '../../store/core/keys.ts';
 import { operations } from '../http/operations.ts';
@@ -37,6 +37,26 @@ test('sends an alert once within a minute, and once more when it resolves', asyn
     'sent: error: a disk full',
     'sent: resolved: a disk full',
   ]);
+});
+
+test('only a channel that asks for log lines gets container output', async () => {
+  const world = await withChannel();
+  await world.add('team', { logLines: true });
+  const crashCause = { code: 'exited', status: 3, said: 'reset-token' } as const;
+  const text = 'api/0 crashed: exited with status 3; last output: other-token';
+  const records = [
+    lrp('web', [{ ...crashedOn('a'), crashCause }]),
+    lrp('api', [running]),
+    update('api', { back: { at: world.clock.now(), problem: { code: 'crashed', text } } }),
+  ];
+  world.store(...records.flatMap((one) => clusterRecords(one)).map(([key, value]) => ({ key, value })));
+  await world.seconds(60);
+
+  expect(world.got('ops')).toEqual(world.got('team'));
+  for (const output of ['reset-token', 'other-token']) {
+    expect(JSON.stringify(world.messages('team'))).toContain(output);
+    expect(JSON.stringify(world.messages('ops'))).not.toContain(output);
+  }
 });
 
 test('lists an alert as ending once its problem is gone, and does not queue it for new channels', async () => {

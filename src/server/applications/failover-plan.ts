@@ -20,7 +20,13 @@ import {
   whyNoMirror,
 } from '../failover/mirror/eligibility.ts';
 import { bindMountWarnings, costText, fencingWarning } from '../failover/outlook.ts';
-import { failoverDifferences, servicesMounting, whyIneligible, withVolumeFailover } from './failover.ts';
+import {
+  failoverDifferences,
+  otherProtectedVolumes,
+  servicesMounting,
+  whyIneligible,
+  withVolumeFailover,
+} from './failover.ts';
 import type { Prepared } from './prepare.ts';
 import { recordsOf, type VolumeChange } from './volumes.ts';
 
@@ -43,7 +49,12 @@ export async function planDatabases(
     if (!setting || switches.has(name) || failoverDifferences(entry, records).length === 0) continue;
     if (records[0]?.fallback && allowsFallback(setting)) continue;
 
-    const wanted = { id: { domain: target.name, name }, setting, users: servicesMounting(target, name) };
+    const wanted = {
+      id: { domain: target.name, name },
+      setting,
+      users: servicesMounting(target, name),
+      others: otherProtectedVolumes(state, target, name),
+    };
     const isAdopted = adoptions.some((one) => one.entry === name);
     const plan = await planDatabase(context, call, wanted, isAdopted ? undefined : records[0]);
     if (plan !== undefined) databases.set(name, { ...plan, setting });

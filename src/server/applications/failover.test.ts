@@ -33,7 +33,7 @@ test.each([
   ['1h30m', { maxLossMs: 5_400_000 }],
   ['{maxLoss: 3m, mirror: false}', { maxLossMs: 180_000, mirror: false }],
   ['15min', { maxLossMs: 900_000 }],
-  ['{maxLoss: 1 hour, mirror: true}', { maxLossMs: 3_600_000 }],
+  ['{maxLoss: 1 hour, mirror: true}', { maxLossMs: 3_600_000, mirror: true }],
   ['{maxLoss: 3m, mirror: "false"}', { maxLossMs: 180_000, mirror: false }],
   ['lossless', { maxLossMs: 0 }],
   ['off', false],
@@ -152,7 +152,8 @@ volumes: {db: , files: }`;
     return (await world.plan(specOf(translated(text)))).failover?.notes;
   };
 
-  expect(await notesWith('15m')).toEqual([
+  expect(await notesWith('15m')).toEqual([]);
+  expect(await notesWith('{maxLoss: 15m, mirror: true}')).toEqual([
     expect.stringMatching(/db keeps every commit.*\{maxLoss: 15m, mirror: false\}/),
   ]);
   expect(await notesWith('{maxLoss: 15m, mirror: false}')).toEqual([]);

@@ -3,7 +3,7 @@
 import { failoverText, withFailover } from '../../api/failover/setting.ts';
 import type { Difference } from '../../api/status/plan-shapes.ts';
 import { SkepError } from '../../base/core/errors.ts';
-import type { ApplicationVolume } from '../../model/application.ts';
+import { type ApplicationSpec, type ApplicationVolume, emptyDigest } from '../../model/application.ts';
 import type { Revision } from '../../model/application-record.ts';
 import type { Volume } from '../../model/volume.ts';
 import { allowsMirror } from '../../model/volume-failover.ts';
@@ -11,7 +11,13 @@ import { isMirrored } from '../../model/volume-protection.ts';
 import { volumeMounts } from '../../model/volume-use.ts';
 import type { ClusterState } from '../../store/core/state.ts';
 import { volumeOf } from '../../store/core/volumes.ts';
-import { canFallBack, mirrorRefusal, whyNoMirror } from '../failover/mirror/eligibility.ts';
+import {
+  canFallBack,
+  mirrorRefusal,
+  whyNoMirror,
+  withSupportedMirror,
+} from '../failover/mirror/eligibility.ts';
+import type { ProtectedVolume } from '../failover/mirror/other-data.ts';
 import { refuseUnfenceable } from '../failover/outlook.ts';
 
 export const servicesMounting = ({ services }: Revision, name: string) =>
@@ -31,6 +37,22 @@ export function withVolumeFailover(state: ClusterState, target: Revision): Revis
       entries.set(name, { ...entry, failover: entry.failover ?? failover });
   }
   return { ...target, volumes: [...entries.values()] };
+}
+
+/** The volumes, apart from this one, that have failover after the deployment. */
+export function otherProtectedVolumes(state: ClusterState, target: Revision, own: string): ProtectedVolume[] {
+  const filled = state.applications.get(target.name)?.value.filled ?? {};
+  return withVolumeFailover(state, target).volumes.flatMap(({ name, failover, fill }) => {
+    if (name === own || !(failover ?? volumeOf(state, { domain: target.name, name })?.failover)) return [];
+    const isFreshUpload = fill !== undefined && fill.digest !== emptyDigest && !Object.hasOwn(filled, name);
+    return { name, users: servicesMounting(target, name), isFreshUpload };
+  });
+}
+
+export function withSupportedMirrors(state: ClusterState, spec: ApplicationSpec): ApplicationSpec {
+  const supported = <T extends Pick<ApplicationSpec, 'failover'>>(owner: T): T =>
+    owner.failover ? { ...owner, failover: withSupportedMirror(state, owner.failover) } : owner;
+  return supported({ ...spec, volumes: spec.volumes.map(supported) });
 }
 
 /** A volume that Skep adds for an image's `VOLUME` stays unprotected if failover for it would be refused. */

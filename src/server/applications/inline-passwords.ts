@@ -37,7 +37,9 @@ export function sparingInlinePasswords(
     const { before, next } = changes.find(({ guid }) => guid === service.lrp.guid) ?? {};
     if (!before || !next || changedFields(before, withLiterals(next, values)).length > 0) return service;
     const fields = changedFields(before, next).map((field) => [field, before[field]] as const);
-    return fields.length === 0 ? service : { ...service, lrp: { ...service.lrp, ...Object.fromEntries(fields) } };
+    return fields.length === 0
+      ? service
+      : { ...service, lrp: { ...service.lrp, ...Object.fromEntries(fields) } };
   });
   return services.some((service) => !target.services.includes(service)) ? { ...target, services } : undefined;
 }

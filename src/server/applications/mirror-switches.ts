@@ -15,8 +15,9 @@ import {
   whyDisqualified,
   whyNoMirror,
 } from '../failover/mirror/eligibility.ts';
+import { whyOneInstant } from '../failover/mirror/other-data.ts';
 import { changeVolumes } from '../volumes/change.ts';
-import { servicesMounting, withVolumeFailover } from './failover.ts';
+import { otherProtectedVolumes, servicesMounting, withVolumeFailover } from './failover.ts';
 import type { Kept } from './kept.ts';
 import { recordsOf, type VolumeChange } from './volumes.ts';
 
@@ -45,6 +46,7 @@ export async function planSwitches(
     if (ofServices !== undefined)
       return mirror ? [[name, { kind: 'copies', reason: ofServices, setting }]] : [];
     if (fallback === undefined && (mirror === undefined || mirror.mayFallBack)) return [];
+    if (fallback && whyOneInstant(state, setting, otherProtectedVolumes(state, target, name))) return [];
 
     const status = await inspectDatabase(context, volume, signal).catch(() => undefined);
     if (fallback !== undefined)

@@ -12,6 +12,7 @@ import { restorableWarnings } from '../backups/core/deleted-volumes.ts';
 import { type ApiContext, currentState } from '../context.ts';
 import { newVolumesOf } from '../mounts/known.ts';
 import { mountNotes } from '../mounts/notes.ts';
+import { refuseSecondWriter } from '../mounts/writers.ts';
 import { admitService } from '../networking/admit-service.ts';
 import { ownLrp, readRevision } from '../records/applications.ts';
 import { admissionOf, admitRoute } from '../routes/handlers.ts';
@@ -32,6 +33,7 @@ import { handoverWarnings } from './handover.ts';
 import { compareOnOneCell } from './host-data.ts';
 import { hostPathWarnings } from './host-paths.ts';
 import { compareKeepingData } from './image-volumes.ts';
+import { sparingInlinePasswords } from './inline-passwords.ts';
 import { type Kept, withoutKeptVolumes } from './kept.ts';
 import { admitVolumesOf, adoptionsFor } from './known-data.ts';
 import { type MirrorSwitches, planSwitches, withSwitches } from './mirror-switches.ts';
@@ -50,8 +52,6 @@ import {
   volumesAfter,
 } from './volumes.ts';
 import { watchedUntil, withoutWatch } from './watched.ts';
-import { refuseSecondWriter } from '../mounts/writers.ts';
-import { sparingInlinePasswords } from './inline-passwords.ts';
 
 export interface Prepared {
   /** The cluster state, plus the volumes that the deployment creates. */
@@ -148,10 +148,15 @@ export async function prepare(
 }
 
 /** A rollback, restore or migration returns to counts that have already run. */
-function refuseNewWriters({ state, services }: Omit<Changes, 'projected'>, { current }: Deployed, request: PlanRequest): void {
+function refuseNewWriters(
+  { state, services }: Omit<Changes, 'projected'>,
+  { current }: Deployed,
+  request: PlanRequest,
+): void {
   if (request.to !== undefined || request.restored || request.isMigration) return;
   for (const { guid, before, next } of services)
-    if (next) refuseSecondWriter(state, next, [before, current?.services.find(({ lrp }) => lrp.guid === guid)?.lrp]);
+    if (next)
+      refuseSecondWriter(state, next, [before, current?.services.find(({ lrp }) => lrp.guid === guid)?.lrp]);
 }
 
 /** Pulls the images that no host has. A restore brings its own. */
@@ -193,7 +198,13 @@ async function computeChanges(
   const inputs = { state, after: projected, application, current, target: revision, kept, noSnapshot, now };
   const { target, services, dataWarnings, hostWarnings } = await compareOnOneCell(inputs, {
     compare: (amended) =>
-      compareWithoutReruns(context, { ...inputs, target: amended, pendingImages }, request, adoptions, signal),
+      compareWithoutReruns(
+        context,
+        { ...inputs, target: amended, pendingImages },
+        request,
+        adoptions,
+        signal,
+      ),
     play: (changes) =>
       play(context, { state: withVolumes, target: revision, services: changes, preferredHost }, { signal }),
     findFiles: (paths, cells) => findHostFiles(context, paths, cells, signal),
@@ -267,7 +278,8 @@ async function compareWithoutReruns(
 ) {
   const first = await compareKeepingData(context, comparing, adoptions, signal);
   const spared = sparingCompleted(comparing.state, comparing.target, first.services);
-  const target = sparingInlinePasswords(spared ?? comparing.target, spec?.secrets ?? [], first.services) ?? spared;
+  const target =
+    sparingInlinePasswords(spared ?? comparing.target, spec?.secrets ?? [], first.services) ?? spared;
   return target ? await compareKeepingData(context, { ...comparing, target }, adoptions, signal) : first;
 }
 

@@ -19,6 +19,7 @@ import { refuseForeignLogins } from '../routes/logins.ts';
 import { basisOf, guidsOf } from './basis.ts';
 import { checkedRoute } from './compare-routes.ts';
 import { withSupportedRestarts } from './dependant-restarts.ts';
+import { withSupportedMirrors } from './failover.ts';
 import { type Kept, keptWarnings, withKept } from './kept.ts';
 import { type KeptImages, keptImages } from './kept-images.ts';
 import { refuseForm, refuseOwned, refuseOwnedSecrets, refuseUnknownNetworks } from './refusals.ts';
@@ -93,7 +94,7 @@ export async function resolveRequest(
   const supported = asHostsKnowIt(state, await withWholeSidecars(context, spec, images, signal), running);
 
   const restarts = withSupportedRestarts(state, supported.spec);
-  const revision = buildRevision(restarts.spec, (current?.number ?? 0) + 1, {
+  const revision = buildRevision(withSupportedMirrors(state, restarts.spec), (current?.number ?? 0) + 1, {
     running,
     secrets,
     digests,

@@ -7,6 +7,7 @@ import {
   buildService,
   buildShop,
 } from '../../../test/kit/applications/application-world.ts';
+import { specOf, translated } from '../../../test/kit/applications/compose-apps.ts';
 import { testVault } from '../../../test/kit/secrets/vault.ts';
 import { planEntries } from '../../api/applications/application-text.ts';
 import { emptyDigest } from '../../model/application.ts';
@@ -163,4 +164,22 @@ test('a file with a signal is updated and rolled back without replacing the inst
   expect(await world.up(reloading('second'))).toMatchObject({ state: 'up', revision: 2 });
   await world.up({ to: 1 });
   expect([(await world.plan(reloading('first'))).hasChanges, world.started]).toEqual([false, ['db/0 1']]);
+});
+
+test('a password in a running command becomes a secret with the next update, not before', async () => {
+  const file = (image: string, word: string) =>
+    specOf(translated(`services: {db: {image: "${image}", command: [serve, --requirepass, ${word}]}}`));
+  const { secrets: _secrets, services, ...rest } = file('db:1', 'one-pw');
+  const action = { kind: 'run' as const, args: ['serve', '--requirepass', 'one-pw'] };
+  const asBefore = services.map((one) => ({ ...one, lrp: { ...one.lrp, action, secrets: undefined } }));
+
+  const world = await ApplicationWorld.begin();
+  await world.up({ ...rest, services: asBefore });
+  await world.up(file('db:1', 'one-pw'));
+  expect(world.lrp('db')).toMatchObject({ generation: 1, action });
+  expect(await world.plan(file('db:1', 'one-pw'))).toMatchObject({ hasChanges: false });
+  expect(await world.plan(file('db:1', 'two-pw'))).toMatchObject({ services: [{ action: 'update' }] });
+
+  await world.up(file('db:2', 'one-pw'));
+  expect(world.lrp('db')?.action.args).toEqual(['serve', '--requirepass', '${db_inline_password}']);
 });

@@ -285,19 +285,31 @@ export async function settleVolumes(context: ApiContext, call: Call, target: Rev
     // Later instances inherit the setting of the first one.
     if (isMissing && (driver ?? standby ?? failover) && !onEveryCell)
       await create(context, call, { domain: target.name, name: each ? `${name}.0` : name, driver });
-
-    if ((standby ?? failover) === undefined) continue;
-    await changeVolumes(context, call, recordsOf(replica.state, target, name), {
-      change(volume) {
-        const copied = standby === undefined ? volume : withStandby(volume, standby, clock.now());
-        const next = failover === undefined ? copied : withFailover(copied, failover, clock.now());
-        return next !== volume && next.standby && each
-          ? { ...next, standby: { ...next.standby, isForEach: true } }
-          : next;
-      },
-    });
   }
+
+  const entries = new Map(
+    target.volumes
+      .filter(({ standby, failover }) => (standby ?? failover) !== undefined)
+      .flatMap((entry) =>
+        recordsOf(replica.state, target, entry.name).map(({ name }) => [name, entry] as const),
+      ),
+  );
+  const change = (volume: Volume): Volume => {
+    const { name = volume.name, standby, failover } = entries.get(volume.name) ?? {};
+    const copied = standby === undefined ? volume : withStandby(volume, standby, clock.now());
+    const next = failover === undefined ? copied : withFailover(copied, failover, clock.now());
+    return next !== volume && next.standby && isForEach(target, name)
+      ? { ...next, standby: { ...next.standby, isForEach: true } }
+      : next;
+  };
+
+  // Change them together, or the leader could take a database for the only protected volume and mirror it.
+  const ids = [...entries.keys()].map((name) => ({ domain: target.name, name }));
+  for (let at = 0; at < ids.length; at += volumesPerWrite)
+    await changeVolumes(context, call, ids.slice(at, at + volumesPerWrite), { change });
 }
+
+const volumesPerWrite = 32;
 
 async function create(
   context: ApiContext,

@@ -6,7 +6,9 @@ import { SkepError } from '../../base/core/errors.ts';
 
 const params = { name: 'shop' };
 const shop = (keys: string) =>
-  specOf(translated(`services: {web: {image: "web:1", volumes: ["data:/data"], ${keys}}}\nvolumes: {data: {}}`));
+  specOf(
+    translated(`services: {web: {image: "web:1", volumes: ["data:/data"], ${keys}}}\nvolumes: {data: {}}`),
+  );
 
 test('the refusal prints the line that allows a second writer, and adding it restarts nothing', async () => {
   const world = await ApplicationWorld.begin();

@@ -1,7 +1,7 @@
 /** Checks that one group of volumes could fail over, and fails it over when its home goes down. */
 
 import type { StandbyAnswer, StandbyAsk } from '../../api/failover/protocol.ts';
-import { silenceAfterProbe } from '../../api/failover/rules.ts';
+import { agentlessMaxMs, permitMs, silenceAfterProbe } from '../../api/failover/rules.ts';
 import { standbyCopyOf } from '../../api/volumes/standby.ts';
 import { messageOf } from '../../base/core/errors.ts';
 import { randomName } from '../../base/core/rng.ts';
@@ -23,7 +23,7 @@ import { pursueHandover } from './handover.ts';
 import { askTimeoutMs, type HomeProbes } from './home-probes.ts';
 import { copiesHint } from './mirror/eligibility.ts';
 import { MirrorMonitor } from './mirror/monitor.ts';
-import { type Group, recordedObstacle, standbyObstacle } from './obstacles.ts';
+import { cannotFenceObstacle, type Group, recordedObstacle, standbyObstacle } from './obstacles.ts';
 import { withCurrentPair } from './pairing.ts';
 
 const checkEveryMs = { homeDown: 1_000, unready: 3_000, ready: 10_000, manual: 30_000 };
@@ -43,6 +43,8 @@ export class GroupMonitor {
   #mayResume = true;
   /** How long the home host has been unresponsive. Kept in memory, so a new leader waits the full time again. */
   #silence: { readonly attempt: string; ms: number; probedAt: number } | undefined;
+  /** The standby host has had a heartbeat from the home since this time, even if the servers have lost it. */
+  #heartbeatAt = 0;
   #pairing: { readonly key: string; readonly startedAt: number } | undefined;
 
   constructor(context: ApiContext, call: Call, probes: HomeProbes) {
@@ -129,7 +131,7 @@ export class GroupMonitor {
     if (group.some(({ failover }) => failover?.attempt !== undefined)) await this.#cancelAttempt(group);
 
     return await this.#change(group, (volume) =>
-      withCurrentPair(replica.state, volume, () => randomName(rng, 16)),
+      withCurrentPair(replica.state, withCannotFence(volume, undefined), () => randomName(rng, 16)),
     );
   }
 
@@ -168,11 +170,15 @@ export class GroupMonitor {
     const { replica, clock } = this.#context;
     const { pair, attempt } = group[0].failover ?? {};
     if (pair === undefined) return await this.#saveStatus(group, { obstacle: recorded ?? unpaired });
+    if (group.some(({ failover }) => failover?.cannotFence))
+      return await this.#cancelAttempt(group, cannotFenceObstacle(pair.home.cellId, group[0]));
 
     // The standby host's agent may only be restarting, so an attempt continues unless the home responds.
     if (!replica.state.cells.has(pair.standby.cellId)) {
       const obstacle = recorded ?? unpaired;
-      const isPending = attempt !== undefined && (await this.#probes.probeFromNeighbours(pair)).length === 0;
+      const isUp = (await this.#probes.probeFromNeighbours(pair)).length > 0;
+      if (isUp) await this.#checkAgent(group, pair.home.cellId);
+      const isPending = attempt !== undefined && !isUp;
       return await (isPending ? this.#saveObstacle(group, obstacle) : this.#cancelAttempt(group, obstacle));
     }
 
@@ -181,7 +187,10 @@ export class GroupMonitor {
       await this.#saveObstacle(group, unchecked(pair.standby.cellId, error));
       throw error;
     });
-    if (witness !== undefined) return await this.#cancelAttempt(group, stillUp(pair.home.cellId, witness));
+    if (witness !== undefined) {
+      await this.#cancelAttempt(group, stillUp(pair.home.cellId, witness));
+      return await this.#checkAgent(group, pair.home.cellId);
+    }
 
     const silence = this.#silence;
     if (silence === undefined || !isInAttempt(group, silence.attempt)) return await this.#startAttempt(group);
@@ -195,6 +204,19 @@ export class GroupMonitor {
 
     const failure = answer === 'ready' ? await this.#switchOver(group) : obstacle;
     if (answer !== 'ready' || failure) await this.#saveObstacle(group, failure);
+  }
+
+  /** Records that a home whose kernel has just responded has been without its agent for too long to fence itself. */
+  async #checkAgent(group: Group, home: CellId): Promise<void> {
+    const { replica, clock } = this.#context;
+    // An agent that has only lost the servers keeps asking its standby host for permits.
+    const { answer } = await this.#askStandby(group);
+    if (answer === 'ready' || answer === 'too-old') this.#heartbeatAt = clock.now() - permitMs;
+
+    const lostAt = replica.state.roster?.value.cells[home]?.lostAt ?? Infinity;
+    if (clock.now() - Math.max(lostAt, this.#heartbeatAt) < agentlessMaxMs) return;
+    if ((await this.#askStandby(group, { silentMs: 0 })).answer === 'rebooting') return;
+    await this.#change(group, (volume) => (volume.home === home ? withCannotFence(volume, true) : volume));
   }
 
   /** Starts a failover attempt. Its timer runs only once the store refuses permits. */
@@ -289,6 +311,11 @@ export class GroupMonitor {
 const isInAttempt = (group: Group, attempt: string): boolean =>
   group.every(({ failover }) => failover?.attempt === attempt);
 
+const withCannotFence = (volume: Volume, cannotFence: true | undefined): Volume =>
+  !volume.failover || volume.failover.cannotFence === cannotFence
+    ? volume
+    : { ...volume, failover: { ...volume.failover, cannotFence } };
+
 const statusOf = ({ isReady, obstacle, attempt, staleCopy }: Status): Status => ({
   isReady,
   obstacle,
@@ -308,5 +335,5 @@ const unchecked = (host: CellId, error: unknown): FailoverObstacle => ({
 
 const stillUp = (home: CellId, witness: CellId): FailoverObstacle => ({
   text: `${home} still responds on the network, so its containers may still be running`,
-  hint: `restart the agent on ${home}, or power the host off. If it is already off, a firewall is rejecting TCP port ${alivePort} from ${witness}`,
+  hint: `restart the agent on ${home}. If the host is off, a firewall is rejecting TCP port ${alivePort} from ${witness}`,
 });

@@ -24,7 +24,9 @@ import {
   planDatabase,
   refuseDroppingMirror,
   replicasWarning,
+  withSupportedMirror,
 } from './mirror/eligibility.ts';
+import { otherVolumesOf } from './mirror/other-data.ts';
 import type { Group } from './obstacles.ts';
 import {
   bindMountWarnings,
@@ -44,9 +46,15 @@ function eligibleGroup(state: ClusterState, id: VolumeId): Group {
 
 /** A database in a group of several volumes cannot be mirrored. */
 async function findDatabase(context: ApiContext, call: Call, group: Group, setting: FailoverSetting) {
+  const { state } = context.replica;
   const found = await Promise.all(
     group.map((id) =>
-      planDatabase(context, call, { id, setting, users: lrpsMounting(context.replica.state, [id]) }, id),
+      planDatabase(
+        context,
+        call,
+        { id, setting, users: lrpsMounting(state, [id]), others: otherVolumesOf(state, id) },
+        id,
+      ),
     ),
   );
   return found.find(Boolean);
@@ -114,7 +122,8 @@ async function saveFailover(
 const setFailover: Handler<'setFailover'> = async (context, { params, body }, call) => {
   const group = eligibleGroup(await currentState(context, call.signal), params);
   const database = await findDatabase(context, call, group, body);
-  return await saveFailover(context, call, group, body, database?.kind === 'mirror');
+  const setting = withSupportedMirror(context.replica.state, body);
+  return await saveFailover(context, call, group, setting, database?.kind === 'mirror');
 };
 
 const removeFailover: Handler<'removeFailover'> = async (context, { params }, call) => {

@@ -41,6 +41,11 @@ export function recordedObstacle(
   return homeObstacle(state, home) ?? ofVolumes[0] ?? clusterObstacle(state, home);
 }
 
+export const cannotFenceObstacle = (home: CellId, volume: Volume): FailoverObstacle => ({
+  text: `${home} kept running after its agent stopped, so its containers may still accept writes`,
+  hint: `restart the agent on ${home}, or power the host off and run: skep volume takeover ${volumeText(volume)}`,
+});
+
 function homeObstacle(state: ClusterState, home: CellId): FailoverObstacle | undefined {
   if (state.cellSpecs.get(home)?.value.drain === undefined) return undefined;
 

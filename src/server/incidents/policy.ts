@@ -41,6 +41,7 @@ const policies: Readonly<Partial<Record<ProblemCode, Policy>>> = {
   'schedule.times': advice,
   'volume.times': advice,
   'lrp.memory': advice,
+  'cell.unfenced': { afterMs: 0 },
   'volume.failed-over': { afterMs: 10 * second },
   'volume.retained': { afterMs: 10 * second },
   'volume.standby': advice,

@@ -95,7 +95,8 @@ export async function deployedWriter(
 ): Promise<Writer | undefined> {
   const { state } = context.replica;
   const application = state.applications.get(lrp.domain)?.value;
-  if (application === undefined || lrp.instances > 0 || unsharedMounts(state, lrp).length === 0) return undefined;
+  if (application === undefined || lrp.instances > 0 || unsharedMounts(state, lrp).length === 0)
+    return undefined;
 
   const { services } = await readRevision(context, application, application.history[0].number, signal);
   return services.find((service) => service.lrp.guid === lrp.guid)?.lrp;
@@ -142,7 +143,9 @@ export function withFormerWriters(state: ClusterState, before: DesiredLrp, next:
     else if (instances > Math.max(1, kept) && !isShared) counts.set(place.source, instances);
   }
 
-  const remembered = [...counts].map(([source, instances]) => ({ source, instances })).slice(-formerWritersMax);
+  const remembered = [...counts]
+    .map(([source, instances]) => ({ source, instances }))
+    .slice(-formerWritersMax);
   return remembered.length === 0 ? rest : { ...rest, formerWriters: remembered };
 }
 

@@ -17,6 +17,7 @@ import { failedDrainProblems, upkeepProblems } from '../hosts/upkeep-problems.ts
 import { sinkProblems } from '../log-sinks/core/problems.ts';
 import { sinksSeen } from '../log-sinks/handlers.ts';
 import { meshProblems, trulyUnreached } from '../mesh/path-handlers.ts';
+import { writerProblems } from '../mounts/writers.ts';
 import { loopbackProblems } from '../networking/service-lacks.ts';
 import { withOutage } from '../outages/outage.ts';
 import { formerServerProblems } from '../quorum/former-servers.ts';
@@ -26,6 +27,7 @@ import { withoutCopies } from '../rehearsals/problems.ts';
 import { addressProblems, certificateProblems, loginProblems } from '../routes/problems.ts';
 import { scheduleProblems } from '../schedules/problems.ts';
 import { updateProblems } from '../updates/problems.ts';
+import { cannotFenceProblems } from '../volumes/failover-problems.ts';
 import { poolProblems } from '../volumes/pools.ts';
 import { allVolumeProblems } from '../volumes/problems.ts';
 import { missedStartProblems } from '../workloads/missed-starts.ts';
@@ -37,7 +39,6 @@ import {
   placementProblems,
   taskProblems,
 } from '../workloads/problems.ts';
-import { writerProblems } from '../mounts/writers.ts';
 
 /** Lists causes before their effects. Makes no requests, so it works without quorum. */
 export const findProblems = (context: ApiContext, state: ClusterState, health: ServerHealth, now: Millis) =>
@@ -100,6 +101,7 @@ function allProblems(
     ...certificateProblems(state, now),
     ...originalProblems(state),
     ...writerProblems(state),
+    ...cannotFenceProblems(state),
     ...allVolumeProblems(state, now),
     ...verdictProblems(context),
     ...alertProblems(state),

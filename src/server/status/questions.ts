@@ -6,7 +6,7 @@ import { serviceDifferences } from '../../api/networking/service-diff.ts';
 import type { Difference, Plan, PlanRequest } from '../../api/status/plan-shapes.ts';
 import { explain } from '../../api/status/why.ts';
 import { questionsOf } from '../../api/status/why-groups.ts';
-import { sharedMountDifferences, differencesOf } from '../../api/updates/definition-diff.ts';
+import { differencesOf, sharedMountDifferences } from '../../api/updates/definition-diff.ts';
 import { uncheckedDataText } from '../../api/volumes/unchecked-data.ts';
 import { autoscaleDifferences } from '../../api/workloads/autoscale-text.ts';
 import { hiddenDifference, hiddenWords } from '../../api/workloads/hidden-values.ts';
@@ -33,6 +33,7 @@ import { admitNewVolumes } from '../mounts/known.ts';
 import { movedMounts } from '../mounts/moved-mounts.ts';
 import { mountNotes } from '../mounts/notes.ts';
 import { snapshotOutlook } from '../mounts/undo-plan.ts';
+import { deployedWriter, refuseSecondWriter } from '../mounts/writers.ts';
 import { admitService } from '../networking/admit-service.ts';
 import { outageHeadline } from '../outages/outage.ts';
 import { awayEdgeWarnings } from '../routes/host-state.ts';
@@ -45,7 +46,6 @@ import { rolloutView } from '../views/rollouts.ts';
 import { homesText, withAges } from '../volumes/why.ts';
 import { refusedScheduleNotes } from '../workloads/without-sidecars.ts';
 import { askWhatCellsDo } from './instance-questions.ts';
-import { deployedWriter, refuseSecondWriter } from '../mounts/writers.ts';
 
 const why: Handler<'why'> = async (context, { params, query }, call) => {
   const state = await currentState(context, call.signal);

@@ -2,6 +2,7 @@
 
 import { watchDifferences } from '../../api/images/watch-text.ts';
 import { serviceDifferences } from '../../api/networking/service-diff.ts';
+import { sharedMountDifferences } from '../../api/updates/definition-diff.ts';
 import type { UpdateRequest } from '../../api/updates/update-shapes.ts';
 import { autoscaleDifferences, isAsleep } from '../../api/workloads/autoscale-text.ts';
 import { SkepError } from '../../base/core/errors.ts';
@@ -30,11 +31,10 @@ import { rolloutCounts } from '../../store/core/rollouts.ts';
 import type { ClusterState } from '../../store/core/state.ts';
 import { refuseWatch } from '../images/watch-findings.ts';
 import { admitMounts, refuseSwitch } from '../mounts/admit.ts';
+import { refuseSecondWriter, withFormerWriters } from '../mounts/writers.ts';
 import { refuseReached } from '../networking/service-refusals.ts';
 import { refuseLostPort } from '../routes/ports.ts';
 import { pinSecrets } from '../secrets/pin.ts';
-import { refuseSecondWriter, withFormerWriters } from '../mounts/writers.ts';
-import { sharedMountDifferences } from '../../api/updates/definition-diff.ts';
 
 export interface PinnedRequest extends UpdateRequest {
   /** The digest of the image in `change`, from `pinRequested`. */

@@ -3,6 +3,7 @@
 import type { RouteOutput } from '../../api/endpoints.ts';
 import { watchChanges } from '../../api/images/watch-text.ts';
 import { serviceDifferences } from '../../api/networking/service-diff.ts';
+import { sharedMountDifferences } from '../../api/updates/definition-diff.ts';
 import { shownDifferences, shownDifferencesMax } from '../../api/updates/shown-differences.ts';
 import type { UpdateRequest } from '../../api/updates/update-shapes.ts';
 import { autoscaleChanges } from '../../api/workloads/autoscale-text.ts';
@@ -37,7 +38,6 @@ import { findAwaitedPorts } from './awaited-ports.ts';
 import { firstDefinition, newDefinition } from './definitions.ts';
 import { type PinnedRequest, type RequestedUpdate, requestedUpdate } from './update-request.ts';
 import { taskBefore, taskName } from './update-task.ts';
-import { sharedMountDifferences } from '../../api/updates/definition-diff.ts';
 
 interface Begun {
   readonly definition: number;

@@ -1,8 +1,9 @@
 /** The problems that automatic failover reports before, during and after a failover. */
 
 import { mirrorText } from '../../api/mirror/text.ts';
+import { type FoundProblem, problem } from '../../api/status/problem.ts';
 import type { VolumeView } from '../../api/volumes/volume-routes.ts';
-import { someLines } from '../../base/core/text.ts';
+import { someLines, someOf } from '../../base/core/text.ts';
 import type { Millis } from '../../model/ids.ts';
 import type { Volume } from '../../model/volume.ts';
 import { isMirrored } from '../../model/volume-protection.ts';
@@ -38,6 +39,22 @@ export function fencedProblems({ cells }: ClusterState, { home, data }: Volume):
   const hint =
     'bring the standby host back. If it is permanently lost, see Fencing in docs/reference/failover.md';
   return [{ severity: 'error', text, hint }];
+}
+
+/** Hosts that kept running without their agent. Maintenance suspends failover anyway. */
+export function cannotFenceProblems({ volumes, cells, cellSpecs }: ClusterState): FoundProblem[] {
+  const affected = [...volumes.all.values()].flatMap(({ value }) =>
+    value.failover?.cannotFence ? value : [],
+  );
+  return [...Map.groupBy(affected, ({ home }) => home)].flatMap(([host, own]) => {
+    if (host === undefined || cells.has(host) || cellSpecs.get(host)?.value.drain) return [];
+    return problem('cell.unfenced', {
+      subject: host,
+      short: `automatic failover from ${host} is suspended`,
+      text: `${host} kept running after its agent stopped, so it cannot fence its containers. Even if it goes down, ${someOf(own.map(volumeText).sort(), 3)} will not fail over automatically`,
+      hint: `restart the agent on ${host}, or power the host off and take over each volume manually`,
+    });
+  });
 }
 
 /** Offers the manual options only if failover is not going to handle the failure. */

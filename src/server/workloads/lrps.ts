@@ -41,6 +41,7 @@ import { admitMounts, storageUniques } from '../mounts/admit.ts';
 import { newImageNotes } from '../mounts/image-data.ts';
 import { admitNewVolumes } from '../mounts/known.ts';
 import { mountNotes } from '../mounts/notes.ts';
+import { deployedWriter, refuseSecondWriter, withFormerWriters } from '../mounts/writers.ts';
 import { admitService } from '../networking/admit-service.ts';
 import { refuseReached, uniquesOf } from '../networking/service-refusals.ts';
 import { inOrder, pageOf } from '../paging.ts';
@@ -48,7 +49,6 @@ import { refuseLostPort } from '../routes/ports.ts';
 import { pinSecrets } from '../secrets/pin.ts';
 import { lrpView } from '../views/rows.ts';
 import { decodeRecord, put, putEvent, write } from '../write.ts';
-import { deployedWriter, refuseSecondWriter, withFormerWriters } from '../mounts/writers.ts';
 
 const listLrps: Handler<'listLrps'> = async (context, { query }, call) => {
   const state = await currentState(context, call.signal);

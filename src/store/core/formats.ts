@@ -9,7 +9,8 @@ function has(value: unknown, path: readonly string[], wanted: string | undefined
   if (Array.isArray(value) && (path.length > 0 || wanted !== undefined))
     return value.some((item) => has(item, path, wanted));
   const [name, ...rest] = path;
-  if (name === undefined) return wanted === undefined ? value !== undefined : value === wanted;
+  if (name === undefined)
+    return wanted === undefined ? value !== undefined : (value === true ? 'true' : value) === wanted;
   if (typeof value !== 'object' || value === null) return false;
   return has(name === '*' ? Object.values(value) : (value as Record<string, unknown>)[name], rest, wanted);
 }

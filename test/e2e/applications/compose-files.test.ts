@@ -148,7 +148,7 @@ test('a service that reads stdin runs to completion once a reload allows its bin
 test('built images, uploaded files and secrets reach the container, and reapplying the export changes nothing', async () => {
   const file = join(folder, 'shop/compose.yml');
   const checked = await skep(0, 'up', '--check', '-f', file, '-o', 'json');
-  expect(JSON.parse(checked.stdout).services.web.environment).toEqual({ URL: 'db://me:${PASSWORD}@db' });
+  expect(JSON.parse(checked.stdout).services.web.environment).toEqual({ URL: 'db://me:${DB_PASSWORD}@db' });
   expect((await skep(11, 'up', '--plan', '-f', file)).stdout).not.toContain('registry');
   expect(execFileSync('docker', ['images', '-q', image]).toString()).toBe('');
 
@@ -168,7 +168,7 @@ test('built images, uploaded files and secrets reach the container, and reapplyi
   expect((await cluster.containers()).map(({ id }) => id)).toEqual(before.map(({ id }) => id));
 
   await skep(0, 'run', 'extra', testImage, '--app', 'shop', '-n', '0', '-d');
-  await skep(0, 'scale', 'shop_web', '2', '-d');
+  await skep(0, 'update', 'shop_web', '-n', '2', '--shared-mount', '/data', '-dy');
   const { stdout: exported } = await skep(0, 'export', 'shop');
   expect(exported).toMatch(/^ {4}scale: 2$[\s\S]*^# {3}extra:$/m);
   expect(exported + applied.stdout + applied.stderr).not.toContain('hunter-2');

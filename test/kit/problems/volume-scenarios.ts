@@ -188,6 +188,7 @@ export const volumeScenarios = {
   'app.original': {
     records: [{ cells: [{ ...cell('a'), runningOriginals: [frozenOriginal] }] }, volume('a')],
   },
+  'cell.unfenced': { records: [volume('gone', { failover: { maxLossMs: 180_000, cannotFence: true } })] },
   'volume.fenced': {
     records: [
       { cells: [{ ...cell('a'), failover: { publicKey: '', consents: [], fenced: ['set-data'] } }] },

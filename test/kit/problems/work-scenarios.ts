@@ -162,7 +162,11 @@ export const workScenarios = {
     { records: crashingAfterUpdate(now - 25 * hourMs), advises: ['why web'] },
   ],
   'lrp.writers': {
-    records: [lrp('db', [running, running], { mounts: [{ kind: 'host', source: '/srv/db', path: '/var/lib/mysql' }] })],
+    records: [
+      lrp('db', [running, running], {
+        mounts: [{ kind: 'host', source: '/srv/db', path: '/var/lib/mysql' }],
+      }),
+    ],
     advises: ['scale db 1'],
   },
   'lrp.memory': {

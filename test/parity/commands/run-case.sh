@@ -21,11 +21,12 @@ eventually() {
   done
 }
 
-# services [FILE]: writes a Compose file with the services on standard input. `box` and `built` are idle services.
+# services [FILE]: writes a Compose file with the services on standard input. `box`, `sharing` and `built` are idle services.
 services() {
   cat >"${1:-compose.yaml}" <<END
 x-idle: &idle {command: [sleep, '999'], stop_grace_period: 0s, x-skep: {update: {steadyMs: 0, watchMs: 0}}}
 x-box: &box {<<: *idle, image: '$image', pull_policy: never}
+x-sharing: &sharing {<<: *box, volumes: ['data:/data'], x-skep: {sharedMounts: [/data], update: {steadyMs: 0, watchMs: 0}}}
 x-built: &built {<<: *idle, build: .}
 volumes: {data: {}}
 services:
@@ -47,6 +48,7 @@ if [ "$tool" = compose ]; then
   run() { dc run --rm -T --build ${flags:-} "$@" | tail -n 1; }
   run_status() { dc run --rm -T --build "$@"; }
   run_deployed() { dc run --rm -T ${flags:-} "$@"; }
+  config() { dc config; }
   skep_only() { :; }
   ids() { docker ps -q -f "label=com.docker.compose.project=$project" -f "label=com.docker.compose.service=$1" -f label=com.docker.compose.oneoff=False; }
   tasks() { docker ps -q -f "label=com.docker.compose.project=$project" -f label=com.docker.compose.oneoff=True; }
@@ -57,6 +59,7 @@ else
   run() { flags="--build ${flags:-}" run_deployed "$@"; }
   run_status() { run "$@"; }
   run_deployed() { service=$1 && shift && dc task run --like "$service" ${flags:-} -- "$@"; }
+  config() { dc up --check; }
   skep_only() { echo "$1"; }
   ids() { docker ps -q -f "label=skep.guid=${project}_$1"; }
   tasks() { docker ps -q -f "label=skep.domain=$project" -f label=skep.kind=task; }

@@ -52,6 +52,9 @@ export async function deploy(
   return application;
 }
 
+/** A Compose override that mirrors PostgreSQL although its application also has files. */
+export const withMirror = { 'x-skep': { failover: { maxLoss: `${maxLossMs / 60_000}m`, mirror: true } } };
+
 export const waitForProtection = (): Promise<void> =>
   poll('every application is protected', async () => {
     const waiting = (await listApplications()).find(({ failover }) => failover?.state !== 'protected');

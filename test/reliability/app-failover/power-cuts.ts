@@ -8,7 +8,7 @@ import { type Receivers, startReceivers, urls } from '../hosts/alert-receivers.t
 import { type } from '../hosts/laptop.ts';
 import { must, powerCutAt, rig, shell } from '../hosts/rig.ts';
 import type { Notes } from '../notes.ts';
-import { deploy, maxLossMs, resetCluster, waitForProtection } from './cluster.ts';
+import { deploy, maxLossMs, resetCluster, waitForProtection, withMirror } from './cluster.ts';
 import { recordScreens } from './screens.ts';
 
 interface Scenario {
@@ -39,15 +39,15 @@ const scenarios: readonly Scenario[] = [
     name: 'power-gitea-mirror',
     title: 'Gitea and mirrored PostgreSQL',
     project: 'gitea-postgres',
+    override: withMirror,
     cuts: 2,
     isMirrored: true,
   },
   {
     id: 212,
     name: 'power-gitea-copies',
-    title: 'Gitea and PostgreSQL with `mirror: false`',
+    title: 'Gitea and PostgreSQL with periodic copies',
     project: 'gitea-postgres',
-    override: { 'x-skep': { failover: { maxLoss: `${maxLossMs / 60_000}m`, mirror: false } } },
     cuts: 3,
   },
   { id: 213, name: 'power-gitea-sqlite', title: 'Gitea with SQLite', project: 'gitea-sqlite', cuts: 2 },

@@ -7,7 +7,7 @@ import { attempt, type } from '../hosts/laptop.ts';
 import { fileOn, must, rootOf } from '../hosts/rig.ts';
 import type { Notes } from '../notes.ts';
 import { hosts } from '../upkeep/world.ts';
-import { deploy, resetCluster, waitForProtection } from './cluster.ts';
+import { deploy, resetCluster, waitForProtection, withMirror } from './cluster.ts';
 
 const holdFile = '/run/boot-held';
 
@@ -29,7 +29,10 @@ export const rebootWithMoves: Playable = {
   headline: /lost/,
   async play(notes) {
     await resetCluster(notes);
-    const applications = [await deploy(notes, 'wordpress'), await deploy(notes, 'gitea-postgres')];
+    const applications = [
+      await deploy(notes, 'wordpress'),
+      await deploy(notes, 'gitea-postgres', withMirror),
+    ];
     for (const host of hosts) {
       writeFileSync(fileOn(host, 'etc/systemd/system/hold-boot.service'), holdUnit);
       await must(host, 'systemctl enable hold-boot');

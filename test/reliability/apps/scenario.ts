@@ -30,8 +30,8 @@ export const realApplications: Playable = {
     const volumes = await waitUntilProtected();
     await type(notes, 'skep volumes');
     notes.holds(
-      'PostgreSQL is mirrored',
-      volumes.some(({ mirror }) => mirror !== undefined),
+      "PostgreSQL is copied together with Gitea's files",
+      volumes.every(({ mirror }) => mirror === undefined),
     );
 
     await deleteFiles(notes, blog, 'upload', uploadPath);

@@ -161,7 +161,8 @@ async function play(scene: Scene): Promise<void> {
   const volume = `${row.prefix}/data`;
   await runs(row, 'db', '-v data:/data --constraint node.hostname==h5');
   await types(row, `skep alert add ${urls.mail} --to ops@example.test`);
-  const [key = ''] = /whsec_\S+/.exec(await must('h1', `skep alert add ${urls.webhook} --log-lines 2>&1`)) ?? [];
+  const [key = ''] =
+    /whsec_\S+/.exec(await must('h1', `skep alert add ${urls.webhook} --log-lines 2>&1`)) ?? [];
   await types(row, `skep alert add --heartbeat ${urls.heartbeat}`);
   for (const test of receivers.hooks) expected.add(test);
   await quietChanges(scene, web);

@@ -88,7 +88,8 @@ test.for([
 test('a database that falls back drops its follower once it has a copy, and fails over with the files', async () => {
   const cluster = await ComposeCluster.start();
   const { shop } = cluster;
-  await protectionsAfter(cluster, file(`${postgres()}, web: {image: "web:1", volumes: ["files:/files"]}`));
+  const text = file(`${postgres()}, web: {image: "web:1", volumes: ["files:/files"]}`);
+  await protectionsAfter(cluster, text.replace('15m', '{maxLoss: 15m, mirror: true}'));
   const database = () => shop.volume('shop/data') ?? expect.unreachable();
 
   cluster.unsupported = 'fsync is off';
@@ -106,7 +107,7 @@ test('a database that falls back drops its follower once it has a copy, and fail
   expect(protectionOf(database())).toMatchObject({ kind: 'copies', fallbackReason: 'fsync is off' });
 });
 
-test('the printed bindsAsVolumes line gives PostgreSQL its own volume, and a mirror', async () => {
+test('the printed bindsAsVolumes line gives PostgreSQL its own volume', async () => {
   const cluster = await ComposeCluster.start();
   const services = `db: {image: "postgres:17", volumes: ["/srv/shop/db:/var/lib/postgresql/data"]},
     web: {image: "web:1", volumes: ["/srv/shop/a $$b:/a", "/srv/shop/a $$b/c:/c", "/srv/old:/old", "/srv/ro:/ro:ro"]}`;
@@ -117,7 +118,7 @@ test('the printed bindsAsVolumes line gives PostgreSQL its own volume, and a mir
   expect(await protectionsAfter(cluster, file(services, line))).toEqual({
     'srv-old.host': 'copies',
     'srv-shop-a-b.host': 'copies',
-    'srv-shop-db.host': 'mirror',
+    'srv-shop-db.host': 'copies',
   });
 });
 

@@ -117,6 +117,43 @@ async function restartStandby({ standby, stage }: Scene, downMs = 0): Promise<vo
   standby.startAgent();
 }
 
+describe('a host that runs without its agent', () => {
+  const suspended = async ({ shop }: Scene) =>
+    JSON.stringify(await shop.ask('status', {})).includes('will not fail over automatically');
+
+  test('is reported after two minutes, and does not fail over when it falls silent', async () => {
+    const scene = await protectedShop();
+    const { shop, text, home, stage, epoch, until, hasMoved } = scene;
+    home.killAgent();
+    await stage.advance(150_000);
+    expect(await suspended(scene)).toBe(true);
+
+    const heal = shop.isolate(home);
+    await replaceLeader(scene);
+    await stage.advance(200_000);
+    expect([epoch(), shop.volume(text)?.failover?.obstacle?.hint]).toEqual([
+      1,
+      expect.stringContaining(`skep volume takeover ${text}`),
+    ]);
+
+    heal();
+    home.startAgent();
+    await scene.untilReady();
+    expect(await suspended(scene)).toBe(false);
+    home.lose();
+    await until(hasMoved);
+  });
+
+  test('still fails over if it loses power sooner', async () => {
+    const { home, stage, until, hasMoved, epoch } = await protectedShop();
+    home.killAgent();
+    await stage.advance(45_000);
+    home.lose();
+    await until(hasMoved);
+    expect(epoch()).toBe(2);
+  });
+});
+
 describe('a pending failover', () => {
   test.each([0, 25_000])('waits again after the standby agent was down for %i ms', async (downMs) => {
     const scene = await protectedShop();
@@ -216,7 +253,7 @@ const waits: Record<string, [reason: string, prepare: (scene: Scene) => Promise<
     'too old to keep data loss within 3m',
     ({ home, stage }) => {
       home.killAgent();
-      return stage.advance(150_000);
+      return stage.advance(120_000);
     },
   ],
   'the host is drained': [

@@ -2,7 +2,7 @@
 
 import { allowsFallback } from '../../../api/mirror/fallback.ts';
 import type { PrimaryStatus } from '../../../api/mirror/protocol.ts';
-import { fallbackText, noNetworkingText } from '../../../api/mirror/text.ts';
+import { fallbackText, noNetworkingText, otherDataText } from '../../../api/mirror/text.ts';
 import { SkepError } from '../../../base/core/errors.ts';
 import { slugOf } from '../../../model/application-names.ts';
 import { capabilities } from '../../../model/capabilities.ts';
@@ -30,6 +30,7 @@ import { askCell } from '../../ask-cell.ts';
 import type { ApiContext, Call } from '../../context.ts';
 import type { Workload } from '../../mounts/fencing.ts';
 import { hasSet } from '../../volumes/targets.ts';
+import { type ProtectedVolume, whyOneInstant } from './other-data.ts';
 
 const inspectionTimeoutMs = 20_000;
 
@@ -102,6 +103,16 @@ export const whyDisqualified = (
 export const isQualified = ({ state }: PrimaryStatus): boolean =>
   state === 'running' || state === 'unprepared';
 
+/** An older server cannot read `mirror: true`, and mirrors every database that it can. */
+export function withSupportedMirror<T extends FailoverSetting | false | undefined>(
+  state: ClusterState,
+  setting: T,
+) {
+  return setting && setting.mirror && hasOlderHost(state, capabilities.format7)
+    ? { maxLossMs: setting.maxLossMs }
+    : setting;
+}
+
 /** An older server would drop the record of the fallback, and stop the copies. */
 export const canFallBack = (state: ClusterState, setting: FailoverSetting | undefined): boolean =>
   allowsFallback(setting) && !hasOlderHost(state, capabilities.mirrorFallback);
@@ -141,10 +152,12 @@ export async function planDatabase(
     readonly id: VolumeId;
     readonly setting: FailoverSetting;
     readonly users: readonly DatabaseUser[];
+    /** The application's other protected volumes. */
+    readonly others: readonly ProtectedVolume[];
   },
   volume: Volume | undefined,
 ): Promise<DatabasePlan | undefined> {
-  const { id, setting, users } = wanted;
+  const { id, setting, users, others } = wanted;
   if (setting.mirror === false) return undefined;
 
   // A new volume has no server to inspect yet, so the leader checks it once it runs.
@@ -154,7 +167,11 @@ export async function planDatabase(
   if (status.state === 'absent' && !isLossless(setting)) return undefined;
 
   const reason = status.state === 'absent' ? whyAbsent(status) : whyDisqualified(id, users, status);
-  const lasting = reason ?? (isQualified(status) ? undefined : volume?.fallback?.reason);
+  const earlier = isQualified(status) ? undefined : volume?.fallback?.reason;
+  const lasting =
+    reason ??
+    whyOneInstant(context.replica.state, setting, volume?.mirror ? [] : others) ??
+    (earlier?.startsWith(otherDataText) ? undefined : earlier);
   if (lasting !== undefined && canFallBack(context.replica.state, setting))
     return { kind: 'copies', reason: lasting };
 

@@ -15,6 +15,7 @@ import { askPrimary, Conditions, saveFinding } from './checks.ts';
 import { canFallBack, whyDisqualified } from './eligibility.ts';
 import { awaitSeal } from './exclusions.ts';
 import { LastCopies } from './last-copy.ts';
+import { otherVolumesOf, whyOneInstant } from './other-data.ts';
 import { offerAfterMs, offerOutdatedFollower } from './promotion.ts';
 import { isBeingDeployed } from './status.ts';
 
@@ -43,9 +44,12 @@ export class FallbackMonitor {
       replica: { state },
       clock,
     } = this.#context;
-    const reason = canFallBack(state, volume.failover)
-      ? whyDisqualified(volume, lrpsMounting(state, [volume]), primary)
-      : undefined;
+    const { failover, mirror } = volume;
+    const reason =
+      failover && canFallBack(state, failover)
+        ? (whyDisqualified(volume, lrpsMounting(state, [volume]), primary) ??
+          (mirror ? undefined : whyOneInstant(state, failover, otherVolumesOf(state, volume))))
+        : undefined;
     const lastedMs = this.#conditions.track(
       `disqualified ${volume.id}`,
       reason !== undefined && volume.epoch,

@@ -52,7 +52,7 @@ END
 
 restart_keeps_hostnames() {
   services <<'END'
-mq: {<<: *box, scale: 2, volumes: ['data:/data']}
+mq: {<<: *sharing, scale: 2}
 END
   up && before=$(in_each mq hostname)
   dc restart

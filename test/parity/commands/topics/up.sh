@@ -83,10 +83,25 @@ up_scales() {
 
 up_starts_stopped_services() {
   services <<'END'
-web: {<<: *box, scale: 2, volumes: ['data:/data'], command: [sh, -c, 'echo one >>/data/runs; exec sleep 999']}
+web: {<<: *sharing, scale: 2, command: [sh, -c, 'echo one >>/data/runs; exec sleep 999']}
 END
   up && dc stop && change one two && up
   fact runs "$(inside web 'cat /data/runs')"
+}
+
+up_second_writer() {
+  echo "db: {<<: *box, scale: 1, volumes: ['data:/data']}" | services
+  up && change 'scale: 1' 'scale: 2'
+  outcome up up
+}
+
+up_password_in_command() {
+  services <<'END'
+db: {<<: *box, command: [sh, -c, 'echo "$$*" >/args; exec sleep 999', sh, --requirepass, 'one $$two']}
+END
+  up && eventually inside db 'test -s /args'
+  fact arguments "$(inside db 'cat /args')"
+  fact 'passwords in config' "$(config | grep -c 'one .*two')"
 }
 
 up_project_directory() {

@@ -1,0 +1,58 @@
+import { expect, test } from 'vitest';
+import { specOf, translated } from '../../../../test/kit/applications/compose-apps.ts';
+import { MirrorWorld } from '../../../../test/kit/mirror/mirror-world.ts';
+import { wordsOf } from '../../../model/capabilities.ts';
+import { protectionOf } from '../../../model/volume-protection.ts';
+
+const uploads = 'image: "web:1", volumes: ["files:/uploads"]';
+const line = '{maxLoss: 15m, mirror: true}';
+
+/** The other service starts last, so the database runs before Skep has seen it. */
+const shop = (other: string, failover = '15m') =>
+  specOf(
+    translated(`
+x-skep: {failover: ${failover}}
+services:
+  db: {image: "db:1", restart: always, volumes: ["data:/var/lib/postgresql/data"]}
+  other: {restart: always, depends_on: [db], ${other}}
+volumes: {data: , files: }`),
+  );
+
+async function protectionAfter(world: MirrorWorld, spec: ReturnType<typeof shop>) {
+  await world.app.up(spec);
+  await world.app.pass(30_000);
+  expect((await world.app.plan(spec)).hasChanges).toBe(false);
+  return protectionOf(world.volume).kind;
+}
+
+test('a database with other protected data gets copies, until the file has the line from the plan', async () => {
+  const world = await MirrorWorld.begin();
+  expect((await world.app.plan(shop(uploads))).warnings.join()).toContain(`failover: ${line}`);
+  expect(await protectionAfter(world, shop(uploads))).toBe('copies');
+  expect(await protectionAfter(world, shop(uploads, line))).toBe('mirror');
+});
+
+test.each([
+  ['mirror', 'image: "redis:7", volumes: ["files:/data"]'],
+  ['mirror', 'image: "web:1", volumes: ["files:/var/cache/nginx"]'],
+  ['mirror', 'image: "web:1", volumes: ["files:/files:ro"]'],
+  ['copies', 'image: "redis:7", command: --appendonly yes, volumes: ["files:/data"]'],
+])('chooses %s next to %s', async (kind, other) => {
+  expect(await protectionAfter(await MirrorWorld.begin(), shop(other))).toBe(kind);
+});
+
+test('an existing mirror stays when the application gains other data', async () => {
+  const world = await MirrorWorld.begin();
+  expect(await protectionAfter(world, shop('image: "web:1"'))).toBe('mirror');
+  expect(await protectionAfter(world, shop(uploads, '10m'))).toBe('mirror');
+});
+
+test('mirror: true deploys during an upgrade, without being stored', async () => {
+  const world = await MirrorWorld.begin();
+  await world.app.addServers(
+    1,
+    wordsOf('servers').filter((word) => word !== 'format-7'),
+  );
+  expect(await protectionAfter(world, shop(uploads, line))).toBe('mirror');
+  expect(world.volume.failover?.mirror).toBeUndefined();
+});

@@ -1,0 +1,76 @@
+/**
+ * A mirror keeps every commit, while periodic copies go back in time. So that an application recovers to one instant,
+ * its database gets a mirror by default only if there is no other data for it to disagree with.
+ */
+
+import { otherDataText } from '../../../api/mirror/text.ts';
+import { someOf } from '../../../base/core/text.ts';
+import { exactSpan } from '../../../base/core/words.ts';
+import { emptyDigest } from '../../../model/application.ts';
+import { capabilities } from '../../../model/capabilities.ts';
+import type { DesiredLrpSpec } from '../../../model/desired-lrp.ts';
+import type { Volume } from '../../../model/volume.ts';
+import { type FailoverSetting, isLossless } from '../../../model/volume-failover.ts';
+import { volumeMounts } from '../../../model/volume-use.ts';
+import { hasOlderHost } from '../../../store/core/older-hosts.ts';
+import type { ClusterState } from '../../../store/core/state.ts';
+import { lrpsMounting } from '../../../store/core/volumes.ts';
+
+/** A volume with failover. */
+export interface ProtectedVolume {
+  readonly name: string;
+  readonly users: readonly DesiredLrpSpec[];
+  readonly isNew?: boolean | undefined;
+  /** Whether the current deployment populates it from a project directory. Skep cannot vouch for older uploads. */
+  readonly isFreshUpload: boolean;
+}
+
+const cacheImage = /(^|\/)(redis|valkey|keydb|dragonfly|memcached|varnish)(:|@|$)/;
+const cacheName = /(^|[/._-])caches?($|[/._-])/;
+const isDurable = ({ action }: DesiredLrpSpec): boolean => /appendonly[= ]yes/.test(action.args.join(' '));
+
+/** An uploaded directory at such a path is only the starting point for the application's data. */
+const dataPath = /\/(data|uploads?|media|storage|var\/lib)(\/|$)/;
+
+function holdsData({ name, users, isNew, isFreshUpload }: ProtectedVolume): boolean {
+  if (cacheName.test(name)) return false;
+  // A new volume's service may be waiting for the database, so nothing is known about it yet.
+  if (users.length === 0) return isNew === true || isFreshUpload;
+
+  return users
+    .filter((lrp) => !cacheImage.test(lrp.image) || isDurable(lrp))
+    .flatMap(volumeMounts)
+    .filter(({ volume, each }) => volume === name || (each && name.startsWith(`${volume}.`)))
+    .some(
+      ({ readOnly, path }) => !readOnly && !cacheName.test(path) && (!isFreshUpload || dataPath.test(path)),
+    );
+}
+
+/** Why a database without a mirror should not get one. An older leader would mirror it regardless. */
+export function whyOneInstant(
+  state: ClusterState,
+  setting: FailoverSetting,
+  others: readonly ProtectedVolume[],
+): string | undefined {
+  if (setting.mirror === true || isLossless(setting) || hasOlderHost(state, capabilities.format7))
+    return undefined;
+
+  const names = others.filter(holdsData).map(({ name }) => name);
+  if (names.length === 0) return undefined;
+  const line = `failover: {maxLoss: ${exactSpan(setting.maxLossMs)}, mirror: true}`;
+  return `${otherDataText} ${someOf(names.toSorted(), 3)}. To keep every commit with a mirror, even if the other data goes back in time, set "${line}" in x-skep`;
+}
+
+/** The other protected volumes of a deployed application. */
+export function otherVolumesOf(state: ClusterState, { domain, id }: Volume): ProtectedVolume[] {
+  const application = state.applications.get(domain)?.value;
+  if (application === undefined) return [];
+
+  const previousDeployAt = application.history[1]?.at ?? 0;
+  return [...state.volumes.all.values()].flatMap(({ value: other }) => {
+    if (other.domain !== domain || other.id === id || other.failover === undefined) return [];
+    const isUploaded = (application.filled[other.name] ?? emptyDigest) !== emptyDigest;
+    const isFreshUpload = isUploaded && other.createdAt > previousDeployAt;
+    return { name: other.name, users: lrpsMounting(state, [other]), isNew: other.isNew, isFreshUpload };
+  });
+}
