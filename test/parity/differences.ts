@@ -5,8 +5,8 @@ export interface Difference {
   readonly fact: string;
   /** The value under Skep. */
   readonly skep: string;
-  /** The text that Skep prints when the difference matters. */
-  readonly finding: string;
+  /** The text that Skep prints when the difference matters. Omitted if it cannot lose or leak data, or go unnoticed. */
+  readonly finding?: string;
   /** A quote from docs/reference/compose.md. */
   readonly manual: string;
 }
@@ -22,7 +22,6 @@ export const differences: readonly Difference[] = [
   {
     fact: 'names, a port that nobody declares',
     skep: 'fails',
-    finding: 'Skep blocks traffic between services on undeclared ports',
     manual: '| Undeclared ports | Closed',
   },
   {
@@ -34,19 +33,16 @@ export const differences: readonly Difference[] = [
   {
     fact: 'names, pings a service',
     skep: 'no',
-    finding: 'does not respond to ping',
     manual: 'does not respond to ping',
   },
   {
     fact: 'names, a server sees the address of its client',
     skep: 'no',
-    finding: "may hide the client's IP",
     manual: 'sees a host address',
   },
   {
     fact: 'network, a service that is not healthy yet',
     skep: 'fails',
-    finding: 'routes only to healthy instances',
     manual: 'The instance receives connections only after that',
   },
   {
@@ -70,7 +66,6 @@ export const differences: readonly Difference[] = [
   {
     fact: 'variables, others',
     skep: 'CF_INSTANCE_ADDR|CF_INSTANCE_GUID|CF_INSTANCE_INDEX|CF_INSTANCE_INTERNAL_IP|CF_INSTANCE_IP|CF_INSTANCE_PORT|CF_INSTANCE_PORTS|HOME|HOSTNAME|INSTANCE_GUID|PATH',
-    finding: 'also gets the environment variables INSTANCE_INDEX, INSTANCE_GUID and CF_INSTANCE_*',
     manual: '`CF_INSTANCE_*`',
   },
   {
@@ -84,6 +79,17 @@ export const differences: readonly Difference[] = [
     skep: 'fails',
     finding: 'The file is encrypted with SOPS',
     manual: 'encrypted with SOPS',
+  },
+  {
+    fact: 'up_second_writer, up',
+    skep: 'fails',
+    finding: 'x-skep: {sharedMounts: [/data]}',
+    manual: 'A second instance that writes to the same volume or host directory is refused',
+  },
+  {
+    fact: 'up_password_in_command, passwords in config',
+    skep: '0',
+    manual: 'with placeholders instead of passwords',
   },
   {
     fact: 'up_detached, up',

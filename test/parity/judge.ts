@@ -22,7 +22,7 @@ export function faultsOf(
     `${fact}: Compose shows ${shown(compose[fact])}, and Skep ${shown(skep[fact])}`;
   const unfinished = probes.filter((probe) => compose[`${probe}, finished`] === undefined);
   const unlisted = unequal(compose, skep).filter((fact) => !listed.some((one) => one.fact === fact));
-  const wrong = listed.flatMap(({ fact, skep: expected, finding }) => {
+  const wrong = listed.flatMap(({ fact, skep: expected, finding = '' }) => {
     if (compose[fact] === skep[fact]) return `${both(fact)}. The difference is gone: take it from the list`;
     if (skep[fact] !== expected) return `${both(fact)}. The list has ${shown(expected)}`;
     return said.replace(/\s+/g, ' ').includes(finding) ? [] : `${both(fact)}. Skep did not say: ${finding}`;

@@ -21,8 +21,6 @@ export function defaultLines(project: Project, spec: ApplicationSpec): string[] 
   const swarmNames = ofSwarm.map(({ name }) => name);
   return [
     ...bindMountLines(spec),
-    services.length > 1 &&
-      'Unlike Compose, Skep blocks traffic between services on undeclared ports. To declare a port, add "expose: [PORT]" to the service',
     isRestarted &&
       'Unlike Compose, Skep restarts failed instances by default. To disable this: restart: "no"',
     services.some(({ lrp }) => lrp.noRestart) &&
@@ -31,9 +29,6 @@ export function defaultLines(project: Project, spec: ApplicationSpec): string[] 
       `Unlike Compose, Skep restarts a service with "deploy" even after exit status 0 (${someOf(swarmNames, 5)}). To prevent this, set "restart: on-failure"`,
     services.some(({ lrp }) => !lrp.noRestart) &&
       'Unlike Compose, Skep creates a new container on every restart. To keep files, store them in a volume',
-    services.length > 1 &&
-      "A service's address routes only to healthy instances, does not respond to ping, and may hide the client's IP.",
-    'Each container also gets the environment variables INSTANCE_INDEX, INSTANCE_GUID and CF_INSTANCE_*.',
   ].filter((line) => line !== false);
 }
 
@@ -44,7 +39,7 @@ function bindMountLines({ services, volumes, failover }: ApplicationSpec): strin
 
   const line = bindsAsVolumesLine([...volumes.flatMap(({ hostPath }) => hostPath ?? []), ...paths]);
   return [
-    `Skep cannot move or fail over bind mounts. To store their data in volumes, add this top-level key: x-skep: {${line}}`,
+    `${someOf(paths, 3)} cannot move or fail over to another host. To store the data in volumes, add this top-level key: x-skep: {${line}}`,
   ];
 }
 

@@ -42,11 +42,10 @@ test('--plan exits with 11 and changes nothing, and deploying without a terminal
   ]);
 });
 
-test('notes once that undeclared ports are closed, without affecting the exit status', async () => {
-  const text = 'services: { web: { image: "web:1" }, db: { image: "db:1" } }';
-  const line = /Skep blocks traffic between services on undeclared ports/g;
-  expect((await up('--plan', text)).out.match(line)).toHaveLength(1);
-  expect(await up('--check', text)).toMatchObject({ code: 0, err: expect.stringMatching(line) });
+test('--check prints no password', async () => {
+  const { code, out, err } = await up('--check');
+  expect([code, out]).toEqual([0, expect.stringContaining('API_TOKEN: (hidden)')]);
+  expect(out + err).not.toContain('never-shown');
 });
 
 test('the plan and --check end with the lines for agent.yaml, until a cell has them', async () => {

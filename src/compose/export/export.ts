@@ -125,6 +125,28 @@ function readBack(text: string): Pick<ReturnType<typeof translate>, 'spec' | 'fi
   return reading === undefined ? { findings } : translate(reading, new Map());
 }
 
+/** A service's own `x-skep` keys. The schedules of `joined` sidecars are exported with those sidecars. */
+function extensionKeysOf(
+  spec: ApplicationSpec,
+  service: ApplicationService,
+  joined: readonly { name: string }[],
+) {
+  const { priority, autoscale, watchImage, sharedMounts, guid } = service.lrp;
+  const { schedules = [] } = service;
+  return {
+    routes: routesOf(spec, guid),
+    canary: service.update.canary,
+    priority: priority || undefined,
+    reload: reloadOf(service.lrp),
+    autoscale,
+    sharedMounts,
+    logLinesPerSecond: service.lrp.logLinesPerSecond,
+    logBytesPerSecond: service.lrp.logBytesPerSecond,
+    schedules: schedulesOf(schedules.filter((one) => !joined.some(({ name }) => name === one.sidecar))),
+    watchImage: watchImage && (Object.values(watchImage).some(Boolean) ? watchImage : true),
+  };
+}
+
 /** @param before the result of parsing the file without `x-skep` corrections */
 function fileOf(
   spec: ApplicationSpec,
@@ -133,21 +155,9 @@ function fileOf(
 ): unknown {
   const lrps = spec.services.map(({ lrp }) => lrp);
   const services = spec.services.flatMap((service) => {
-    const { priority, autoscale, watchImage, guid } = service.lrp;
     const joined = keysOf === composeService ? sidecarServices(spec, service) : [];
     const { schedules = [] } = service;
-    const own = {
-      routes: routesOf(spec, guid),
-      canary: service.update.canary,
-      priority: priority || undefined,
-      reload: reloadOf(service.lrp),
-      autoscale,
-      sharedMounts: service.lrp.sharedMounts,
-      logLinesPerSecond: service.lrp.logLinesPerSecond,
-      logBytesPerSecond: service.lrp.logBytesPerSecond,
-      schedules: schedulesOf(schedules.filter((one) => !joined.some(({ name }) => name === one.sidecar))),
-      watchImage: watchImage && (Object.values(watchImage).some(Boolean) ? watchImage : true),
-    };
+    const own = extensionKeysOf(spec, service, joined);
     const others = some(service.lrp.sidecars?.filter((one) => !joined.includes(one)));
     const { lrp, ...extra } = extraOf(service, before);
     const { sidecars: _all, ...differing } = before ? lrp : {};

@@ -194,17 +194,11 @@ async function computeChanges(
 
   // Comparing the services can amend the revision, for example by adding a volume for an image's VOLUME.
   const now = context.clock.now();
-  const { noSnapshot, refill, pendingImages, preferredHost } = request;
+  const { noSnapshot, refill, preferredHost } = request;
   const inputs = { state, after: projected, application, current, target: revision, kept, noSnapshot, now };
   const { target, services, dataWarnings, hostWarnings } = await compareOnOneCell(inputs, {
     compare: (amended) =>
-      compareWithoutReruns(
-        context,
-        { ...inputs, target: amended, pendingImages },
-        request,
-        adoptions,
-        signal,
-      ),
+      compareWithoutReruns(context, { ...inputs, target: amended }, request, adoptions, signal),
     play: (changes) =>
       play(context, { state: withVolumes, target: revision, services: changes, preferredHost }, { signal }),
     findFiles: (paths, cells) => findHostFiles(context, paths, cells, signal),
@@ -271,11 +265,12 @@ function changesAnything(changes: Omit<Changes, 'projected'>): boolean {
 /** Compares the services, and again if the revision can be amended so that a new default restarts nothing. */
 async function compareWithoutReruns(
   context: ApiContext,
-  comparing: Comparing,
-  { spec }: PlanRequest,
+  inputs: Comparing,
+  { spec, pendingImages }: PlanRequest,
   adoptions: readonly Adoption[],
   signal: AbortSignal,
 ) {
+  const comparing = { ...inputs, pendingImages };
   const first = await compareKeepingData(context, comparing, adoptions, signal);
   const spared = sparingCompleted(comparing.state, comparing.target, first.services);
   const target =

@@ -53,7 +53,7 @@ const databaseImage = /(^|\/)(postgres|postgis|timescaledb|mysql|mariadb|mongo|r
 
 function holdsDatabase(lrp: Writer, { path, sidecar }: DataPlace): boolean {
   const { image } = lrp.sidecars?.find(({ name }) => name === sidecar) ?? lrp;
-  return databasePath.test(path) || (databaseImage.test(image) && /\/data$/.test(path));
+  return databasePath.test(path) || (databaseImage.test(image) && path.endsWith('/data'));
 }
 
 /**
