@@ -26,6 +26,7 @@ const fileOf = (services: Record<string, string>) =>
     ),
   );
 const data = 'volumes: [/srv/data:/data]';
+const replicas = 'scale: 2, x-skep: {sharedMounts: [/data]}';
 const cellsOf = (world: ApplicationWorld, ...names: string[]) =>
   names.map((name) => world.instance(name)?.cellId);
 
@@ -101,7 +102,7 @@ test.each([
   ['do not fit on one cell', { app: `${data}, mem_limit: 1500m`, cron: `${data}, mem_limit: 1500m` }],
   [
     'ask to be spread',
-    { app: `${data}, scale: 2, deploy: {placement: {preferences: [{spread: node.labels.rack}]}}` },
+    { app: `${data}, ${replicas}, deploy: {placement: {preferences: [{spread: node.labels.rack}]}}` },
   ],
 ])('services that %s still start, with a warning', async (_why, services) => {
   const world = await begin('a', 'b');
@@ -112,7 +113,7 @@ test.each([
 
 test.each([
   ['its own constraints', 'deploy: {placement: {constraints: [node.id != c]}}', ['node.id != c']],
-  ['replicas', 'scale: 2', []],
+  ['replicas', replicas, []],
 ])('a service with %s is pinned too, also after skep down', async (_what, keys, own) => {
   const world = await begin('b');
   const file = fileOf({ app: `${data}, ${keys}` });

@@ -23,7 +23,7 @@ const warningsOf = async (world: ApplicationWorld, services: string) =>
     (text) => text.includes('its own') && !text.includes('--sticky'),
   );
 const spread = 'deploy: {placement: {preferences: [{spread: node.labels.rack}]}}';
-const db = `db: {image: db, scale: 2, volumes: ["/srv/db:/data"], ${spread}}`;
+const db = `db: {image: db, scale: 2, volumes: ["/srv/db:/data"], x-skep: {sharedMounts: [/data]}, ${spread}}`;
 const on = (cell: string) => `deploy: {placement: {constraints: [node.hostname == ${cell}]}}`;
 
 test('warns on every fresh start of a spread service that writes to a path allowed on two cells', async () => {

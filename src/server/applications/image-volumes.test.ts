@@ -114,7 +114,7 @@ test('an anonymous volume that is removed from the file is no longer mounted', a
 const above = { kind: 'volume', volume: 'pg', path: '/var' } as const;
 const below = { ...own, volume: 'db-var-data', path: '/var/data' };
 const shopAbove = (lrp: Parameters<typeof buildService>[1] = {}) => ({
-  ...shopOf({ mounts: [above], ...lrp }),
+  ...shopOf({ mounts: [above], sharedMounts: [above.path], ...lrp }),
   volumes: [{ name: above.volume }],
 });
 
