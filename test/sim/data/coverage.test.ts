@@ -88,8 +88,8 @@ test.for([
 test('a database that falls back drops its follower once it has a copy, and fails over with the files', async () => {
   const cluster = await ComposeCluster.start();
   const { shop } = cluster;
-  const text = file(`${postgres()}, web: {image: "web:1", volumes: ["files:/files"]}`);
-  await protectionsAfter(cluster, text.replace('15m', '{maxLoss: 15m, mirror: true}'));
+  const spec = file(`${postgres()}, web: {image: "web:1", volumes: ["files:/files"]}`);
+  await protectionsAfter(cluster, { ...spec, failover: { maxLossMs: 900_000, mirror: true } });
   const database = () => shop.volume('shop/data') ?? expect.unreachable();
 
   cluster.unsupported = 'fsync is off';

@@ -1,10 +1,11 @@
 import { expect, test } from 'vitest';
 import { specOf, translated } from '../../../../test/kit/applications/compose-apps.ts';
 import { MirrorWorld } from '../../../../test/kit/mirror/mirror-world.ts';
+import { buildVolume } from '../../../../test/kit/volumes/volume-play.ts';
 import { wordsOf } from '../../../model/capabilities.ts';
 import { protectionOf } from '../../../model/volume-protection.ts';
 
-const uploads = 'image: "web:1", volumes: ["files:/uploads"]';
+const uploads = 'image: "web:1", volumes: ["files:/files"]';
 const line = '{maxLoss: 15m, mirror: true}';
 
 /** The other service starts last, so the database runs before Skep has seen it. */
@@ -39,6 +40,29 @@ test.each([
   ['copies', 'image: "redis:7", command: --appendonly yes, volumes: ["files:/data"]'],
 ])('chooses %s next to %s', async (kind, other) => {
   expect(await protectionAfter(await MirrorWorld.begin(), shop(other))).toBe(kind);
+});
+
+test.each([
+  ['mirror', '/etc/web'],
+  ['copies', '/app/uploads'],
+])('chooses %s next to a directory that was just uploaded to %s', async (kind, path) => {
+  const world = await MirrorWorld.begin();
+  const plain = shop(`image: "web:1", volumes: ["files:${path}"]`);
+  const fill = { folder: 'files', digest: 'abc' };
+  const spec = {
+    ...plain,
+    volumes: plain.volumes.map((one) => (one.name === 'files' ? { ...one, fill } : one)),
+  };
+  await world.store({
+    ...buildVolume('shop/files', world.volume.home),
+    createdAt: world.app.context.clock.now(),
+  });
+
+  const { warnings } = await world.app.plan({ spec, refill: ['files'] });
+  expect(warnings.join().includes('volume shop/data uses periodic copies')).toBe(kind === 'copies');
+  await world.app.up({ spec, refill: ['files'] });
+  await world.app.pass(30_000);
+  expect(protectionOf(world.volume).kind).toBe(kind);
 });
 
 test('an existing mirror stays when the application gains other data', async () => {

@@ -69,7 +69,7 @@ export function otherVolumesOf(state: ClusterState, { domain, id }: Volume): Pro
   const previousDeployAt = application.history[1]?.at ?? 0;
   return [...state.volumes.all.values()].flatMap(({ value: other }) => {
     if (other.domain !== domain || other.id === id || other.failover === undefined) return [];
-    const isUploaded = (application.filled[other.name] ?? emptyDigest) !== emptyDigest;
+    const isUploaded = (application.filled[other.name] || emptyDigest) !== emptyDigest;
     const isFreshUpload = isUploaded && other.createdAt > previousDeployAt;
     return { name: other.name, users: lrpsMounting(state, [other]), isNew: other.isNew, isFreshUpload };
   });
