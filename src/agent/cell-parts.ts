@@ -212,6 +212,8 @@ export interface CellParts {
   owner(): SpecOwner;
   /** When the store behind the current assignments was last restored, or 0 if never. */
   restoredAt(): number;
+  /** The time since the host booted, or 0 if it is unknown. */
+  readonly uptimeMs: () => number;
   /** Whether the engine's disk is full. */
   isDiskFull(): boolean;
   /** Counts a crash of `web/0` that leads to a restart. */

@@ -70,6 +70,7 @@ export function createContext(options: CellOptions, images: ImageSupply, running
   const forMirrors = { ...options, ...running, volumes, secrets, addressOf, running: containers };
   const mirrors = ports && network && new CellMirrors({ ...forMirrors, ports, network, images: shared });
   const isFenced = (guid: string) => failover.isFenced(guid) || mirrors?.gate.covers(guid) === true;
+  const probing = { clock, prober, runtime, engine, witness, metrics };
 
   const cell: CellContext = {
     config,
@@ -99,16 +100,8 @@ export function createContext(options: CellOptions, images: ImageSupply, running
     steps: new CellSteps(options.stepHost, parts.cell),
     imageVolumes,
     creations: limit(config.maxCreations ?? defaultMaxCreations),
-    checks: healthChecks({
-      clock,
-      prober,
-      runtime,
-      engine,
-      witness,
-      metrics,
-      pauses: volumes.pauses,
-      failover: { isFenced },
-    }),
+    checks: healthChecks({ ...probing, pauses: volumes.pauses, failover: { isFenced } }),
+    uptimeMs: () => options.rebooter?.uptimeMs() ?? 0,
     restoredAt: () => assigned().restoredAt,
     isDiskFull: () => isEngineDiskFull(options.lacks?.troubles ?? []),
   };

@@ -116,7 +116,15 @@ export const applicationSchema = z.object({
   /** The application's revisions, newest first. */
   history: z.tuple([revisionFactsSchema], revisionFactsSchema),
   /** Services, including those pending removal. `needs` lists each service's dependencies. */
-  services: z.array(z.object({ name: z.string(), guid: processGuidSchema, needs: z.array(z.string()) })),
+  services: z.array(
+    z.object({
+      name: z.string(),
+      guid: processGuidSchema,
+      needs: z.array(z.string()),
+      /** Set for a worker. While it has one instance, that instance stops before its replacement starts. */
+      runsAlone: z.boolean().optional(),
+    }),
+  ),
   /** Route names, including those pending removal. */
   routes: z.array(z.string()),
   /** The application's own secrets and files, each with the last revision that uses it. */

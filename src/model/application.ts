@@ -10,7 +10,7 @@ import { networkNameSchema } from './container-network.ts';
 import { desiredLrpSpecSchema } from './desired-lrp.ts';
 import { dockerVolumePatternSchema } from './docker-volume.ts';
 import { dataDirectorySchema } from './mount.ts';
-import { backPaceSchema, rolloutAtOnceMax } from './rollout.ts';
+import { backPaceSchema, failureActionSchema, rolloutAtOnceMax } from './rollout.ts';
 import { applicationRouteSchema, routeName } from './route.ts';
 import { scheduleNameSchema } from './schedule.ts';
 import { secretKindSchema, secretNameSchema } from './secret.ts';
@@ -49,6 +49,8 @@ const updatePolicySchema = z.strictObject({
   noOverlap: z.boolean().optional(),
   /** Number of instances to replace before the update pauses for confirmation. */
   canary: z.number().int().min(1).optional(),
+  /** What a failure does. By default, the update rolls back unless the new version may have changed data. */
+  onFailure: failureActionSchema.optional(),
   /** `atOnce`, `steadyMs`, `watchMs` and `noOverlap` for the rollback, when the update fails. */
   backPace: backPaceSchema.optional(),
 });
@@ -148,7 +150,11 @@ export const applicationShape = {
 };
 
 /** The spec that a client sends. `specProblem` checks it for consistency. */
-export const applicationSpecSchema = z.strictObject(applicationShape);
+export const applicationSpecSchema = z.strictObject({
+  ...applicationShape,
+  /** Services for which the file sets no restart policy. Those that are new workers get `noRestart`. */
+  withoutRestartPolicy: z.array(serviceKeySchema).max(limits.services).optional(),
+});
 export type ApplicationSpec = z.infer<typeof applicationSpecSchema>;
 /** An application spec before defaults are applied. */
 export type ApplicationInput = z.input<typeof applicationSpecSchema>;
@@ -187,6 +193,14 @@ export const withoutDependencyRestarts = (spec: ApplicationSpec): ApplicationSpe
   services: spec.services.map((service) => ({
     ...service,
     dependsOn: service.dependsOn.map(({ restart: _restart, ...dependency }) => dependency),
+  })),
+});
+
+export const withoutFailureActions = (spec: ApplicationSpec): ApplicationSpec => ({
+  ...spec,
+  services: spec.services.map(({ update: { onFailure: _onFailure, ...update }, ...service }) => ({
+    ...service,
+    update,
   })),
 });
 

@@ -1,6 +1,9 @@
 /** Decides which services get Compose's rules instead of Swarm's or Diego's. */
 import { parseConstraint } from './constraint.ts';
+import { type DataLocation, writtenPlaces } from './data-places.ts';
 import type { Defined } from './definition.ts';
+import type { DesiredLrp, DesiredLrpSpec } from './desired-lrp.ts';
+import { containersOf } from './sidecar-use.ts';
 
 type Classified = Pick<Defined, 'dockerDefaults' | 'templates' | 'placement'>;
 
@@ -20,3 +23,18 @@ const needsSwarm = ({ templates, placement }: Classified): boolean =>
   placement.maxPerCell !== undefined ||
   placement.spreadBy !== undefined ||
   (placement.constraints ?? []).some((text) => parseConstraint(text)?.attribute === 'node.role');
+
+/** Whether the service may be migrating or recovering its data while it starts, so that a kill could damage it. */
+export const mayStartSlowly = (service: DesiredLrp, location?: DataLocation): boolean =>
+  isComposeService(service) && writtenPlaces(service, location).length > 0;
+
+/** Whether a Compose service declares no port or health check. Its routes and its image decide the rest. */
+export function mayBeWorker(lrp: DesiredLrpSpec): boolean {
+  const { ports, fixedPorts, expose = [], service } = lrp;
+  if (!isComposeService(lrp) || [ports, fixedPorts, expose, service?.publish ?? []].flat().length > 0)
+    return false;
+  return containersOf<Pick<Defined, 'checks' | 'readinessChecks' | 'healthcheck'>>(lrp).every(
+    ({ checks, readinessChecks, healthcheck }) =>
+      checks.length + readinessChecks.length === 0 && !healthcheck?.test,
+  );
+}

@@ -113,13 +113,16 @@ export function mountsLeft(before: DataUser, after: DataUser): DataPlace[] {
   });
 }
 
+export const writtenPlaces = (user: DataUser, location?: DataLocation): DataPlace[] =>
+  dataPlaces(user, location).filter(({ isWritten }) => isWritten);
+
+export const overlaps = (a: DataPlace, b: DataPlace): boolean =>
+  a.kind === b.kind && (isWithin(a.source, b.source) || isWithin(b.source, a.source));
+
 /** Returns a location in `first` that both would write to. Image `VOLUME`s are per container, so they are ignored. */
 export function writtenByBoth(first: DataUser, second: DataUser): DataPlace | undefined {
-  const written = (user: DataUser) => dataPlaces(user).filter(({ isWritten }) => isWritten);
-  const overlap = (a: DataPlace, b: DataPlace) =>
-    a.kind === b.kind && (isWithin(a.source, b.source) || isWithin(b.source, a.source));
-  const others = written(second);
-  return written(first).find((place) => others.some((other) => overlap(place, other)));
+  const others = writtenPlaces(second);
+  return writtenPlaces(first).find((place) => others.some((other) => overlaps(place, other)));
 }
 
 /** Describes a data location, such as `volume shop/data`, `host directory /srv/db` or `VOLUME /data`. */

@@ -104,6 +104,8 @@ export const defaults = {
   rolloutSteadyMs: 2_000,
   /** Time for clients to stop using an old instance before it stops. */
   turnAwayMs: 2_000,
+  /** Time for all hosts to apply a change to a service's instances. */
+  routingMs: 1_000,
   /** How often the brain checks that all hosts have applied a service change that an instance is waiting on. */
   routesPollMs: 50,
   /** Time for the auction to find capacity before an old instance stops to free it. */

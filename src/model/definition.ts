@@ -50,7 +50,7 @@ export const definitionShape = {
   readinessChecks: z.array(checkSchema).max(16).default([]),
   /**
    * Timeout for becoming healthy, in ms, after which it counts as crashed. 0 means unlimited, or the `healthcheck`
-   * limit with `dockerDefaults`.
+   * limit for a Compose service without writable data.
    */
   startTimeoutMs: z.number().int().min(0).max(86_400_000).default(defaults.startTimeoutMs),
   /** Time between the stop signal and SIGKILL, in ms. */

@@ -14,6 +14,7 @@ const guardedFields: readonly Field[] = [
   ['revision', 'services.lrp.service.publish.mode'],
   ['revision', 'localPorts'],
   ['revision', 'services.lrp.sharedMounts'],
+  ['revision', 'services.update.onFailure'],
   ['cellSpec', 'pendingDrain'],
   ['clusterBackup', 'bindMounts'],
 ];
@@ -37,6 +38,10 @@ const droppableFields: readonly Field[] = [
   ['presence', 'exposedVolumes'],
   ['restored', 'awaitsRevocations'],
   ['quorum', 'formerServers'],
+  ['application', 'services.runsAlone'],
+  ['rollout', 'change.onFailure'],
+  ['rollout', 'change.changedData'],
+  ['rollout', 'change.wasHealthy'],
   ['presence', 'serving.oldState'],
 ];
 

@@ -56,6 +56,8 @@ export const backPaceSchema = z.strictObject({
   watchMs: z.number().int().min(0).max(86_400_000).optional(),
 });
 
+export const failureActionSchema = z.enum(['rollback', 'pause']);
+
 /** The definitions and safety settings of an update or rollback. */
 export const changeSchema = z.object({
   /** The known good definition, which the service rolls back to if the new one fails. */
@@ -89,6 +91,12 @@ export const changeSchema = z.object({
   replacedAt: z.number().optional(),
   /** Incremented on rollback, and when an operator resumes after a problem. Crashes from earlier rounds are ignored. */
   round: z.number().int().optional(),
+  /** What a failure does. By default, the update rolls back unless it has `changedData`. */
+  onFailure: failureActionSchema.optional(),
+  /** Why `from` must not start automatically. With `isPerInstance`, that applies only to replaced instances. */
+  changedData: z.object({ text: z.string(), isPerInstance: z.boolean().optional() }).optional(),
+  /** Set with `changedData` once a new instance has received traffic. */
+  wasHealthy: z.boolean().optional(),
   /** Pacing for a rollback to `from`. */
   backPace: backPaceSchema.optional(),
   /** Set when the service rolls back to `from`. */
@@ -179,6 +187,15 @@ export function phaseOf({ ended, change }: Rollout): RolloutPhase {
   if (change?.back !== undefined) return 'returning';
   if (change?.before !== undefined && change.before.isDone !== true) return 'preparing';
   return change?.replacedAt === undefined ? 'replacing' : 'watching';
+}
+
+/** Returns the failure that paused an update instead of rolling it back. */
+export function haltOf(rollout: Rollout | undefined): RolloutProblem | undefined {
+  const { pause, back, changedData, onFailure } = openRollout(rollout)?.change ?? {};
+  const isFailure = !['canary', 'restored', 'older-server'].includes(pause?.problem?.code ?? '');
+  return back === undefined && isFailure && (changedData || onFailure === 'pause')
+    ? pause?.problem
+    : undefined;
 }
 
 /** Returns when an update's monitoring period ends, or undefined if it is not in that phase. */

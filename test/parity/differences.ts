@@ -46,18 +46,6 @@ export const differences: readonly Difference[] = [
     manual: 'The instance receives connections only after that',
   },
   {
-    fact: 'restarts, runs of unset-fails',
-    skep: '2',
-    finding: 'Skep restarts failed instances by default',
-    manual: 'Without a policy, a failed instance is restarted',
-  },
-  {
-    fact: 'restarts, runs of replicas-ends',
-    skep: '2',
-    finding: 'Skep restarts a service with "deploy" even after exit status 0',
-    manual: 'status 0 restarts it too',
-  },
-  {
     fact: 'restarts, files after a restart',
     skep: 'new',
     finding: 'Skep creates a new container on every restart',

@@ -18,9 +18,11 @@ export interface ImageHealthcheck extends Healthcheck {
 
 const ofImage = " (this is the image's HEALTHCHECK; `healthcheck: {disable: true}` disables it)";
 
+/** @param mayBeRecovering removes the start timeout, unless the definition sets one */
 export function withHealthcheck(
   plan: HealthPlan & SecretUser & Pick<Defined, 'healthcheck' | 'dockerDefaults'>,
   image: ImageHealthcheck,
+  mayBeRecovering = false,
 ): HealthPlan {
   const { healthcheck: own } = plan;
   // Escape the image's command: its `${NAME}` is for the shell, and never a secret reference.
@@ -29,7 +31,7 @@ export function withHealthcheck(
   if (own === undefined || words.length === 0 || (kind !== 'CMD' && kind !== 'CMD-SHELL')) return plan;
   const args = kind === 'CMD' ? words : [...(image.shell ?? ['/bin/sh', '-c']), ...words];
   const { patienceMs, ...pace } = paceOf(own, image);
-  const isUnlimited = plan.startTimeoutMs === 0 && plan.dockerDefaults === undefined;
+  const isUnlimited = plan.startTimeoutMs === 0 && (plan.dockerDefaults === undefined || mayBeRecovering);
   return {
     checks: [...plan.checks, { kind: 'command', args, ...pace, ...(!own.test && { remark: ofImage }) }],
     readinessChecks: plan.readinessChecks,

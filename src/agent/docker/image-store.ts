@@ -107,6 +107,7 @@ export async function heldImage(
 ): Promise<HeldImage | undefined> {
   const found = await findImage(engine, image, signal);
   if (found === undefined) return undefined;
+  const [checkKind] = (found.Config?.Healthcheck ?? found.Healthcheck)?.Test ?? [];
   return {
     id: idOf(found.Id),
     fingerprint: fingerprintOf(found),
@@ -115,6 +116,8 @@ export async function heldImage(
     platform: platformOf(found.Os, found.Architecture),
     volumes: Object.keys(found.Config?.Volumes ?? {}),
     entrypoint: [...(found.Config?.Entrypoint ?? [])],
+    ...(Object.keys(found.Config?.ExposedPorts ?? {}).length > 0 && { hasPorts: true }),
+    ...(checkKind?.startsWith('CMD') && { hasHealthcheck: true }),
   };
 }
 

@@ -4,6 +4,7 @@
  */
 
 import { SkepError } from '../../base/core/errors.ts';
+import { mayStartSlowly } from '../../model/compose-service.ts';
 import {
   type Allowed,
   type AsksRights,
@@ -75,6 +76,7 @@ export class InstanceActions {
   readonly #kept: KeptContainers;
   readonly #dependencies: DependencyGate;
   readonly #onHealth: (instance: Instance) => void;
+  readonly #agentStartedAt: number;
 
   /** @param onHealth called when the health of an instance has changed */
   constructor(cell: CellContext, kept: KeptContainers, onHealth: (instance: Instance) => void) {
@@ -82,6 +84,7 @@ export class InstanceActions {
     this.#kept = kept;
     this.#dependencies = new DependencyGate(cell);
     this.#onHealth = onHealth;
+    this.#agentStartedAt = cell.clock.now();
   }
 
   /** @param sidecar here and below, undefined is the main container */
@@ -179,7 +182,8 @@ export class InstanceActions {
     const isReachable =
       part === instance && desired.networkMode !== 'none' && this.#cell.engine.status.isRootless !== true;
     const awaited = isReachable ? assigned.awaitedPorts : undefined;
-    const plan = withAwaitedPorts(withHealthcheck(work, ofImage ?? {}), reached, awaited);
+    const checked = withHealthcheck(work, ofImage ?? {}, mayStartSlowly(desired, assigned.actual));
+    const plan = withAwaitedPorts(checked, reached, awaited);
     // An adopted container gets the full start timeout, because it went unchecked while the agent was down.
     const health = startHealth(plan, { startedAt: now, adopted }, now);
     part.health = health;
@@ -219,8 +223,7 @@ export class InstanceActions {
       ? undefined
       : await this.#cell.steps.failureOf(container, instance.desired, cause);
     const end = (instance.health?.verdict === undefined && ofSteps) || { reason, cause };
-    const isUnseen =
-      container.state === 'exited' && (container.finishedAt ?? 0) < this.#cell.engine.answersSince;
+    const isUnseen = this.#mayBeShutdown(instance, container);
     const texts = lines.flatMap(({ text }) => (text === end.reason ? [] : text));
     const { finishedAt: endedAt } = container;
     const reported = { ...end.cause, ...(isUnseen && { isUnseen }), ...(endedAt && { endedAt }) };
@@ -370,6 +373,14 @@ export class InstanceActions {
   }
 
   /** Counts each start once, when the instance is healthy for the first time. */
+  /** An exit that the agent missed may come from a shutdown, but not if the host has stayed up since. */
+  #mayBeShutdown({ desired }: Instance, { state, exitCode, finishedAt = 0 }: Container): boolean {
+    const { clock, engine, uptimeMs } = this.#cell;
+    const isSinceBoot = finishedAt > clock.now() - uptimeMs() && finishedAt < this.#agentStartedAt;
+    if (desired?.noRestart === true && exitCode === 0 && isSinceBoot) return false;
+    return state === 'exited' && finishedAt < engine.answersSince;
+  }
+
   #countStart(instance: Instance): void {
     const { metrics, clock } = this.#cell;
     if (instance.launchedAt === undefined || instance.healthySince === undefined) return;

@@ -52,3 +52,27 @@ test('flags an unobserved exit, which a host shutdown may have caused', async ()
   expect(world.servers.actual('job').crashCause).toMatchObject({ status: 0, isUnseen: true });
   await world.stopAgent();
 });
+
+test.each([
+  ['has stayed up', 3_600_000, undefined],
+  ['has rebooted', 500, true],
+])(
+  'a job without restarts exits while the agent is down, and the host %s',
+  async (_what, uptimeMs, isUnseen) => {
+    const reboots = { neededFor: async () => undefined, reboot: async () => undefined };
+    const rebooter = { hostBoot: 'b', hasSystemd: true, uptimeMs: () => uptimeMs, ...reboots };
+    const world = await cellWorld({ rebooter });
+    world.servers.desire({ guid: 'job', image: 'app', completes: 'may', noRestart: true });
+    world.servers.claim('job');
+    await world.until(() => world.servers.actual('job').state === 'RUNNING');
+
+    await world.stopAgent();
+    world.runtime.exit(world.runtime.running()[0]?.id ?? '', 0);
+    await world.clock.advance(60_000);
+    world.startAgent();
+    await world.until(() => world.servers.actual('job').crashCount === 1);
+    const { crashCause } = world.servers.actual('job');
+    expect([crashCause?.status, crashCause?.isUnseen]).toEqual([0, isUnseen]);
+    await world.stopAgent();
+  },
+);

@@ -146,6 +146,8 @@ const servicePlanSchema = z.object({
   reloads: z.array(z.object({ path: z.string(), signal: z.string() })).optional(),
   /** Set for a one-shot service that may already have run before the cluster state was restored. */
   mayRepeat: z.boolean().optional(),
+  /** Set if the service returns to its old image although its unfinished update has changed data. Says which. */
+  changedData: z.string().optional(),
   /** Its ports that other services connect to. */
   dialled: z.array(z.object({ port: z.number().int(), by: z.string() })),
 });

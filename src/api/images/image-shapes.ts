@@ -24,6 +24,10 @@ export const heldImageSchema = z.object({
   /** Directories that the image declares as a `VOLUME`. */
   volumes: z.array(textSchema).max(listMax),
   entrypoint: z.array(textSchema).max(listMax),
+  /** True if the image exposes a port. Older hosts omit it. */
+  hasPorts: z.boolean().optional(),
+  /** True if the image has a `HEALTHCHECK`. Older hosts omit it. */
+  hasHealthcheck: z.boolean().optional(),
 });
 export type HeldImage = Readonly<z.infer<typeof heldImageSchema>>;
 

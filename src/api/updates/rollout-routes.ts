@@ -46,7 +46,7 @@ export const rolloutViewSchema = z.object({
   endedAt: z.number().optional(),
   /** Why the rollout stopped early, is rolling back or is waiting. `code` is machine-readable. */
   problem: rolloutProblemSchema.optional(),
-  /** After a rollback starts, which volumes the new version may have changed and how to roll them back too. */
+  /** After a failure, which data the new version may have changed, and the ways back. */
   data: z.string().optional(),
 });
 export type RolloutView = z.infer<typeof rolloutViewSchema>;
@@ -61,7 +61,7 @@ export type DefinitionView = z.infer<typeof definitionViewSchema>;
 
 export const rolloutRoutes = {
   /**
-   * Starts a rolling update or rollback, which is reverted automatically if it fails. Poll `GET /v1/lrps/:guid` for
+   * Starts a rolling update or rollback, which is reverted or paused if it fails. Poll `GET /v1/lrps/:guid` for
    * progress. Fails with `ResourceConflict` during another update, unless `takeOver` is set.
    */
   startUpdate: {

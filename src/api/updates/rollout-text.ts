@@ -26,7 +26,7 @@ export const preparingText = (cells: readonly string[]): string =>
 
 /** Returns one sentence, or '' if the rollout ended as intended. */
 export function rolloutText(guid: string, rollout: RolloutView): string {
-  const { phase, from, to, done, of, problem, before, until } = rollout;
+  const { phase, from, to, done, of, problem, before, until, data } = rollout;
   const name = rolloutName(rollout);
   const count = `${done} of ${of} instances replaced`;
   const because = problem === undefined ? '' : ` because ${problem.text}`;
@@ -38,7 +38,7 @@ export function rolloutText(guid: string, rollout: RolloutView): string {
     case 'canary':
       return `${name} is awaiting approval: ${count}. ${steer}`;
     case 'paused':
-      return `${name} is paused${because}: ${count}. ${steer}`;
+      return `${name} is paused${because}: ${count}. ${data === undefined ? steer : `Warning: ${data}`}`;
     case 'returning':
       return `the service is rolling back to version ${from}${because}. ${watch}`;
     case 'watching':

@@ -3,7 +3,7 @@ import { z } from 'zod';
 import { defaults } from '../../model/defaults.ts';
 import { definitionNumberSchema } from '../../model/definition.ts';
 import { desiredLrpUpdateSchema, updatedFieldsSchema } from '../../model/desired-lrp.ts';
-import { backPaceSchema, rolloutAtOnceMax } from '../../model/rollout.ts';
+import { backPaceSchema, failureActionSchema, rolloutAtOnceMax } from '../../model/rollout.ts';
 
 export const updateShape = {
   /** The fields to change. Each one replaces the whole old value. */
@@ -42,6 +42,8 @@ export const updateShape = {
   noOverlap: z.boolean().optional(),
   /** Skips volume snapshots for this update, so data cannot be rolled back. */
   noSnapshot: z.boolean().optional(),
+  /** What a failure does. By default, the update rolls back unless the new version may have changed data. */
+  onFailure: failureActionSchema.optional(),
   /** `atOnce`, `steadyMs`, `watchMs` and `noOverlap` for the rollback, when the update fails. */
   backPace: backPaceSchema.optional(),
   /** Number of instances to replace before waiting for `continue` or `abort`. */

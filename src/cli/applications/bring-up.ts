@@ -6,7 +6,11 @@ import { serviceLabel } from '../../compose/import/engine.ts';
 import type { Reading } from '../../compose/read/reading.ts';
 import { some } from '../../compose/translate/location.ts';
 import { isDirectoryNote } from '../../compose/translate/volumes.ts';
-import { type ApplicationSpec, withoutDependencyRestarts } from '../../model/application.ts';
+import {
+  type ApplicationSpec,
+  withoutDependencyRestarts,
+  withoutFailureActions,
+} from '../../model/application.ts';
 import { heldBackText, withoutDockerDefaults } from '../../model/docker-defaults.ts';
 import type { CellId } from '../../model/ids.ts';
 import { fullImageName } from '../../model/image-name.ts';
@@ -105,7 +109,7 @@ export async function bringUp(
       // Listing a volume in `refill` makes the server record which version of the directory it holds.
       for (const name of await fillVolumes(cli, uploads, plan)) if (!refill.includes(name)) refill.push(name);
     },
-    remarks: defaultLines(reading.project, spec),
+    remarks: defaultLines(spec),
     lines: await missingSettings(cli, reading.project, spec),
   };
 
@@ -159,6 +163,16 @@ async function deploy(cli: Cli, deployment: Move): Promise<number> {
     if (error instanceof SkepError && /\.dependsOn\.\d+\.restart$/.test(error.field ?? '')) {
       cli.warn('Warning: depends_on.restart is ignored until the server is upgraded');
       return await send(withoutDependencyRestarts(request.spec));
+    }
+    if (
+      error instanceof SkepError &&
+      /^spec\.(withoutRestartPolicy|.*\.onFailure)$/.test(error.field ?? '')
+    ) {
+      cli.warn(
+        'Warning: until the server is upgraded, it restarts failed workers and rolls back every failed update',
+      );
+      const { withoutRestartPolicy: _names, ...spec } = withoutFailureActions(request.spec);
+      return await deploy(cli, { ...deployment, request: { ...request, spec } });
     }
     if (error instanceof SkepError && /\.publish\.\d+\.mode$/.test(error.field ?? ''))
       return await send(withoutIngressMode(request.spec));

@@ -32,7 +32,6 @@ export async function printCheck(cli: Cli, { reading, findings, spec }: Loaded):
   }
   printFindings(cli, findings);
   if (reading !== undefined && spec !== undefined)
-    for (const line of [...defaultLines(reading.project, spec), ...settingLines(reading.project, spec)])
-      cli.note(line);
+    for (const line of [...defaultLines(spec), ...settingLines(reading.project, spec)]) cli.note(line);
   return findings.every(({ severity }) => severity === 'note') ? exitCodes.done : exitCodes.failed;
 }

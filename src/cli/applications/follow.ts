@@ -7,6 +7,7 @@ import { exitCodes } from '../core/exit-codes.ts';
 import type { WaitFlags } from '../flags.ts';
 import { type Change, follow, whenChanged } from '../follow.ts';
 import { tellWatch } from '../updates/until-flag.ts';
+import { sentencesOf } from '../updates/update-progress.ts';
 import { stepLines } from './application-prose.ts';
 import { failingChecks } from './failing-checks.ts';
 import { applicationIfAny, ifAny } from './find.ts';
@@ -118,6 +119,10 @@ async function tellEnd(
     const version = failed.action === 'update' && lrp?.rollout?.problem ? lrp.rollout.to : undefined;
     const flag = version === undefined ? '' : ` --definition ${version}`;
     cli.warn(`  hint: run 'skep why ${guid}' and 'skep logs ${guid}${flag}'`);
+  }
+  if (lrp?.rollout?.phase === 'paused' && lrp.rollout.data !== undefined) {
+    for (const line of sentencesOf(lrp.rollout.data)) cli.warn(line);
+    return exitCodes.failed;
   }
   if (lrp?.rollout?.data !== undefined) cli.warn(`Warning: ${lrp.rollout.data}`);
   const isMixed = apply.steps.some(({ state, action }) => state === 'done' && action !== 'keep');

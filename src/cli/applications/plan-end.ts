@@ -1,32 +1,17 @@
 /** The notes printed at the end of a Compose plan and of `skep up --check`. */
 
-import { someOf } from '../../base/core/text.ts';
 import type { Project } from '../../compose/read/project.ts';
 import { cellSettingLines } from '../../compose/translate/cell-settings.ts';
-import { hasNoPolicy } from '../../compose/translate/deploy.ts';
 import type { ApplicationSpec } from '../../model/application.ts';
 import type { CellPresence } from '../../model/cell.ts';
 import { bindsAsVolumesLine, convertibleBinds } from '../../model/convertible-binds.ts';
 import type { Cli } from '../cli.ts';
 
 /** The defaults that differ from Compose on purpose. */
-export function defaultLines(project: Project, spec: ApplicationSpec): string[] {
+export function defaultLines(spec: ApplicationSpec): string[] {
   const { services } = spec;
-  const isRestarted = services.some(
-    ({ name, lrp }) => lrp.completes === 'may' && !lrp.noRestart && hasNoPolicy(project.services[name] ?? {}),
-  );
-  const ofSwarm = services.filter(
-    ({ name, lrp }) => lrp.completes === undefined && hasNoPolicy(project.services[name] ?? {}),
-  );
-  const swarmNames = ofSwarm.map(({ name }) => name);
   return [
     ...bindMountLines(spec),
-    isRestarted &&
-      'Unlike Compose, Skep restarts failed instances by default. To disable this: restart: "no"',
-    services.some(({ lrp }) => lrp.noRestart) &&
-      'Unlike Compose, Skep restarts a service with restart: "no" if its host fails or reboots. To run it at most once: deploy: {mode: replicated-job}',
-    ofSwarm.length > 0 &&
-      `Unlike Compose, Skep restarts a service with "deploy" even after exit status 0 (${someOf(swarmNames, 5)}). To prevent this, set "restart: on-failure"`,
     services.some(({ lrp }) => !lrp.noRestart) &&
       'Unlike Compose, Skep creates a new container on every restart. To keep files, store them in a volume',
   ].filter((line) => line !== false);

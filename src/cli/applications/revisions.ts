@@ -51,6 +51,7 @@ const ofLrps = {
   healthyFor: '--healthy-for',
   watchFor: '--watch-for',
   stopFirst: '--stop-first',
+  onFailure: '--on-failure',
 } as const;
 
 /**

@@ -96,9 +96,12 @@ export async function takeOver(cli: Cli, given: Move): Promise<number> {
       ? scene.own.filter((old) => memberFor(scene.spec, old)?.completes === 'must')
       : [];
   const pinned = await keepRunningImages(cli, move, [...new Set([...pending, ...jobs])]);
-  // A Swarm stack already has its ports on every host.
+  // A Swarm stack already has its ports on every host, and restarts its workers.
   const isStack = scene.own.some(({ service }) => service);
-  const spec: ApplicationSpec = { ...pinned.request.spec, ...(!isStack && { localPorts: true }) };
+  const spec: ApplicationSpec = {
+    ...pinned.request.spec,
+    ...(isStack ? { withoutRestartPolicy: undefined } : { localPorts: true }),
+  };
   const run = new TakeOver(
     cli,
     { ...pinned, request: { ...pinned.request, spec } },

@@ -51,7 +51,7 @@ test('--check prints no password', async () => {
 test('the plan and --check end with the lines for agent.yaml, until a cell has them', async () => {
   const text = 'services: { web: { image: "web:1", cap_add: [NET_ADMIN] } }';
   const end =
-    /Unlike Compose, Skep restarts.*systemctl reload skep\ncell:\n {2}allowCapabilities: \[NET_ADMIN\]\n$/s;
+    /a host requires these settings.*systemctl reload skep\ncell:\n {2}allowCapabilities: \[NET_ADMIN\]\n$/s;
   expect(await up('--check -q', text)).toMatchObject({ code: 0 });
   expect((await up('--check', text)).err).toMatch(end);
   expect((await up('--plan', text)).out).toMatch(end);
@@ -74,11 +74,6 @@ test('reports that the deployment continues after a timeout or Ctrl-C', async ()
     130,
     expect.stringContaining('Stopped watching; the deployment of shop continues'),
   ]);
-});
-
-test('the plan notes that restart: "no" does not apply after a host failure or reboot', async () => {
-  const { out } = await up('--plan', 'services: { mail: { image: a, restart: "no" } }');
-  expect(out).toContain('if its host fails or reboots. To run it at most once:');
 });
 
 test('a name matching both an application and an LRP requires --app or --lrp', async () => {

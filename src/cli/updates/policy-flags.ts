@@ -15,6 +15,7 @@ export interface PolicyFlags extends SnapshotFlag, UntilFlag {
   readonly healthyFor?: number;
   readonly watchFor?: number;
   readonly stopFirst?: boolean;
+  readonly onFailure?: 'rollback' | 'pause';
   readonly takeOver?: boolean;
   readonly deleteData?: boolean;
   readonly plan?: boolean;
@@ -58,6 +59,12 @@ export function withPolicyFlags(command: Command, readyFlag = '--ready-within'):
       '--stop-first',
       "allow a service's only instance to stop before its replacement starts, if there is no capacity for both",
     )
+    .addOption(
+      new Option(
+        '--on-failure <action>',
+        'rollback or pause (default: roll back, unless the new image may have changed data)',
+      ).choices(['rollback', 'pause']),
+    )
     .option('--delete-data', 'discard data in anonymous volumes without prompting')
     .addOption(noSnapshotOption())
     .option('--take-over', 'supersede an update in progress without rolling it back first')
@@ -75,6 +82,7 @@ export function policyOf(flags: PolicyFlags) {
     ...(healthyFor === undefined ? {} : { steadyMs: healthyFor }),
     ...(watchFor === undefined ? {} : { watchMs: watchFor }),
     ...(flags.stopFirst === true ? { stopFirst: true } : {}),
+    ...(flags.onFailure && { onFailure: flags.onFailure }),
     ...(flags.takeOver === true ? { takeOver: true } : {}),
     ...waiverOf(flags),
   };

@@ -17,6 +17,7 @@ import { definitionWith, earlierDefinition, type History, parseNumber, readHisto
 import { type PolicyFlags, policyOf, withPolicyFlags } from './policy-flags.ts';
 import { waiverOf } from './snapshot-flag.ts';
 import { steer } from './steer.ts';
+import { sentencesOf } from './update-progress.ts';
 
 type RollbackFlags = PolicyFlags & KindFlags & { readonly data?: boolean };
 
@@ -83,6 +84,8 @@ async function rollBack(
     return await carryOut(cli, guid, { to: rollout.from, takeOver: true, ...waiverOf(flags) }, flags);
   }
   if (isUndone) {
+    if (rollout.phase === 'paused')
+      for (const line of sentencesOf(rollout.data ?? '')) if (line) cli.warn(line);
     await confirm(
       cli,
       `${guid} is being updated to version ${rollout.to}. Roll back to version ${rollout.from}?`,

@@ -50,6 +50,9 @@ function phaseNews(guid: string, { phase, before, from, to, of, until, problem }
   }
 }
 
+/** Puts each of the ways back on its own line. */
+export const sentencesOf = (text: string): string[] => text.replaceAll('. To ', '\n  To ').split('\n');
+
 export interface UpdateOutcome {
   readonly exit: number;
   /** The result in one line. */
@@ -80,7 +83,11 @@ export function updateOutcome(
   }
   if (phase === 'paused') {
     const result = `${guid}: the update is paused with ${done} of ${of} instances replaced: ${why}`;
-    return { exit: exitCodes.partial, result, advice: [...data, steer] };
+    return {
+      exit: exitCodes.partial,
+      result,
+      advice: now.data === undefined ? [steer] : sentencesOf(now.data),
+    };
   }
   const isHealthy = phase === 'watching' && now.turns.length === 0;
   if (now.endedAt === undefined && !(skipsWatch && isHealthy)) return undefined;

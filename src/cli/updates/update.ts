@@ -72,9 +72,9 @@ shows the results of registry checks.
 The command shows the plan and asks for confirmation. Skep then performs a rolling update,
 stopping each old instance once its replacement is healthy. An instance with a writable
 mount stops before its replacement starts. If a new instance crashes, stays unhealthy or
-cannot be scheduled, all instances are rolled back. The cluster monitors the service for one
-minute after the last replacement. When run in a terminal, the command returns without
-waiting for this.
+cannot be scheduled, all instances are rolled back. If the new image may have changed data,
+the update pauses instead. The cluster monitors the service for one minute after the last
+replacement. When run in a terminal, the command returns without waiting for this.
 
 The update continues if you press Ctrl-C. You can use --watch, 'skep pause', 'skep resume'
 and 'skep cancel' from any terminal. 'skep history NAME' lists earlier versions, and

@@ -214,6 +214,7 @@ function deployOf(lrp: DesiredLrpSpec, update: ApplicationService['update']): un
     restart_policy: { delay: span(delayMs), max_attempts: maxAttempts, window: span(windowMs) },
     update_config: {
       ...paceOf(update),
+      failure_action: update.onFailure,
       order: update.noOverlap ? 'stop-first' : update.stopFirst ? undefined : 'start-first',
     },
     rollback_config: {

@@ -1,5 +1,6 @@
 /** Translates a service's replicas, placement, start order and update policy. */
-import type { ApplicationService } from '../../model/application.ts';
+import type { ApplicationService, ApplicationSpec } from '../../model/application.ts';
+import { mayBeWorker } from '../../model/compose-service.ts';
 import { constraintRule, parseConstraint } from '../../model/constraint.ts';
 import { restartLimits } from '../../model/definition.ts';
 import { rolloutAtOnceMax } from '../../model/rollout.ts';
@@ -63,8 +64,24 @@ function endOf({ members }: Job, member: Member): Pick<Fields, 'completes' | 're
   return { completes: isAlways ? undefined : 'may', restart: own };
 }
 
-export const hasNoPolicy = ({ restart, deploy }: Service): boolean =>
-  !restart && deploy?.restart_policy === undefined;
+/** Compose ignores these keys, so a service that has one expects Swarm's restarts. */
+const swarmKeys = ['mode', 'update_config', 'rollback_config', 'endpoint_mode', 'labels'];
+
+/** Lists the possible workers that set no restart policy. Only the server knows their images and history. */
+export function withoutRestartPolicy({ members }: Job, { services }: ApplicationSpec): string[] {
+  const names = members
+    .filter(({ service: { restart, deploy = {} }, extension }) => {
+      const keys = [...Object.keys(deploy), ...Object.keys(extension.lrp)];
+      const isChosen = ['restart_policy', 'completes', 'restart', 'noRestart'].some((key) =>
+        keys.includes(key),
+      );
+      return !restart && !isChosen && !swarmKeys.some((key) => key in deploy);
+    })
+    .map(({ name }) => name);
+  return services
+    .filter(({ name, lrp }) => names.includes(name) && lrp.completes !== 'must' && mayBeWorker(lrp))
+    .map(({ name }) => name);
+}
 
 /**
  * Detects Swarm services, which restart after any exit. Compose files also use `deploy`, but mostly just for
@@ -140,13 +157,12 @@ const paceOf = ({ parallelism, delay, monitor }: UpdateConfig) => ({
 
 export function updateOf({ service, location, extension }: Member): ApplicationService['update'] {
   const { update_config: update = {}, rollback_config: back = {} } = service.deploy ?? {};
-  const { order, failure_action: action = 'rollback' } = update;
-  if (action !== 'rollback')
+  const { order, failure_action: action } = update;
+  const onFailure = action === 'rollback' || action === 'pause' ? action : undefined;
+  if (action !== onFailure)
     location
       .at('deploy', 'update_config', 'failure_action')
-      .warn(
-        'Failed updates are always rolled back. To inspect a new instance before the update continues, set x-skep.canary.',
-      );
+      .warn('An update never continues after a failure, so this is ignored. Use rollback or pause.');
   for (const [key, { parallelism = 1 }] of Object.entries({ update_config: update, rollback_config: back }))
     if (Math.min(parallelism || Infinity, replicasOf(service)) > rolloutAtOnceMax)
       location
@@ -161,6 +177,7 @@ export function updateOf({ service, location, extension }: Member): ApplicationS
     backPace: Object.values(backPace).some((value) => value !== undefined) ? backPace : undefined,
     stopFirst: order !== 'start-first',
     noOverlap: order === 'stop-first' || undefined,
+    onFailure,
     canary: extension.canary,
     ...extension.update,
   };

@@ -9,7 +9,7 @@ import { type Build, buildOf } from './builds.ts';
 import { checkSelected } from './check-result.ts';
 import { limitFields, optionFields, textFields } from './container.ts';
 import { Contents } from './contents.ts';
-import { deployFields, updateOf } from './deploy.ts';
+import { deployFields, updateOf, withoutRestartPolicy } from './deploy.ts';
 import { dialsInPairs, scan, textsOf } from './dialled.ts';
 import type { Earlier } from './directory-names.ts';
 import type { Disk } from './disk.ts';
@@ -126,6 +126,9 @@ export function translate(
     ...failoverOf(extension.failover),
     externalNetworks: externalNetworksOf(job),
   });
+
+  const undecided = spec && some(withoutRestartPolicy(job, spec));
+  if (undecided) spec.withoutRestartPolicy = undecided;
 
   // Findings quote the file, so they may contain passwords.
   const redacted = distinct(findings.map((finding) => ({ ...finding, text: passwords.hide(finding.text) })));

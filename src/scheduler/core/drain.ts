@@ -7,9 +7,11 @@ import type { MoveCause } from '../../model/move-cause.ts';
 import { runsOnce } from '../../store/core/definitions.ts';
 import type { ActualRef, ClusterState } from '../../store/core/state.ts';
 import type { ActualSlots, Versioned } from '../../store/core/versioned.ts';
+import { isSingleWorker } from '../../store/core/workers.ts';
 import type { LrpDecision } from './decision.ts';
+import { cellInsteadOf } from './plan/plan-cells.ts';
 import { progressOf, type ReplacementHealth } from './updates/replacement.ts';
-import { tieOf, writtenBy } from './volumes/storage.ts';
+import { lrpToPlace, tieOf, writtenBy } from './volumes/storage.ts';
 
 // Throttles a drain to a few instances at a time. The order depends only on stored records, so every leader agrees.
 
@@ -98,13 +100,20 @@ export function drained({ state, now, turns }: DrainContext, slots: ActualSlots)
     const { maxParallel } = drain;
     const isTurn =
       maxParallel === undefined || cut !== undefined || turns.mayLeave(cellId, record.key, maxParallel);
-    return isTurn
-      ? { decision: { kind: 'evacuate', record, because, drainedBy } }
-      : { dueAt: drain.deadlineAt };
+    const kind = isTurn && stopsBeforeMove(state, record.value) ? 'retire' : 'evacuate';
+    return isTurn ? { decision: { kind, record, because, drainedBy } } : { dueAt: drain.deadlineAt };
   }
   // An older instance of this index is still leaving another cell.
   if (cut === undefined) return { dueAt: drain.deadlineAt };
   return { decision: { kind: 'retire', record, because: cut, drainedBy } };
+}
+
+/** A single worker must not run twice. It keeps running if no other host can take it, and volumes have their own handover. */
+function stopsBeforeMove(state: ClusterState, old: ActualLrp): boolean {
+  const desired = state.desired.get(old.guid)?.value;
+  if (desired === undefined || !isSingleWorker(state, desired) || writtenBy(state, old).length > 0)
+    return false;
+  return cellInsteadOf(state, old, lrpToPlace(state, desired, old.index, old.home)) !== undefined;
 }
 
 /** Handles a suspect instance whose cell reconnects while it is being drained. */

@@ -11,6 +11,7 @@ import type { AuctionCell, LrpWork } from '../../model/auction.ts';
 import type { CellId, Millis, ProcessGuid } from '../../model/ids.ts';
 import { cellWithData } from '../../model/image-data.ts';
 import type { ActualRef, ClusterState } from '../../store/core/state.ts';
+import { isSingleWorker } from '../../store/core/workers.ts';
 import { type AuctionOptions, auction } from './auction/auction.ts';
 import { lastResorts } from './auction/last-resort.ts';
 import { freeOn } from './auction/pool.ts';
@@ -115,11 +116,13 @@ function movableBy(state: ClusterState, heed: (work: LrpWork) => LrpWork): Searc
   };
 }
 
-/** Only running instances that are not tied to their cell can move. Targets of `sameCellAs` also stay. */
+/** Only running instances that are not tied to their cell can move. Single workers and targets of `sameCellAs` stay. */
 function movableWork(state: ClusterState, ref: ActualRef): LrpWork | undefined {
   const work = wantedWork(state, ref);
   const slots = state.actual.get(ref.guid)?.get(ref.index);
   if (work === undefined || work.rules.sticky || work.storage !== undefined) return undefined;
+  const desired = state.desired.get(ref.guid)?.value;
+  if (desired !== undefined && isSingleWorker(state, desired)) return undefined;
   if (slots?.ordinary?.value.state !== 'RUNNING' || cellWithData(slots.ordinary.value)) return undefined;
   return slots.suspect === undefined && slots.evacuating === undefined ? work : undefined;
 }

@@ -9,6 +9,7 @@ import { volumeMounts } from '../../model/volume-use.ts';
 import { historyOf } from '../../store/core/definitions.ts';
 import type { ApiContext, Call } from '../context.ts';
 import { type Applying, guidOf, ownLrp } from '../records/applications.ts';
+import { retryUpdate } from '../updates/steer-update.ts';
 import { beginUpdate } from '../updates/updates.ts';
 import { retireInstance } from '../workloads/instances.ts';
 import { createLrp, removeLrp, updateLrp } from '../workloads/lrps.ts';
@@ -87,7 +88,10 @@ async function changeService(
   }
   if (action === 'repeat') await repeat(context, desired, application.apply.at, call);
   if (action === 'keep') await restartIfDue(context, applying, service, desired, call);
-  if (action === 'repeat' || action === 'keep') return desired.generation;
+  if (action === 'repeat' || action === 'keep') {
+    await retryUpdate(context, guid, call);
+    return desired.generation;
+  }
   const message = `revision ${revision.number} of ${application.name}`;
   // A previous leader may have started this update. Do not start it again if it has failed.
   const begun = historyOf(state, desired).find((one) => one.message === message);
@@ -114,6 +118,7 @@ async function changeService(
   if (id !== undefined) return definition;
 
   await repeat(context, desired, application.apply.at, call);
+  await retryUpdate(context, guid, call);
   await restartIfDue(context, applying, service, desired, call);
   return definition;
 }

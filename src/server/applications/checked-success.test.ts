@@ -131,7 +131,9 @@ test.each([
   [120_000, undefined],
 ])('%i ms after a rollback, an instance that does not listen yet leaves %j required', async (ms, awaited) => {
   const world = await ApplicationWorld.begin();
-  const shop = (image: string) => buildShop([buildService('web', { ...fixed(81), image, mounts })]);
+  const update = { steadyMs: 1_000, watchMs: 1_000, onFailure: 'rollback' as const };
+  const shop = (image: string) =>
+    buildShop([{ ...buildService('web', { ...fixed(81), image, mounts }), update }]);
   const mounts = [{ kind: 'volume' as const, volume: 'data', path: '/data' }];
   world.listens = ['81'];
   world.badImages.add('web:2');

@@ -31,8 +31,6 @@ export const conditionTexts = {
 } as const;
 
 const revisionDeadlineMs = 1_000;
-/** Time for the hosts to start routing to an instance that has just become ready. */
-const routingMs = 1_000;
 const askedInstancesMax = 3;
 
 /** The length of the service's longest `depends_on` chain. */
@@ -152,7 +150,7 @@ async function isMet(
 
   // A record may still say RUNNING from before the reboot, so ask the instance's host.
   const isRouted = ({ updatedAt }: (typeof instances)[number]) =>
-    Math.abs(context.clock.now() - updatedAt) >= routingMs;
+    Math.abs(context.clock.now() - updatedAt) >= defaults.routingMs;
   const questions = instances
     .filter(({ presence }) => presence !== 'SUSPECT')
     .filter((one) => condition === 'started' || (isReady(one) && isRouted(one)))

@@ -6,6 +6,8 @@ import {
   buildShop,
 } from '../../../test/kit/applications/application-world.ts';
 import type { ApplicationInput } from '../../model/application.ts';
+import type { ProcessGuid } from '../../model/ids.ts';
+import { recordsOf } from '../../store/core/lookups.ts';
 
 type Service = ApplicationInput['services'][number];
 
@@ -40,6 +42,26 @@ test('updates a whole chain in order while the first old instance is still kept'
   expect((await viewOf(world)).watchedUntil).toBeDefined();
 });
 
+test.each<[string, Service['update']]>([
+  ['by default', {}],
+  ['if it would not roll back', { onFailure: 'pause' }],
+])(
+  'a new version never starts while the old version of its dependency gets traffic, %s',
+  async (_what, update) => {
+    const world = await startUpdate((version) => chain(version).map((one) => ({ ...one, update })));
+    const getsTraffic = (name: string) =>
+      [...(world.state.actual.get(`shop_${name}` as ProcessGuid)?.values() ?? [])]
+        .flatMap(recordsOf)
+        .some(({ routable, definition = 1 }) => routable && definition === 1);
+
+    await world.until(() => {
+      const last = names.findLastIndex((name) => world.instance(name)?.definition === 2);
+      expect(names.slice(0, Math.max(last, 0)).filter(getsTraffic)).toEqual([]);
+      return last === names.length - 1;
+    });
+  },
+);
+
 test('an unchanged service in the chain adds no wait', async () => {
   const world = await startUpdate((version) => chain(version).with(1, service('api', 1)));
   await world.pass(9_000);
@@ -67,6 +89,7 @@ test.each(names)(
       names.map((_, index) => (index < names.indexOf(name) ? 2 : 1)),
     );
     expect(world.stopped).not.toContain(`${name}/0 1`);
+    expect(world.instance(name)?.routable).toBe(true);
   },
 );
 

@@ -8,7 +8,7 @@ import { defaults } from '../../model/defaults.ts';
 import { type IndexRecords, isReady } from '../../model/instance-problem.ts';
 import { isOutdated, phaseOf, type Rollout } from '../../model/rollout.ts';
 import { type Applying, mustComplete, ownLrp } from '../records/applications.ts';
-import { instancesOf } from './service-health.ts';
+import { instancesOf, isOutOfRotation } from './service-health.ts';
 import { mayOverlap, updateOf } from './watched.ts';
 
 /** Whether `step` may start before the monitoring period of its dependency's update begins. */
@@ -24,7 +24,7 @@ function lookUp({ state, application, revision }: Applying, step: Step) {
   return { service, desired: service && ownLrp(state, application.name, service.lrp.guid) };
 }
 
-/** The step's update, if every new instance is healthy. An explicit `delay` is always waited out. */
+/** The step's update, if every new instance is healthy and no old one gets traffic. An explicit `delay` is always waited out. */
 function updateInLastPeriod(applying: Applying, step: Step): Rollout | undefined {
   const { state, revision, now } = applying;
   const rollout = step.state === 'going' ? updateOf(applying, step) : undefined;
@@ -37,10 +37,11 @@ function updateInLastPeriod(applying: Applying, step: Step): Rollout | undefined
   const isHealthy = ({ ordinary, evacuating }: IndexRecords): boolean => {
     if (!ordinary || !isReady(ordinary) || isOutdated(rollout, ordinary) || ordinary.crashCount > 0)
       return false;
+    if (!isOutOfRotation(evacuating, now)) return false;
 
-    // Without a health check, the instance may still exit at once. Without an old instance to serve clients, the
+    // Without a health check, the instance may still exit at once. Without an old instance to hand over from, the
     // hosts need a moment to route to the new one.
-    const isProven = desired.healthcheck?.test !== undefined && isReady(evacuating);
+    const isProven = desired.healthcheck?.test !== undefined && evacuating?.turnedAwayAt !== undefined;
     return isProven || now - ordinary.updatedAt >= defaults.rolloutSteadyMs;
   };
   return instancesOf(state, desired).every(isHealthy) ? rollout : undefined;

@@ -4,6 +4,7 @@
  */
 
 import type { Adoption } from '../../api/applications/adoption.ts';
+import type { HeldImage } from '../../api/images/image-shapes.ts';
 import type { ApplicationService } from '../../model/application.ts';
 import { unnamedVolumeOf } from '../../model/application-names.ts';
 import type { Revision } from '../../model/application-record.ts';
@@ -190,19 +191,28 @@ export function unkept(folders: readonly string[], lrp: DesiredLrpSpec | Sidecar
   return [...new Set(paths)].filter((path) => !carried.includes(path)).sort();
 }
 
-/** Looks up the `VOLUME`s of a service's image. If a cell is running the image, only that cell is queried. */
 async function askImage(
+  context: ApiContext,
+  revision: Revision,
+  service: ApplicationService,
+  signal: AbortSignal,
+): Promise<Declared> {
+  // Skips jobs, because nothing reads their leftover data and a volume would tie them to one cell.
+  if (service.lrp.completes === 'must' || originalOf(service.lrp) !== undefined) return [];
+  return (await findServiceImage(context, revision, service, signal)).volumes;
+}
+
+/** If a cell is running the service's image, only that cell is queried. */
+export function findServiceImage(
   context: ApiContext,
   { digests }: Revision,
   { lrp }: ApplicationService,
   signal: AbortSignal,
-): Promise<Declared> {
-  // Skips jobs, because nothing reads their leftover data and a volume would tie them to one cell.
-  if (lrp.completes === 'must' || originalOf(lrp) !== undefined) return [];
+) {
   const { state } = context.replica;
   const image = imageToRun({ image: lrp.image, imageDigest: digests[lrp.guid] });
   const runner = runningImages(state, lrp).find(([, running]) => running === image)?.[0];
-  return (await findImage(context, image, runner ? [runner] : askable(context, state), signal)).volumes;
+  return findImage(context, image, runner ? [runner] : askable(context, state), signal);
 }
 
 /** Queries `cells` for an image's `VOLUME`s. Retries unresponsive cells as long as no cell has reported the image. */
@@ -211,13 +221,17 @@ export async function findImage(
   image: string,
   cells: readonly CellId[],
   signal: AbortSignal,
-): Promise<{ readonly volumes: Declared; readonly silent: readonly CellId[] }> {
+): Promise<{
+  readonly volumes: Declared;
+  readonly found?: readonly HeldImage[];
+  readonly silent: readonly CellId[];
+}> {
   let silent = cells;
   for (let tries = 0; tries < triesMax && silent.length > 0; tries++) {
     const held = await context.images.held(silent, image, signal);
     const found = [...held.values()].filter((one) => one !== undefined);
     silent = silent.filter((cellId) => !held.has(cellId));
-    if (found.length > 0) return { volumes: found.flatMap(({ volumes }) => volumes), silent };
+    if (found.length > 0) return { volumes: found.flatMap(({ volumes }) => volumes), found, silent };
   }
   return { volumes: undefined, silent };
 }

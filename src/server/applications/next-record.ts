@@ -116,6 +116,7 @@ export function afterApply(
         name,
         guid: lrp.guid,
         needs: dependsOn.map(({ service }) => service),
+        ...(prepared.workers.alone.has(name) && { runsAlone: true }),
       })),
       ...(application?.services ?? []).filter(({ guid }) => gone.has(guid)),
     ],

@@ -7,6 +7,7 @@ import { capabilities } from '../../model/capabilities.ts';
 import { imagePort, routeName } from '../../model/route.ts';
 import { pathOf, usesOf } from '../../model/secret-use.ts';
 import { tcpPortsOf } from '../../model/service.ts';
+import { revertedData } from '../../store/core/changed-data.ts';
 import { hasOlderHost } from '../../store/core/older-hosts.ts';
 import { newBindMountNotes } from '../backups/bind-mounts/find.ts';
 import type { ApiContext, Call } from '../context.ts';
@@ -87,6 +88,17 @@ const plannedSecrets = (secrets: Prepared['secrets']): ApplicationPlan['secrets'
     change === undefined ? [] : [{ kind, name, action: change.isFirst ? 'create' : 'update' }],
   );
 
+const revertedBy = ({ state }: Prepared, { update, next }: ServiceChange): string | undefined =>
+  update && next && revertedData(state, next);
+
+const withRevertWarnings = (prepared: Prepared): string[] => [
+  ...prepared.services.flatMap((service) => {
+    const changed = revertedBy(prepared, service);
+    return changed ? `${service.name} returns to its old version, but its data does not: ${changed}` : [];
+  }),
+  ...prepared.warnings,
+];
+
 export async function planAnswer(
   context: ApiContext,
   prepared: Prepared,
@@ -128,6 +140,7 @@ export async function planAnswer(
         removesSidecars: removedSidecars(service),
         reloads: reloadsOf(service, prepared),
         mayRepeat: migrations[place]?.mayRepeat,
+        changedData: revertedBy(prepared, service),
       };
     }),
     routes: routes.map(({ isFirst: _isFirst, ...route }) => route),
@@ -141,7 +154,7 @@ export async function planAnswer(
     warnings: [
       ...new Set([
         ...leftData.flat().map(leftDataWarning),
-        ...prepared.warnings,
+        ...withRevertWarnings(prepared),
         ...migrations.flatMap((one) => one?.warning ?? []),
         ...ofPauses,
         ...failoverWarnings(prepared, planned),

@@ -52,6 +52,7 @@ import {
   volumesAfter,
 } from './volumes.ts';
 import { watchedUntil, withoutWatch } from './watched.ts';
+import { findWorkers, type Workers, withWorkerNotes } from './workers.ts';
 
 export interface Prepared {
   /** The cluster state, plus the volumes that the deployment creates. */
@@ -62,6 +63,7 @@ export interface Prepared {
   /** The revision that the deployment would store. */
   readonly target: Revision;
   readonly kept: Kept;
+  readonly workers: Workers;
   readonly services: readonly ServiceChange[];
   readonly routes: readonly RouteChange[];
   readonly schedules: readonly ScheduleChange[];
@@ -83,7 +85,10 @@ export interface Prepared {
 
 /** What applying the request would change. */
 interface Changes
-  extends Omit<Prepared, 'application' | 'current' | 'kept' | 'switches' | 'hasChanges' | 'basis'> {
+  extends Omit<
+    Prepared,
+    'application' | 'current' | 'kept' | 'workers' | 'switches' | 'hasChanges' | 'basis'
+  > {
   /** The cluster as the conflict checks should see it: see `stateAfter`. */
   readonly projected: ClusterState;
 }
@@ -96,7 +101,7 @@ export async function prepare(
   signal: AbortSignal,
 ): Promise<Prepared> {
   const deployed = await readDeployed(context, name, request, signal);
-  const { resolved, uncheckedHosts } = await resolveWithImages(context, deployed, request, signal);
+  const { resolved, workers, uncheckedHosts } = await resolveWithImages(context, deployed, request, signal);
 
   const { projected, ...changes } = await computeChanges(context, deployed, resolved, request, signal);
   const { target, services, adoptions, schedules } = changes;
@@ -134,6 +139,8 @@ export async function prepare(
   const { pendingImages } = request;
   return {
     ...changes,
+    services: services.map((change) => withWorkerNotes(change, workers)),
+    workers,
     pendingImages,
     uncheckedHosts,
     application,
@@ -166,14 +173,15 @@ async function resolveWithImages(
   request: PlanRequest,
   signal: AbortSignal,
 ) {
-  const resolved = await resolveRequest(context, deployed, request, signal);
-  if (request.restored !== undefined) return { resolved };
+  const first = await resolveRequest(context, deployed, request, signal);
+  const pulls = request.restored
+    ? undefined
+    : await pullUnknownImages(context, first.revision, request.pendingImages, signal);
+  const resolved = pulls?.hasPulledSidecar ? await resolveRequest(context, deployed, request, signal) : first;
 
-  const pulls = await pullUnknownImages(context, resolved.revision, request.pendingImages, signal);
-  return {
-    resolved: pulls.hasPulledSidecar ? await resolveRequest(context, deployed, request, signal) : resolved,
-    uncheckedHosts: pulls.uncheckedHosts,
-  };
+  const withoutPolicy = request.spec?.withoutRestartPolicy ?? [];
+  const { revision, workers } = await findWorkers(context, deployed, resolved, withoutPolicy, signal);
+  return { resolved: { ...resolved, revision }, workers, uncheckedHosts: pulls?.uncheckedHosts };
 }
 
 async function computeChanges(

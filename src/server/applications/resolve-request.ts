@@ -187,7 +187,8 @@ interface Pins {
   readonly kept: Kept;
 }
 
-function buildRevision(spec: ApplicationSpec, number: number, pins: Pins): Revision {
+function buildRevision(requested: ApplicationSpec, number: number, pins: Pins): Revision {
+  const { withoutRestartPolicy: _names, ...spec } = requested;
   const { running, secrets, digests, kept } = pins;
   const byKey = new Map(secrets.map((one) => [secretKey(one), one]));
   return {

@@ -1,7 +1,7 @@
 /** Handles the cases where services cannot get the Docker defaults that their Compose file implies. */
 
 import { listed } from '../../api/applications/application-text.ts';
-import type { ApplicationSpec } from '../../model/application.ts';
+import { type ApplicationSpec, withoutFailureActions } from '../../model/application.ts';
 import { capabilities, cellKnows } from '../../model/capabilities.ts';
 import type { CellPresence } from '../../model/cell.ts';
 import { rawPackets } from '../../model/container-rights.ts';
@@ -20,10 +20,19 @@ export function asHostsKnowIt(
 ): { readonly spec: ApplicationSpec; readonly warnings: string[] } {
   if (asked.services.some(({ lrp }) => hasSteps(lrp) && !hasSteps(running.get(lrp.guid))))
     refuseOlderHosts(state, capabilities.steps);
+  const { spec: known, warnings } = withKnownFailureActions(state, asked);
   const older = olderHost(state, capabilities.dockerDefaults);
-  if (older === undefined) return { spec: asked, warnings: [] };
-  const spec = withoutDockerDefaults(asked, (guid) => asksDockerDefaults(running.get(guid)));
-  return { spec, warnings: spec === asked ? [] : [heldBackText(older)] };
+  if (older === undefined) return { spec: known, warnings };
+  const spec = withoutDockerDefaults(known, (guid) => asksDockerDefaults(running.get(guid)));
+  return { spec, warnings: spec === known ? warnings : [...warnings, heldBackText(older)] };
+}
+
+function withKnownFailureActions(state: ClusterState, spec: ApplicationSpec) {
+  const isUsed = spec.services.some(({ update }) => update.onFailure !== undefined);
+  const older = isUsed ? olderHost(state, capabilities.format7) : undefined;
+  if (older === undefined) return { spec, warnings: [] };
+  const warning = `update_config.failure_action is ignored until ${older} is upgraded`;
+  return { spec: withoutFailureActions(spec), warnings: [warning] };
 }
 
 /** Considers all cells, because an instance may move later. Skips rootless cells, which run no instances. */

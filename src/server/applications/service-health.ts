@@ -19,7 +19,8 @@ import {
 } from '../../model/instance-problem.ts';
 import { isHeldBack } from '../../model/refusal-cause.ts';
 import { nextStartOf } from '../../model/restart-policy.ts';
-import { phaseOf } from '../../model/rollout.ts';
+import { haltOf, phaseOf } from '../../model/rollout.ts';
+import { volumesToRestore } from '../../store/core/changed-data.ts';
 import { activeRollout, takesPart } from '../../store/core/rollouts.ts';
 import type { ClusterState } from '../../store/core/state.ts';
 import { type Applying, guidOf, ownLrp } from '../records/applications.ts';
@@ -116,7 +117,8 @@ export function judge(judged: Judged, { action, since = 0, definition }: Step): 
   const rollout = activeRollout(state, desired.guid);
   if (rollout !== undefined) {
     const problem = phaseOf(rollout) === 'paused' ? rollout.change?.pause?.problem : undefined;
-    if (problem === undefined) return going;
+    if (problem === undefined || volumesToRestore(state, rollout) !== undefined) return going;
+    if (haltOf(rollout) !== undefined) return failed(`its update is paused: ${problem.text}`);
     return failed(`${rollout.change?.back?.problem.text ?? 'its update is paused'}; then ${problem.text}`);
   }
   if (kind === 'restart' && at >= since && ended?.problem)
@@ -182,8 +184,14 @@ export function hasRelapsed({ state, application }: Applying, step: Step): boole
 /** After an update has replaced every instance: whether the new ones are healthy and no old one receives traffic. */
 export const isAllNew = (judged: Omit<Judged, 'service'>): boolean =>
   instancesOf(judged.state, judged.desired).every(
-    (records) => isGood(judged, records) && records.evacuating?.routable !== true,
+    (records) => isGood(judged, records) && isOutOfRotation(records.evacuating, judged.now),
   );
+
+/** Whether the hosts have had time to stop routing to an old instance, if there is one. */
+export function isOutOfRotation(old: ActualLrp | undefined, now: number): boolean {
+  if (old === undefined || old.retire !== undefined) return true;
+  return !old.routable && Math.abs(now - (old.turnedAwayAt ?? 0)) >= defaults.routingMs;
+}
 
 function isGood(
   { desired, mustComplete, mustBeHealthy, now }: Omit<Judged, 'service'>,

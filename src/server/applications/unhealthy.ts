@@ -7,6 +7,7 @@ import type { Step } from '../../model/application-record.ts';
 import type { DesiredLrp } from '../../model/desired-lrp.ts';
 import { paceOf } from '../../model/healthcheck-pace.ts';
 import { instanceName } from '../../model/instance-name.ts';
+import { restorableVolumes } from '../../store/core/changed-data.ts';
 import { activeRollout } from '../../store/core/rollouts.ts';
 import { askCells } from '../ask-cell.ts';
 import type { ApiContext, Call } from '../context.ts';
@@ -16,7 +17,7 @@ import { recallUpdate } from '../updates/steer-update.ts';
 
 const askedInstancesMax = 3;
 
-/** Returns the step as failed, or rolls back its update, if one of its new instances is unhealthy. */
+/** Returns the step as failed, or fails its update, if one of its new instances is unhealthy. */
 export async function failIfUnhealthy(
   context: ApiContext,
   applying: Applying,
@@ -50,7 +51,9 @@ export async function failIfUnhealthy(
 
   const rollout = activeRollout(state, lrp.guid);
   if (rollout?.change === undefined) return { ...step, state: 'failed', text };
-  await recallUpdate(context, rollout, text, call, 'late');
+  // A rollback to a snapshot would stop an instance that may be migrating, so it gets the update's full timeout.
+  if (restorableVolumes(state, rollout) === undefined)
+    await recallUpdate(context, rollout, text, call, 'late');
   return step;
 }
 

@@ -17,6 +17,7 @@ import type { CellId } from '../../model/ids.ts';
 import { openPreparations, phaseOf, watchEndOf } from '../../model/rollout.ts';
 import { isTool } from '../../model/tool.ts';
 import { volumeMounts, type WithMounts } from '../../model/volume-use.ts';
+import { volumesToRestore } from '../../store/core/changed-data.ts';
 import { recordsOf } from '../../store/core/lookups.ts';
 import { activeRollout, rolloutCounts } from '../../store/core/rollouts.ts';
 import type { ClusterState } from '../../store/core/state.ts';
@@ -297,6 +298,8 @@ function doingOf(applying: Applying, step: Step): string | undefined {
   const { done, of } = rolloutCounts(state, rollout);
   const progress = `${done} of ${of} instances replaced`;
   const steer = `skep resume ${guid}, or skep cancel ${guid}`;
+  if (volumesToRestore(state, rollout) !== undefined)
+    return 'rolling back to the previous version and its data';
   switch (phaseOf(rollout)) {
     case 'returning':
       return `rolling back to the previous version: ${rollout.change?.back?.problem.text}`;

@@ -16,13 +16,19 @@ const minute = 60_000;
 const data = { kind: 'volume', volume: 'data', path: '/data' } as const;
 
 type Lrp = Parameters<typeof buildService>[1];
-const shopOf = (watchImage?: WatchImage, lrp: Lrp = {}) =>
-  buildShop([buildService('db', { image: 'db:17.2', watchImage, ...lrp })]);
+function shopOf(watchImage?: WatchImage, lrp: Lrp = {}, onFailure?: 'rollback') {
+  const db = buildService('db', { image: 'db:17.2', watchImage, ...lrp });
+  return buildShop([{ ...db, update: { ...db.update, onFailure } }]);
+}
 
-async function running(watchImage?: WatchImage, lrp: Lrp = {}): Promise<ApplicationWorld> {
+async function running(
+  watchImage?: WatchImage,
+  lrp: Lrp = {},
+  onFailure?: 'rollback',
+): Promise<ApplicationWorld> {
   const world = await ApplicationWorld.begin();
   world.registry.set(lrp.image ?? 'db:17.2', { digest: digest('a'), major: '17' });
-  await world.up(shopOf(watchImage, lrp));
+  await world.up(shopOf(watchImage, lrp, onFailure));
   await world.pass(3_000);
   return world;
 }
@@ -92,8 +98,21 @@ test('updates only within the window, and `skep up` with the old file does not r
   expect(world.state.imageWatches.size).toBe(0);
 });
 
-test('rolls back a bad version, warns about its data and never retries it', async () => {
+test('a bad version that has started on a volume pauses its update, with an alert', async () => {
   const world = await running(always, { mounts: [data] });
+  world.badImages.add('db:17.4');
+  publish(world);
+  await world.pass(2 * minute);
+  await world.elect();
+  await world.pass(minute);
+  expect(world.started.slice(1)).not.toContain('db/0 1');
+  expect(incidents(world)).toContainEqual(
+    expect.objectContaining({ code: 'update.failed', text: expect.stringContaining('volume shop/data') }),
+  );
+});
+
+test('rolls back a bad version on request, warns about its data and never retries it', async () => {
+  const world = await running(always, { mounts: [data] }, 'rollback');
   world.badImages.add('db:17.4');
   publish(world);
   await world.pass(5 * minute);
@@ -125,7 +144,7 @@ test('a failed pull stops nothing, and its alert says that no data was changed',
 });
 
 test('a rollback raises one alert, which says that the data was not rolled back', async () => {
-  const world = await running(always, { mounts: [data] });
+  const world = await running(always, { mounts: [data] }, 'rollback');
   world.badImages.add('db:17.4');
   publish(world);
   const keys = new Set<string>();

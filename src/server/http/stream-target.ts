@@ -12,6 +12,7 @@ import { requireSidecar } from '../../api/workloads/sidecar-text.ts';
 import { SkepError } from '../../base/core/errors.ts';
 import type { ActualLrp } from '../../model/actual-lrp.ts';
 import { capabilities, cellKnows } from '../../model/capabilities.ts';
+import { mayStartSlowly } from '../../model/compose-service.ts';
 import { type CellId, instanceName, type Millis, type ProcessGuid, type TaskGuid } from '../../model/ids.ts';
 import type { Task } from '../../model/task.ts';
 import { lrpOf } from '../../store/core/definitions.ts';
@@ -170,8 +171,10 @@ function instanceTarget(state: ClusterState, call: Call): StreamTarget {
   if (query.previous && crashedOn !== undefined && crashedOn !== cellId && state.cells.has(crashedOn))
     return { cellId: crashedOn, request: requestOf(call, '', { guid, index }) };
   const claimed = cellId !== undefined && instanceGuid !== undefined;
-  // Allow access to sidecars before RUNNING, to debug one that blocks startup, such as a VPN that fails its check.
-  if (claimed && (lrp.state === 'RUNNING' || query.kind === 'logs' || query.sidecar !== undefined)) {
+  // Allow access before RUNNING to debug what can block startup for good, such as a VPN sidecar or a migration.
+  const defined = lrpOf(state, lrp);
+  const mayBlock = query.sidecar !== undefined || (defined !== undefined && mayStartSlowly(defined));
+  if (claimed && (lrp.state === 'RUNNING' || query.kind === 'logs' || mayBlock)) {
     return { cellId, request: requestOf(call, instanceGuid, { guid, index }) };
   }
   const last = query.kind === 'logs' ? (crashedOn ?? lastCell(state, guid, index)) : undefined;

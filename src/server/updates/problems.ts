@@ -5,6 +5,7 @@ import { needOf, rolloutText } from '../../api/updates/rollout-text.ts';
 import { lookAt, type Way } from '../../base/core/advice.ts';
 import type { Rollout } from '../../model/rollout.ts';
 import type { ClusterState } from '../../store/core/state.ts';
+import { haltAdvice } from '../mounts/halt-advice.ts';
 import { rolloutView } from '../views/rollouts.ts';
 
 const steering = (guid: string): Way[] => [
@@ -21,9 +22,23 @@ function isSuperseded(state: ClusterState, { guid, ended }: Rollout): boolean {
   return application.apply.at >= ended.at && latest.outcome === 'done' && previous?.outcome === 'failed';
 }
 
+function haltProblem(state: ClusterState, rollout: Rollout): FoundProblem | undefined {
+  const { guid, kind, change } = rollout;
+  const halt = haltAdvice(state, rollout);
+  if (halt === undefined) return undefined;
+
+  // The reason comes last, because alert channels may truncate long text.
+  const text = `${guid}: the ${kind} failed and is paused. ${halt.text}. Reason: ${change?.pause?.problem?.text}`;
+  const short = `${kind} of ${guid} failed`;
+  return problem('update.failed', { ...halt, subject: guid, short, text, since: change?.pause?.at });
+}
+
 export function updateProblems(state: ClusterState): FoundProblem[] {
   return [...state.rollouts.values()].flatMap(({ value }) => {
     const view = rolloutView(state, value);
+    const halt = view.phase === 'paused' ? haltProblem(state, value) : undefined;
+    if (halt !== undefined) return halt;
+
     const need = needOf(view);
     if (need === undefined || (view.data === undefined && isSuperseded(state, value))) return [];
     const { guid, kind, change, ended } = value;

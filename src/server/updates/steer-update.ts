@@ -2,22 +2,28 @@
 
 import { SkepError } from '../../base/core/errors.ts';
 import type { Rollout, RolloutProblemCode } from '../../model/rollout.ts';
-import { openRollout } from '../../model/rollout.ts';
+import { haltOf, openRollout } from '../../model/rollout.ts';
 import { desiredKey, rolloutKey } from '../../store/core/keys.ts';
-import { continueUpdate, pauseUpdate, returnUpdate, type UpdateStep } from '../../store/core/updates.ts';
+import {
+  continueUpdate,
+  failUpdate,
+  pauseUpdate,
+  returnUpdate,
+  type UpdateStep,
+} from '../../store/core/updates.ts';
 import { type ApiContext, type Call, currentState, type Handler } from '../context.ts';
 import { livingLrp } from '../lookup.ts';
 import { pauseFollowing } from '../records/gitops.ts';
 import { rolloutView } from '../views/rollouts.ts';
 import { decodeRecord, put, putEvent, write } from '../write.ts';
 
-const putsOf = ({ next, lrp, failed }: UpdateStep) => [
+export const putsOf = ({ next, lrp, failed }: UpdateStep) => [
   put(rolloutKey(next.guid), next),
   ...(lrp === undefined ? [] : [put(desiredKey(next.guid), lrp)]),
   ...(failed === undefined ? [] : [put(failed.record.key, failed.value)]),
 ];
 
-/** Rolls back an update because an earlier one failed, even if it has just succeeded. */
+/** Fails an update, even if it has just succeeded. */
 export async function recallUpdate(
   context: ApiContext,
   { guid, id }: Rollout,
@@ -30,13 +36,22 @@ export async function recallUpdate(
     const stored = decodeRecord('rollout', rolloutRecord);
     const change = stored?.change;
     if (stored?.id !== id || change === undefined || change.back !== undefined) return { result: undefined };
+    if (haltOf(stored) !== undefined) return { result: undefined };
+
     const { ended: _ended, ...rollout } = stored;
     const back = { now: context.clock.now(), problem: { code, text } };
-    const step = returnUpdate(state, livingLrp(state, guid, record), { ...rollout, change }, back);
-    const message = `rolling back to version ${change.from} because ${text}`;
+    const step = failUpdate(state, livingLrp(state, guid, record), { ...rollout, change }, back);
+    const action = step.lrp ? `rolling back to version ${change.from}` : 'pausing the update';
+    const message = `${action} because ${text}`;
     const line = putEvent(context, call, { type: 'lrp.changed', subject: guid, message });
     return { puts: [...putsOf(step), line], result: undefined };
   });
+}
+
+/** Gives an update that a failure has paused another attempt. */
+export async function retryUpdate(context: ApiContext, guid: Rollout['guid'], call: Call): Promise<void> {
+  if (haltOf(context.replica.state.rollouts.get(guid)?.value) === undefined) return;
+  await steerUpdate(context, { params: { guid, order: 'continue' } }, call);
 }
 
 const steerUpdate: Handler<'steerUpdate'> = async (context, { params: { guid, order } }, call) => {

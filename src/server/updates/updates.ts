@@ -17,6 +17,7 @@ import { scaledCause } from '../../model/event-facts.ts';
 import { logLimitOf } from '../../model/log-limit.ts';
 import { openRollout, type Rollout, type RolloutChange, rolloutAtOnceMax } from '../../model/rollout.ts';
 import { hasSteps } from '../../model/step-tree.ts';
+import { changedDataOf } from '../../store/core/changed-data.ts';
 import { lrpAt, newNumber } from '../../store/core/definitions.ts';
 import { definitionKey, desiredKey, rolloutKey, taskKey } from '../../store/core/keys.ts';
 import { refuseOlderHosts } from '../../store/core/older-hosts.ts';
@@ -49,6 +50,7 @@ interface Begun {
 export const startUpdate: Handler<'startUpdate'> = async (context, { params: { guid }, body }, call) => {
   const state = await currentState(context, call.signal);
   refuseOlderHosts(state, capabilities.definitions);
+  if (body.onFailure === 'pause') refuseOlderHosts(state, capabilities.format7, 'pausing failed updates');
   const shown = state.desired.get(guid)?.value;
   if (shown === undefined) throw noSuchLrp(state, guid);
   const requested = {
@@ -80,14 +82,13 @@ export async function beginUpdate(
 ): Promise<RouteOutput<'startUpdate'>> {
   const { state } = context.replica;
   const { guid } = shown;
-  const { imageDigest } = body;
   refuseUnsupported(state, shown, body);
 
   const service = body.service ?? undefined;
   const reached = body.service === undefined ? shown : { service };
   const ports = clientPortsOf(state, shown, reached, body.nextRoutes, body.ownRoutes);
   const [withoutImage, awaitedPorts] = await Promise.all([
-    cellsWithoutImages(context, shown, body, imageDigest, call.signal),
+    cellsWithoutImages(context, shown, body, body.imageDigest, call.signal),
     findAwaitedPorts(context, shown, body, ports, call.signal),
   ]);
   const notes = service && (await admitService(context, { ...shown, service }, shown, call.signal));
@@ -118,7 +119,8 @@ export async function beginUpdate(
     const earlier = unfinishedTask(state, running, body.before !== undefined);
     const before = body.before === undefined ? earlier : { task, args: body.before };
     const portAliases = nextPortAliases(state, desired, next, ports);
-    const policy = { ...body, before, withoutImage, awaitedPorts, portAliases };
+    const changedData = inheritedChanges(state, desired, running, requested);
+    const policy = { ...body, before, withoutImage, awaitedPorts, portAliases, changedData };
     const rollout = withoutOldStarts(rolloutOf(context, call, requested, policy), desired, next);
     const author = { at, by: call.actor, message: body.message };
     const made = isKnown ? undefined : newDefinition(state, next, author, from);
@@ -138,10 +140,21 @@ export async function beginUpdate(
     };
   });
   const ofImages = [
-    ...pinNotes(context, body.change?.image, imageDigest),
+    ...pinNotes(context, body.change?.image, body.imageDigest),
     ...sidecarNotes(context, guid, body.change),
   ];
   return { revision, ...result, ...withNotes(notes, ofImages) };
+}
+
+/** What a superseded update has done to the data also keeps this one from rolling back to the same version. */
+function inheritedChanges(
+  state: ClusterState,
+  desired: DesiredLrp,
+  running: Rollout | undefined,
+  { from, next }: RequestedUpdate,
+): RolloutChange['changedData'] {
+  if (running?.change?.from !== from || from === next.generation) return undefined;
+  return changedDataOf(state, desired, running, true);
 }
 
 function refuseUnsupported(state: ClusterState, shown: DesiredLrp, { change }: UpdateRequest): void {
@@ -158,7 +171,7 @@ const changedMeanwhile = (guid: string): SkepError =>
   });
 
 type Policy = Omit<UpdateRequest, 'before'> &
-  Pick<RolloutChange, 'before' | 'withoutImage' | 'awaitedPorts' | 'portAliases'>;
+  Pick<RolloutChange, 'before' | 'withoutImage' | 'awaitedPorts' | 'portAliases' | 'changedData'>;
 
 function rolloutOf(
   { rng, clock }: ApiContext,
@@ -174,6 +187,8 @@ function rolloutOf(
     canary,
     before,
     backPace,
+    onFailure,
+    changedData,
     withoutImage = [],
     awaitedPorts = [],
     portAliases = [],
@@ -184,6 +199,8 @@ function rolloutOf(
     ...(canary === undefined ? {} : { canary }),
     ...(before === undefined ? {} : { before }),
     ...(backPace === undefined ? {} : { backPace }),
+    ...(onFailure && { onFailure }),
+    ...(changedData && onFailure !== 'rollback' && { changedData }),
     ...(withoutImage.length === 0 ? {} : { withoutImage }),
     ...(awaitedPorts.length > 0 && { awaitedPorts }),
     ...(portAliases.length > 0 && { portAliases }),

@@ -6,6 +6,7 @@
 import { messageOf, SkepError } from '../../base/core/errors.ts';
 import { randomName } from '../../base/core/rng.ts';
 import type { Millis } from '../../model/ids.ts';
+import { haltOf } from '../../model/rollout.ts';
 import type { Volume } from '../../model/volume.ts';
 import type { JobOf, VolumeJob } from '../../model/volume-job.ts';
 import { volumeText } from '../../model/volume-use.ts';
@@ -23,6 +24,8 @@ export interface Due<K extends Kind> {
   readonly job: Omit<JobOf<K>, 'id' | 'since'>;
   /** All volumes that share the job. Defaults to this volume only. */
   readonly volumes?: readonly Volume[];
+  /** The job's fields that differ between its volumes. */
+  readonly fieldsFor?: (volume: Volume) => object;
 }
 
 export interface JobKind<K extends Kind> {
@@ -52,7 +55,11 @@ export const volumeJobs = (kinds: JobKinds): LeaderLoop =>
     debounceMs: 50,
     maxDelayMs: 500,
     isNeeded: ({ volumes }) => volumes.all.size > 0,
-    wakesOn: ({ volumes, cells, clusterBackup }) => volumes.size > 0 || cells.size > 0 || clusterBackup,
+    wakesOn: ({ volumes, cells, clusterBackup, lrps }, { rollouts }) =>
+      volumes.size > 0 ||
+      cells.size > 0 ||
+      clusterBackup ||
+      (rollouts.size > 0 && [...lrps.keys()].some((guid) => haltOf(rollouts.get(guid)?.value))),
     begin(context, term) {
       const driver = new Driver(context, kinds, term);
       return () => driver.pass();
@@ -139,12 +146,12 @@ class Driver {
     }
     if (first === undefined || first.due.at > now) return first?.due.at ?? Infinity;
 
-    const { volumes = [volume] } = first.due;
+    const { volumes = [volume], fieldsFor } = first.due;
     if (volumes.some(({ job }) => job !== undefined)) return Infinity;
     const job = { ...first.due.job, id: randomName(rng), since: now, volumes: volumes.length } as VolumeJob;
     const change = (stored: Volume): Volume => {
       const isAsSeen = volumes.some(({ id, epoch }) => id === stored.id && epoch === stored.epoch);
-      if (isAsSeen && stored.job === undefined) return { ...stored, job };
+      if (isAsSeen && stored.job === undefined) return { ...stored, job: { ...job, ...fieldsFor?.(stored) } };
       throw new SkepError('ResourceConflict', 'the volume was modified concurrently');
     };
     const [begun, ...others] = await changeVolumes(this.#context, this.#term.call, volumes, { change });

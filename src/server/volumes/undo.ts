@@ -6,18 +6,23 @@
 import { setName } from '../../api/volumes/volume-text.ts';
 import { SkepError } from '../../base/core/errors.ts';
 import { definedBy } from '../../model/definition.ts';
-import { redefineLrp, withSnapshotWaiver } from '../../model/desired-lrp.ts';
-import type { CellId } from '../../model/ids.ts';
+import { type DesiredLrp, redefineLrp, withSnapshotWaiver } from '../../model/desired-lrp.ts';
+import type { CellId, ProcessGuid } from '../../model/ids.ts';
+import { haltOf, type Rollout } from '../../model/rollout.ts';
 import { type DataSet, gapsAfter, switchData, type Volume } from '../../model/volume.ts';
 import type { JobOf } from '../../model/volume-job.ts';
 import { volumeText } from '../../model/volume-use.ts';
+import { snapshotBefore, volumesToRestore } from '../../store/core/changed-data.ts';
 import { lrpAt } from '../../store/core/definitions.ts';
 import { desiredKey, rolloutKey } from '../../store/core/keys.ts';
+import { returnUpdate } from '../../store/core/updates.ts';
 import { askCell } from '../ask-cell.ts';
+import type { ApiContext } from '../context.ts';
 import { livingLrp } from '../lookup.ts';
 import { foundSets, withFoundSets } from '../mounts/found.ts';
 import { refuseBeforeTask } from '../mounts/undo-plan.ts';
-import { put, putEvent } from '../write.ts';
+import { putsOf } from '../updates/steer-update.ts';
+import { decodeRecord, put, putEvent } from '../write.ts';
 import type { Alongside } from './change.ts';
 import { checkCopy } from './check-copy.ts';
 import type { JobKind } from './jobs.ts';
@@ -31,6 +36,19 @@ type Job = RunningJob<'undo'> | RunningJob<'switch'>;
 /** Rolls an LRP back to an earlier definition, and its volumes back to their snapshots. */
 export const undoKind: JobKind<'undo'> = {
   atOnce: 16,
+  due(state, { writers = [] }, now) {
+    for (const { lrp, lrpEpoch, update } of writers) {
+      const rollout = state.rollouts.get(lrp as ProcessGuid)?.value;
+      const volumes = rollout?.id === update ? volumesToRestore(state, rollout) : undefined;
+      if (rollout?.change === undefined || volumes === undefined) continue;
+
+      const { from: to, to: from } = rollout.change;
+      const job = { kind: 'undo', lrp: rollout.guid, lrpEpoch, from, to } as const;
+      const fieldsFor = (volume: Volume) => ({ snapshot: snapshotBefore(volume, rollout)?.id });
+      return { at: now, job, volumes, fieldsFor };
+    }
+    return undefined;
+  },
   async run(undo) {
     const { lrp, to } = undo.job;
     for (const volume of undo.volumes) {
@@ -183,6 +201,7 @@ function rollBackLrp({ context, job, signal }: RunningJob<'undo'>): Alongside {
       if (desired.epoch !== lrpEpoch || ![from, to].includes(desired.generation) || old === undefined)
         throw new SkepError('ResourceConflict', `${guid} was modified concurrently`);
       refuseBeforeTask(state, desired);
+      if (job.by === undefined) return finishFailedUpdate(context, desired, decodeRecord('rollout', rollout));
 
       const returned =
         old === desired ? desired : redefineLrp(desired, definedBy(old), to, context.clock.now());
@@ -198,4 +217,20 @@ function rollBackLrp({ context, job, signal }: RunningJob<'undo'>): Alongside {
       };
     },
   };
+}
+
+/** Rolls the paused update back like any other, so that its watchers and the history report the failure. */
+function finishFailedUpdate(
+  { replica, clock }: ApiContext,
+  desired: DesiredLrp,
+  rollout: Rollout | undefined,
+) {
+  const failure = haltOf(rollout);
+  const change = rollout?.change;
+  if (rollout === undefined || change === undefined || failure === undefined || change.wasHealthy)
+    throw new SkepError('Cancelled', `the update of ${desired.guid} has continued, so its data is kept`);
+
+  const text = `${failure.text} (its data was rolled back too, and the replaced data is kept as an old copy)`;
+  const back = { now: clock.now(), problem: { ...failure, text } };
+  return { puts: putsOf(returnUpdate(replica.state, desired, { ...rollout, change }, back)), deletes: [] };
 }

@@ -49,7 +49,8 @@ export const runsOnce = (state: Known, lrp: Pick<ActualLrp, 'guid' | 'definition
 
 /**
  * Returns the definition that an instance gets at its next start. During an update, only instances being replaced get
- * the new one, so a crash or lost cell never spreads an unproven definition.
+ * the new one, so a crash or lost cell never spreads an unproven definition. That ends once the update has changed
+ * their data.
  *
  * @param record the instance, if its index has one
  */
@@ -63,6 +64,8 @@ export function nextDefinition(
   const change = rollout?.change;
   if (rollout === undefined || change === undefined) return desired.generation;
   if (change.back !== undefined || hasTurn(rollout, index)) return desired.generation;
+  const { changedData } = change;
+  if (changedData && !(changedData.isPerInstance && record !== undefined)) return desired.generation;
   if (record !== undefined) return record.definition ?? 1;
   return change.replacedAt === undefined ? change.from : desired.generation;
 }

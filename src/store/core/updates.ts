@@ -5,6 +5,7 @@ import { type DesiredLrp, redefineLrp } from '../../model/desired-lrp.ts';
 import type { Millis } from '../../model/ids.ts';
 import { withPublishedPortsOf } from '../../model/port-alias.ts';
 import type { Rollout, RolloutChange, RolloutProblem } from '../../model/rollout.ts';
+import { changedDataOf } from './changed-data.ts';
 import { lrpAt } from './definitions.ts';
 import type { ClusterState } from './state.ts';
 import type { Versioned } from './versioned.ts';
@@ -38,6 +39,21 @@ export function continueUpdate(rollout: Rollout, { pause, canary, ...rest }: Rol
 }
 
 const nextRound = ({ round = 0 }: Pick<RolloutChange, 'round'>) => ({ round: round + 1 });
+
+/** Handles a failure. The update pauses if the old version would start on changed data, and rolls back otherwise. */
+export function failUpdate(
+  state: ClusterState,
+  desired: DesiredLrp,
+  rollout: Rollout & { readonly change: RolloutChange },
+  { now, problem }: Omit<Back, 'by'>,
+): UpdateStep {
+  const changedData = changedDataOf(state, desired, rollout, true);
+  if (changedData === undefined && rollout.change.onFailure !== 'pause')
+    return returnUpdate(state, desired, rollout, { now, problem });
+
+  const change = { ...rollout.change, ...(changedData && { changedData }) };
+  return { next: pauseUpdate(rollout, change, { at: now, problem }) };
+}
 
 /**
  * Rolls back to the previous definition. Pauses instead if it is already rolling back or has no previous definition. A

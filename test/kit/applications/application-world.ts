@@ -104,6 +104,8 @@ export class ApplicationWorld {
   readonly keptData: KeptData[] = [];
   /** The TCP ports that each image exposes. */
   readonly imagePorts = new Map<string, number[]>();
+  /** Images that have a `HEALTHCHECK`. */
+  readonly checkedImages = new Set<string>();
   /** The registry's response for each image. Unlisted images exist only on the hosts. */
   readonly registry = new Map<string, ImageNews>();
   /** The images that each host lists. */
@@ -236,6 +238,8 @@ export class ApplicationWorld {
         id: 'sha256:1',
         isFromRegistry: this.registry.has(image),
         entrypoint: [],
+        hasPorts: this.imagePorts.has(image),
+        hasHealthcheck: this.checkedImages.has(image),
         volumes,
         platform,
       }

@@ -44,7 +44,8 @@ export const lineOf = ({ line, severity, key, text }: Finding): string =>
   `${line} ${severity} ${key}: ${text}`;
 
 /** Returns the parts of a spec that a plan compares, assuming that no secret changes. */
-export function whatRuns({ services, volumes, secrets, ...rest }: ApplicationSpec): unknown {
+export function whatRuns(spec: ApplicationSpec): unknown {
+  const { services, volumes, secrets, withoutRestartPolicy: _names, ...rest } = spec;
   const byName = (a: { name: string }, b: { name: string }) => a.name.localeCompare(b.name);
   return {
     ...rest,

@@ -2,6 +2,7 @@
 
 import { type Cell, type CellConfig, type CellOptions, startCell } from '../../../src/agent/cell.ts';
 import type { Host, HostProblemSource, OpenHostShell, Witness } from '../../../src/agent/host.ts';
+import type { Rebooter } from '../../../src/agent/reboots.ts';
 import type { SecretDirectory } from '../../../src/agent/secrets/directory.ts';
 import type { VolumeDirectories } from '../../../src/agent/volumes/directories.ts';
 import { seededRng } from '../../../src/base/core/rng.ts';
@@ -42,6 +43,7 @@ export interface CellWorldOptions {
   readonly secretsDirectory?: SecretDirectory;
   readonly volumeDirectories?: VolumeDirectories;
   readonly lacks?: HostProblemSource;
+  readonly rebooter?: Rebooter;
   readonly router?: Router;
   readonly stepHost?: CellOptions['stepHost'];
   readonly metrics?: CellOptions['metrics'];
@@ -93,6 +95,7 @@ export async function cellWorld(options: CellWorldOptions = {}): Promise<CellWor
       secretsDirectory: options.secretsDirectory,
       volumeDirectories: options.volumeDirectories,
       lacks: options.lacks,
+      rebooter: options.rebooter,
       router: options.router,
       stepHost: options.stepHost,
       ...(options.metrics && { metrics: options.metrics }),

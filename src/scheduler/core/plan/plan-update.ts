@@ -2,6 +2,7 @@
  * Simulates an update on a copy of the cells, using the brain's order and auction. Stops at the first instance that
  * cannot be placed, because the LRP would then roll back.
  */
+
 import type { ActualLrp, Refusal } from '../../../model/actual-lrp.ts';
 import type { AuctionCell, LrpWork } from '../../../model/auction.ts';
 import { type DesiredLrp, wantedIndexes, wantedInstances } from '../../../model/desired-lrp.ts';
@@ -11,6 +12,7 @@ import { isOpen } from '../../../store/core/claims.ts';
 import { lrpOf } from '../../../store/core/definitions.ts';
 import { takesPart } from '../../../store/core/rollouts.ts';
 import type { ClusterState } from '../../../store/core/state.ts';
+import { isSingleWorker } from '../../../store/core/workers.ts';
 import { type AuctionOptions, auction, auctionSteps } from '../auction/auction.ts';
 import { auctionCellsSteps } from '../auction/usage.ts';
 import { lrpWork } from '../auction/work.ts';
@@ -159,8 +161,9 @@ interface Waiting {
 /** Places replacements while the old instances are running. Returns those that could not be placed. */
 function* placeBeside(play: Play, chosen: readonly Old[]): Generator<void, Waiting[]> {
   const { next, noOverlap } = play.question;
+  const mayOverlap = noOverlap !== true && !isSingleWorker(play.state, next);
   const stays = ({ running }: Old): boolean =>
-    running?.state === 'RUNNING' && noOverlap !== true && !isSticky(play.state, next, running);
+    running?.state === 'RUNNING' && mayOverlap && !isSticky(play.state, next, running);
   const group = chosen.map((old) => {
     if (stays(old)) return beginToLeave(play, old);
     leave(play, old);

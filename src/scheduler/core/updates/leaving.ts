@@ -5,6 +5,7 @@
  */
 
 import type { ActualLrp } from '../../../model/actual-lrp.ts';
+import type { Application } from '../../../model/application-record.ts';
 import type { DesiredLrp } from '../../../model/desired-lrp.ts';
 import { takesOver } from '../../../model/instance-problem.ts';
 import { isPrepared } from '../../../model/preparation.ts';
@@ -74,6 +75,9 @@ export function leaving(moment: Moment, slots: ActualSlots, desired: DesiredLrp)
     return { decision: { kind: 'retire', record, because, drainedBy: state.cellSpecs.get(cellId) } };
   }
   if (rollout !== undefined) {
+    if (ordinary !== undefined && isReady(state, ordinary.value))
+      return cutOver(moment, rollout, record, ordinary);
+
     // An instance that is already out of rotation continues to stop.
     const givesWay =
       record.value.turnedAwayAt !== undefined || isNextToGo(state, rollout, record.value.index);
@@ -85,6 +89,38 @@ export function leaving(moment: Moment, slots: ActualSlots, desired: DesiredLrp)
   return {
     decision: { kind: 'recover', suspect: record, ordinary, because: { code: 'stays', cellId } },
   };
+}
+
+/**
+ * Takes the old instance out of rotation as soon as its replacement is ready, if the deployment is waiting to start
+ * new versions that must not reach it. It keeps running, so that a rollback is instant.
+ */
+function cutOver(
+  moment: Moment,
+  { guid, change }: Rollout,
+  record: Versioned<ActualLrp>,
+  replacement: Versioned<ActualLrp>,
+): ReplacementHealth {
+  const { routable, domain } = record.value;
+  const application = moment.state.applications.get(domain)?.value;
+  const isReversible =
+    change !== undefined && !(change.back ?? change.changedData) && change.onFailure !== 'pause';
+  if (!routable || !isReversible || !application || !hasWaitingDependants(application, guid)) return {};
+
+  const lookAt = followedAt(moment, replacement);
+  const because = { code: 'replaced', cellId: replacement.value.cellId } as const;
+  return lookAt === undefined ? { decision: { kind: 'turnAway', record, because } } : { dueAt: lookAt };
+}
+
+function hasWaitingDependants({ services, apply }: Application, guid: string): boolean {
+  // Services are stored in dependency order.
+  const users = new Set<string>();
+  for (const service of services)
+    if (service.guid === guid || service.needs.some((name) => users.has(name))) users.add(service.name);
+  return apply.steps.some(
+    ({ kind, name, action, state }) =>
+      kind === 'service' && action === 'update' && state === 'waiting' && users.has(name),
+  );
 }
 
 /**

@@ -7,6 +7,7 @@ import { defaults } from '../../../model/defaults.ts';
 import { wantedInstances } from '../../../model/desired-lrp.ts';
 import { instanceName, type Millis } from '../../../model/ids.ts';
 import {
+  haltOf,
   hasTurn,
   isBroken,
   isOutdated,
@@ -98,9 +99,15 @@ function beforehand(work: Work): Next | RolloutProblem | undefined {
   const { state, rollout } = work;
   const { change, after } = rollout;
   const pause = change?.pause;
-  if (pause !== undefined && pause.problem?.code !== 'canary') {
+  if (change !== undefined && pause !== undefined && pause.problem?.code !== 'canary') {
     // If the problem that paused it resolves itself, the rollout can end without an operator.
-    return { turns: [], isWaiting: pause.problem === undefined || isUnfinished(work) };
+    const waits = { turns: [], isWaiting: pause.problem === undefined || isUnfinished(work) };
+    const failure = haltOf(rollout);
+    if (failure === undefined || waits.isWaiting) return waits;
+
+    // A new version that crashed looks healthy after every restart. One that was only late is now monitored.
+    const isLasting = failure.code === 'crashed' || failure.code === 'earlier';
+    return { turns: [], isWaiting: true, ...(!isLasting && { change: withoutPause(change) }) };
   }
 
   const older = olderServer(state, capabilities.rollouts);
@@ -120,6 +127,8 @@ function beforehand(work: Work): Next | RolloutProblem | undefined {
   }
   return brokenOf(work) ?? preparing(work);
 }
+
+const withoutPause = ({ pause: _pause, ...change }: RolloutChange): RolloutChange => change;
 
 /** Detects a crash of any instance that the rollout started, even after its replacement finished. */
 function brokenOf({ state, rollout }: Work): RolloutProblem | undefined {

@@ -19,11 +19,12 @@ import {
   type RolloutProblem,
   targetOf,
 } from '../../../model/rollout.ts';
+import { withDataNotes } from '../../../store/core/changed-data.ts';
 import { lrpAt } from '../../../store/core/definitions.ts';
 import { rolloutKey } from '../../../store/core/keys.ts';
 import { activeRollout, rolloutCounts } from '../../../store/core/rollouts.ts';
 import type { ClusterState } from '../../../store/core/state.ts';
-import { pauseUpdate, returnUpdate, type UpdateStep } from '../../../store/core/updates.ts';
+import { failUpdate, pauseUpdate, type UpdateStep } from '../../../store/core/updates.ts';
 import type { ActualSlots, Versioned } from '../../../store/core/versioned.ts';
 import type { DecisionOf, LrpDecision } from '../decision.ts';
 import { isUntested, missedUpdate } from './missed-update.ts';
@@ -69,6 +70,9 @@ export function stepRollout(state: ClusterState, guid: ProcessGuid, now: Millis)
     return dueAt <= now ? decided(state, record, undefined) : { turns: [], dueAt };
   }
 
+  const noted = withDataNotes(state, desired.value, rollout);
+  if (noted !== rollout) return decided(state, record, { next: noted });
+
   const work: Work = { state, now, rollout, desired: desired.value };
   const next = nextTurns(work);
   if ('code' in next) return failed(work, record, desired, next);
@@ -109,7 +113,7 @@ function decided(
   return { turns: [], decision: { kind: 'stepRollout', rollout, next, because, ...redefined, ...failure } };
 }
 
-/** Handles a failure by ending a restart, or rolling an update back. */
+/** Handles a failure by ending a restart, or by pausing or rolling back an update. */
 function failed(
   work: Work,
   record: Versioned<Rollout>,
@@ -128,7 +132,7 @@ function failed(
   return decided(
     state,
     record,
-    returnUpdate(state, desired.value, { ...rollout, change }, { now, problem }),
+    failUpdate(state, desired.value, { ...rollout, change }, { now, problem }),
     desired,
   );
 }

@@ -12,6 +12,7 @@ import { isOpen } from '../../../store/core/claims.ts';
 import { lrpOf, runsOnce } from '../../../store/core/definitions.ts';
 import { olderServer } from '../../../store/core/older-hosts.ts';
 import type { ClusterState } from '../../../store/core/state.ts';
+import { isSingleWorker } from '../../../store/core/workers.ts';
 import { lackInPlaceOf, refusalInsteadOf } from '../plan/plan-cells.ts';
 import { lrpToPlace } from '../volumes/storage.ts';
 
@@ -25,13 +26,16 @@ interface Work {
  * Whether to stop the old instance without trying to overlap. A sticky instance may write to data that its replacement
  * needs.
  */
-export function mustStopFirst({ state, rollout, desired }: Work, old: ActualLrp): boolean {
-  if (isSticky(state, desired, old) || runsOnce(state, old) || rollout.change?.noOverlap === true)
-    return true;
+export function mustStopFirst(work: Work, old: ActualLrp): boolean {
+  const { state, rollout, desired } = work;
+  if (isSticky(state, desired, old) || runsOnce(state, old) || forbidsOverlap(work)) return true;
   // After a restart, the new container inherits the old one's image VOLUME data.
   const takesItsPlace = rollout.stopsFirst === true || cellWithData(old) !== undefined;
   return rollout.change === undefined && takesItsPlace && isOpen(state, old.cellId);
 }
+
+const forbidsOverlap = ({ state, rollout, desired }: Work): boolean =>
+  rollout.change?.noOverlap === true || isSingleWorker(state, desired);
 
 export const writesData = (lrp: DesiredLrp | undefined): boolean =>
   allMounts(lrp ?? {}).some(({ readOnly }) => readOnly !== true);
@@ -51,9 +55,10 @@ export const lacksImage = ({ change }: Rollout, { cellId }: ActualLrp): boolean 
  */
 export function mayStopFirst({ state, rollout, desired }: Work, old: ActualLrp): boolean {
   const { change } = rollout;
+  const noOverlap = forbidsOverlap({ state, rollout, desired });
   const work = lrpToPlace(state, desired, old.index, old.home);
   const fits = (): boolean =>
-    work.storage === undefined && change?.noOverlap !== true
+    work.storage === undefined && !noOverlap
       ? isOpen(state, old.cellId) && lackInPlaceOf(state, old, work) === undefined
       : refusalInsteadOf(state, old, work) === undefined;
   // A restart needs the same capacity, but the cell may since have lost a tag, device or privilege.
@@ -62,7 +67,7 @@ export function mayStopFirst({ state, rollout, desired }: Work, old: ActualLrp):
 
   // Stopping the only instance causes downtime, so an operator must allow it.
   const isAlone = wantedInstances(desired) === 1 && old.routable && !isSticky(state, desired, old);
-  const isAllowed = change.stopFirst || change.noOverlap === true || change.back !== undefined;
+  const isAllowed = change.stopFirst || noOverlap || change.back !== undefined;
   return (!isAlone || isAllowed || runsOnce(state, old)) && fits();
 }
 

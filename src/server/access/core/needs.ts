@@ -252,6 +252,7 @@ export function needsOfSpec(spec: ApplicationSpec, volumes: ReadonlySet<string>)
     hostPath: (source, { name }) => (volumes.has(name) ? [] : folder({ source, readOnly: true })),
   });
   return by<ApplicationSpec>({
+    withoutRestartPolicy: 'own',
     name: 'own',
     services: each(ofService),
     volumes: each(ofVolume),

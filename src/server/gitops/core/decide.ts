@@ -38,6 +38,9 @@ function reasonsToWait({ services, volumes }: ApplicationPlan): string[] {
         ? `it runs ${name}, which may already have run before the cluster state was restored`
         : [],
     ),
+    ...services.flatMap(({ name, changedData }) =>
+      changedData === undefined ? [] : `it starts the old version of ${name}, although ${changedData}`,
+    ),
     ...volumes.flatMap(({ name, action }) =>
       volumeReasons[action] ? `it ${volumeReasons[action]} ${name}` : [],
     ),

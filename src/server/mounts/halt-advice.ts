@@ -1,0 +1,51 @@
+/** Explains why a failed update was not rolled back, and what each way out costs. */
+
+import { type Advice, type Way, wayText } from '../../base/core/advice.ts';
+import { haltOf, type Rollout } from '../../model/rollout.ts';
+import type { Volume } from '../../model/volume.ts';
+import { volumeText } from '../../model/volume-use.ts';
+import type { ClusterState } from '../../store/core/state.ts';
+import { volumesIn } from '../../store/core/volumes.ts';
+
+export function haltAdvice(state: ClusterState, rollout: Rollout): (Advice & { text: string }) | undefined {
+  const { id, guid, change } = rollout;
+  const failure = haltOf(rollout);
+  if (failure === undefined || change?.changedData === undefined) return undefined;
+
+  const volumes = volumesIn(state, state.desired.get(guid)?.value.domain ?? '').filter(({ writers = [] }) =>
+    writers.some(({ update }) => update === id),
+  );
+  const ways: Way[] = [
+    { text: 'try again after fixing the cause', command: ['resume', guid] },
+    ...waysToOldData(rollout, change.from, volumes),
+    {
+      text: `run version ${change.from} on the current data, which it may misread or damage`,
+      command: ['cancel', guid],
+      loses: 'any data that the old version cannot read',
+    },
+  ];
+  const isStarting = state.actual.get(guid)?.get(0)?.ordinary?.value.state === 'CLAIMED';
+  const slow =
+    isStarting && failure.code === 'late' ? '. The new version keeps running, in case it is only slow' : '';
+  return {
+    text: `Skep did not roll back to version ${change.from}, because ${change.changedData.text}${slow}`,
+    hint: ways.map((way) => `To ${wayText(way)}`).join('. '),
+    ways,
+  };
+}
+
+function waysToOldData({ guid }: Rollout, from: number, volumes: readonly Volume[]): Way[] {
+  const hasSnapshot = ({ sets }: Volume) =>
+    sets.some(({ kind, before }) => kind === 'snapshot' && before?.lrp === guid && before.from === from);
+  if (volumes.length > 0 && volumes.every(hasSnapshot)) {
+    const loses = 'data written since the update started';
+    const command = ['rollback', guid, `${from}`, '--data'];
+    return [{ text: `roll back with the data, losing ${loses}`, command, loses }];
+  }
+
+  // The service must be stopped, or the new version would start on the restored data.
+  const backedUp = volumes.find(({ backup }) => backup?.last !== undefined);
+  if (backedUp === undefined) return [];
+  const text = `return to a backup and lose later writes, stop ${guid}, cancel its update and restore one from before the update`;
+  return [{ text, command: ['volume', 'backups', volumeText(backedUp)], onlyReads: true }];
+}
