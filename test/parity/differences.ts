@@ -27,7 +27,7 @@ export const differences: readonly Difference[] = [
   {
     fact: 'names, addresses of two instances',
     skep: '1',
-    finding: 'note: services.pair.scale: Each service has one virtual IP',
+    finding: 'note: services.pair.scale: The instances of pair share one virtual IP',
     manual: '`db` has one address',
   },
   {

@@ -15,7 +15,7 @@ import { avoidMs, dialDeadlineMs } from '../../../src/agent/volumes/direct-line.
 import { copyWaitMs } from '../../../src/agent/volumes/lease.ts';
 import { draftKeptMs, snapshotPauseMs } from '../../../src/agent/volumes/update-snapshots.ts';
 import { handoverDelayMs } from '../../../src/api/failover/handover.ts';
-import { failoverDelayMs, permitMs, rebootDelayMs } from '../../../src/api/failover/rules.ts';
+import { agentlessMaxMs, failoverDelayMs, permitMs, rebootDelayMs } from '../../../src/api/failover/rules.ts';
 import { databaseSilenceMs } from '../../../src/api/mirror/rules.ts';
 import { clusterLimits } from '../../../src/api/status/cluster-limits.ts';
 import { scanTimeoutMs } from '../../../src/api/volumes/copy-checks.ts';
@@ -69,6 +69,7 @@ export const dataTopics: readonly Topic[] = [
       ['Docker outage before volumes with failover move', time(handoverDelayMs)],
       ['Isolation before a host fences its services', time(permitMs)],
       ['Delay before an automatic failover', time(failoverDelayMs)],
+      ['Time a host runs without its agent before failover is suspended', time(agentlessMaxMs)],
       ['Failover delay after a clean shutdown', time(rebootDelayMs)],
       ['Silence before a primary continues without its mirror', time(followerTimeoutMs + reconnectMs)],
       [

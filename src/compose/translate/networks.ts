@@ -131,7 +131,7 @@ export function noteOneAddress({ members }: Job): void {
   location
     ?.at(...(service?.deploy?.replicas === undefined ? ['scale'] : ['deploy', 'replicas']))
     .note(
-      `Each service has one virtual IP that routes to any ready instance. For individual addresses, look up tasks.${name} or set deploy.endpoint_mode: dnsrr.`,
+      `The instances of ${name} share one virtual IP. For individual addresses, look up tasks.${name} or set deploy.endpoint_mode: dnsrr.`,
     );
 }
 

@@ -117,7 +117,7 @@ function refusal(state: ClusterState, lrp: Writer, first: WrittenMount, all: rea
     `${maxInstancesOf(lrp)} instances of ${lrp.guid} would write to ${placeText(first)}, which ${isDatabase ? 'would corrupt its database' : 'can corrupt its data'}`,
     {
       hint: [
-        `${otherFix}. If its instances can safely share them, mark the mount as shared:`,
+        `${otherFix}. If ${isDatabase ? 'this is not a database' : 'the instances can safely share them'}, mark the mount as shared:`,
         `  in the Compose service:  x-skep: {sharedMounts: [${quoted.join(', ')}]}`,
         `  on the command line:     ${command} ${flags}`,
       ].join('\n'),
