@@ -20,7 +20,7 @@ export function presenceOf(
   boot: { readonly bootId: string; readonly at: number },
   ofMounts: Pick<
     CellPresence,
-    'hostMounts' | 'volumeDisk' | 'outsideWriters' | 'runningOriginals' | 'exposedVolumes'
+    'hostMounts' | 'volumeDisk' | 'outsideWriters' | 'runningOriginals' | 'exposedVolumes' | 'instanceFiles'
   >,
   running: () => readonly Container[],
   waits: CellPresence['steps'],

@@ -100,7 +100,7 @@ class RunningCell implements Cell {
     // Workloads.
     const images = imageSupply(this.#options, this.#links);
     this.#cell = this.#createContext(images);
-    this.#instances = new Instances(this.#cell);
+    this.#instances = new Instances(this.#cell, () => this.#presence.wake());
     this.#tasks = new Tasks(this.#cell, this.#instances);
 
     // Consoles, metrics, logs and the other streams that clients open.
@@ -178,6 +178,7 @@ class RunningCell implements Cell {
       this.#presence,
       this.#consoleEvents,
       this.#outsideWriters,
+      this.#instances.layers,
     ];
     const { imageVolumes, logs } = this.#cell;
     const more = [this.#options.router, this.#usage, this.#volumes, imageVolumes, this.#consoles, logs];
@@ -314,7 +315,7 @@ class RunningCell implements Cell {
       stats: this.#usage,
       images: 'serve' in images ? images : undefined,
       pruneImages: (ids) => images.prune(ids),
-      volumes: volumeAsks(this.#cell, this.#options),
+      volumes: volumeAsks(this.#cell, this.#options, this.#instances.layers),
       pauses: this.#cell.volumes.pauses,
       consoles: this.#consoles,
       secrets: this.#cell.secrets,
@@ -411,7 +412,11 @@ class RunningCell implements Cell {
     if (this.#facts === undefined || !this.#engine.isKnown) return undefined;
     const boot = { bootId: this.#bootId, at: this.#startedAt };
     const [running, waits] = [() => this.#running(), this.#instances.longWaits()];
-    const ofMounts = { ...this.#volumes.said, ...this.#outsideWriters.forPresence() };
+    const ofMounts = {
+      ...this.#volumes.said,
+      ...this.#outsideWriters.forPresence(),
+      ...this.#instances.layers.forPresence(),
+    };
     return presenceOf(this.#options, this.#cell, this.#facts, boot, ofMounts, running, waits);
   }
 }

@@ -138,6 +138,23 @@ interface EngineVolumes {
   fill(image: string, mount: ContainerMount, options: { readonly signal: AbortSignal }): Promise<void>;
 }
 
+/** Accesses what containers have written outside their mounts. */
+export interface Layers {
+  /**
+   * Applies an exited container's changes to one that has not started, including deletions and owners. Returns false if
+   * their images differ.
+   */
+  copy(from: string, to: string, signal: AbortSignal): Promise<boolean>;
+  /** Returns one changed path that is not temporary, if any, and the directories with substantial data. */
+  survey(id: string, signal: AbortSignal): Promise<{ example: string | undefined; directories: string[] }>;
+  /** Copies each directory with substantial data from an exited container into an anonymous volume. */
+  save(id: string, signal: AbortSignal): Promise<NonNullable<Container['imageVolumes']>>;
+  /** Prepares an exited container for `files`. Throws if one of its mounts is gone. */
+  restoreMounts(id: string, signal: AbortSignal): Promise<void>;
+  /** Gives an exited container an instance GUID of its own, so that its instance can have another container. */
+  setAside(id: string, signal: AbortSignal): Promise<void>;
+}
+
 export interface ListOptions {
   readonly clusterId: string;
   readonly cellId: string;
@@ -242,6 +259,8 @@ export interface Runtime {
   ): Promise<ProcessStream>;
   /** Gives `skep cp` access to the container's files. */
   files?(id: string): Promise<ContainerFiles>;
+  /** If omitted, every container starts from its image alone. */
+  layers?(): Promise<Layers>;
   /** True while `files` is transferring an archive. Docker starts no commands in the container during that time. */
   isCopying?(id: string): boolean;
   /**

@@ -335,7 +335,7 @@ test.each([
 });
 
 test.each([
-  ['up --force-recreate', 'skep restart'],
+  ['up --force-recreate', 'skep restart --recreate'],
   ['up --scale=web=2', 'skep scale'],
   ['exec --index 2 web id', 'NAME/INDEX'],
   ['restart -t 5', 'stop_grace_period'],

@@ -15,6 +15,8 @@ import { addressReportSchema, publicAddressesMax } from './public-address.ts';
 import { volumeDiskSchema, volumeNotesMax } from './volume-disk.ts';
 import { failoverPresenceSchema } from './volume-failover.ts';
 
+export const instanceFilesMax = 1_000;
+
 export const resourcesSchema = z.object({
   memoryMb: z.number().int().nonnegative(),
   diskMb: z.number().int().nonnegative(),
@@ -80,6 +82,8 @@ export const cellPresenceSchema = z.object({
   volumeDisk: volumeDiskSchema.optional(),
   /** Data that containers left in an image `VOLUME` on this host, if any. */
   keptData: keptSummarySchema.optional(),
+  /** Instances that are stopped here, or have substantial data outside their mounts. Not sent to clients. */
+  instanceFiles: z.array(z.string()).max(instanceFilesMax).optional(),
   /** Latest runs of one-shot instances. Not sent to clients. */
   runs: z.array(runSchema).max(runsMax).optional(),
   /** The latest start of each service with mounts. Not sent to clients. */
@@ -231,5 +235,9 @@ export const serverSchema = z.object({
 export type ServerRecord = Readonly<z.infer<typeof serverSchema>>;
 
 /** Strips fields that only servers need. A definition's hash could be used to guess a password in it. */
-export const withoutNotes = ({ runs: _runs, lastStarts: _starts, ...presence }: CellPresence): CellPresence =>
-  presence;
+export const withoutNotes = ({
+  runs: _runs,
+  lastStarts: _starts,
+  instanceFiles: _files,
+  ...presence
+}: CellPresence): CellPresence => presence;

@@ -37,6 +37,7 @@ const droppableFields: readonly Field[] = [
   ['presence', 'runningOriginals'],
   ['presence', 'exposedVolumes'],
   ['restored', 'awaitsRevocations'],
+  ['presence', 'instanceFiles'],
   ['quorum', 'formerServers'],
   ['application', 'services.runsAlone'],
   ['rollout', 'change.onFailure'],

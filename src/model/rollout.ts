@@ -149,7 +149,7 @@ export const rolloutSchema = z.object({
   ),
   /** When replacements became unschedulable with no other instance stopping. */
   crowdedSince: z.number().optional(),
-  /** Set if there is no capacity for both an old instance and its replacement, so the old one stops first. */
+  /** The old instance stops first, because there is no capacity for both or its replacement needs its files. */
   stopsFirst: z.boolean().optional(),
   /** Set when the rollout ends. The record is retained for a while so that the result stays visible. */
   ended: z.object({ at: z.number(), ...countsShape, problem: rolloutProblemSchema.optional() }).optional(),

@@ -134,7 +134,9 @@ interface Explainer {
 
 /** What the brain can simulate. For an update, it takes the resulting LRP instead of the request. */
 export type Question =
-  | Exclude<PlanRequest, { kind: 'update' }>
+  | Exclude<PlanRequest, { kind: 'update' | 'rebalance' }>
+  /** `pinned` lists the instances that must not move, such as `web/0`. */
+  | { readonly kind: 'rebalance'; readonly maxMoves: number; readonly pinned?: readonly string[] }
   /** Changes the instance count or makes the LRP global, without changing its definition. */
   | { readonly kind: 'reshape'; readonly next: DesiredLrp }
   | (Replacing & {

@@ -1,126 +1,134 @@
-/** Tests exporting and loading only an image's new layer. */
-import { randomBytes, randomUUID } from 'node:crypto';
-import { mkdtempSync, rmSync } from 'node:fs';
+/** Copies what a container wrote outside its mounts to another container, or into a volume. */
+import { chownSync, mkdirSync, mkdtempSync, readdirSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { beforeEach, expect, onTestFinished, test, vi } from 'vitest';
+import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
 import { dockerRuntime } from '../../src/agent/docker/docker-runtime.ts';
-import { imageEngine } from '../../src/agent/docker/image-engine.ts';
+import type { Layers } from '../../src/agent/runtime.ts';
 import { silentLog } from '../../src/base/log.ts';
 import { systemClock } from '../../src/base/node/system-clock.ts';
-import { openImages } from '../../src/cli/run/open-images.ts';
-import { docker, onPodman, testEngine } from '../kit/cells/docker.ts';
-import { digestOf, tarOf } from '../kit/images/image-files.ts';
-import { startRegistry } from '../kit/images/registry.ts';
-import { imageWith, sampleImage } from './images/image-engine.contract.ts';
+import {
+  type ContainerChanges,
+  type Containers,
+  docker,
+  dockerContainers,
+  imageWithVolume,
+  testImage,
+} from '../kit/cells/docker.ts';
 
 const { signal } = new AbortController();
-const tools = { clock: systemClock, log: silentLog };
-const images = imageEngine(tools, tmpdir());
-const runtime = dockerRuntime(tools);
-const remove = (image: string) =>
-  docker('rmi', '-f', image).then(
-    () => undefined,
-    () => undefined,
+const runtime = dockerRuntime({ clock: systemClock, log: silentLog });
+const top = mkdtempSync(join(tmpdir(), 'skep-layers-'));
+const linkedImage = `skep-test/linked:${process.pid}`;
+let containers: Containers;
+let layers: Layers;
+
+async function exited(script: string, changes: ContainerChanges = {}): Promise<string> {
+  const id = await containers.run(['sh', '-ec', script], changes);
+  expect((await containers.exited(id)).exitCode, await docker('logs', id)).toBe(0);
+  return id;
+}
+
+/** Runs the script in a new container with the old one's files. */
+async function inheriting(old: string, script: string, changes: ContainerChanges = {}) {
+  const id = await runtime.create(containers.spec(['sh', '-c', `exec 2>&1; ${script}`], changes), { signal });
+  expect(await layers.copy(old, id, signal)).toBe(true);
+  await runtime.start(id, { signal });
+  await containers.exited(id);
+  return { id, output: await docker('logs', id) };
+}
+
+beforeAll(async () => {
+  containers = await dockerContainers(runtime);
+  layers = (await runtime.layers?.()) ?? expect.unreachable();
+  const id = await exited(
+    'mkdir -p /real /tree/branch; ln -s /real /link; touch /first-run /tree/branch/leaf /swap',
   );
+  await docker('commit', id, linkedImage);
+});
+afterAll(async () => {
+  await containers.removeAll();
+  await docker('rmi', linkedImage);
+  rmSync(top, { recursive: true });
+});
 
-beforeEach(() => {
-  const cache = mkdtempSync(join(tmpdir(), 'skep-cache-'));
-  vi.stubEnv('XDG_CACHE_HOME', cache);
-  onTestFinished(() => {
-    vi.unstubAllEnvs();
-    rmSync(cache, { recursive: true });
+test('keeps contents, owners, modes, links and deletions, also after a repeated copy and a second restart', async () => {
+  const image = { image: linkedImage };
+  const list = `cd /; find www tree swap first-run etc/passwd etc/group home -exec stat -c '%N %F %a %u:%g %h' {} + 2>&1 | sort | od -c; cat www/upload etc/passwd`;
+  const first = await exited(
+    `mkdir -p /www/${'long'.repeat(40)}/empty; cd /www; echo text >upload; chown 1000:1001 upload; chmod 4750 upload
+    ln upload hard; ln -s /nowhere soft; mkfifo pipe; touch "$(printf 'a\\351\\240')" "$(printf 'a\\352\\240')" 'ü ñ'
+    echo more >>/etc/passwd; chmod 700 /home; rm -r /first-run /etc/group /tree/branch /swap; mkdir /swap; ${list}`,
+    image,
+  );
+  const before = await docker('logs', first);
+  const second = await inheriting(first, list, image);
+  expect(second.output).toBe(before);
+
+  const third = await runtime.create(containers.spec(['sh', '-c', list], image), { signal });
+  for (let n = 0; n < 2; n++) await layers.copy(second.id, third, signal);
+  expect(await docker('start', '--attach', third)).toBe(before);
+});
+
+test('leaves mounts alone, even behind a symlink, and does not need the old ones', async () => {
+  const [source, oldSecret, newSecret] = [join(top, 'data'), join(top, 'old'), join(top, 'new')];
+  mkdirSync(source, { mode: 0o700 });
+  chownSync(source, 1_000, 1_000);
+  const mounting = (secret: string): ContainerChanges => {
+    writeFileSync(secret, `${secret}\n`);
+    const mounts = [{ kind: 'folder', source, target: '/link/data', isReadOnly: false } as const];
+    return { image: linkedImage, mounts, files: [{ source: secret, target: '/link/secret' }] };
+  };
+  const old = await exited('echo kept >/real/file', mounting(oldSecret));
+  rmSync(oldSecret);
+
+  expect((await inheriting(old, 'cat /real/file /real/secret', mounting(newSecret))).output).toBe(
+    `kept\n${newSecret}`,
+  );
+  expect(statSync(source)).toMatchObject({ uid: 1_000, mode: 0o40700 });
+  await expect(layers.restoreMounts(old, signal)).rejects.toThrow('its mount at /link/secret is gone');
+});
+
+test('a container without changes has nothing to copy', async () => {
+  expect((await inheriting(await exited('true'), 'echo started')).output).toBe('started');
+});
+
+test('does not copy files onto another image', async () => {
+  const next = await runtime.create(containers.spec(['true'], { image: linkedImage }), { signal });
+  expect(await layers.copy(await exited('touch /file'), next, signal)).toBe(false);
+});
+
+test.each([
+  ['true', undefined, []],
+  ['touch /tmp/a /app.log', undefined, []],
+  ['echo x >/etc/app.conf', '/etc/app.conf', []],
+  ['rm /etc/group', '/etc/group', []],
+  ['mkdir -p /srv/uploads; echo x >/srv/uploads/a', '/srv', ['/srv']],
+])('after "%s", a survey finds %s and data in %j', async (script, example, directories) => {
+  expect(await layers.survey(await exited(script), signal)).toEqual({ example, directories });
+});
+
+test.each([
+  ['mkdir /exports; head -c 2000000 /dev/zero >/exports/report', '/exports', ['report']],
+  ['echo x >/app.db', '/', ['app.db']],
+])('after "%s", %s is saved in a volume', async (script, target, files) => {
+  const image = await imageWithVolume('/declared');
+  const old = await exited(script, { image });
+  const saved = await layers.save(old, signal);
+  onTestFinished(async () => {
+    await docker('rm', '-v', old);
+    await docker('rmi', image);
+    await docker('volume', 'rm', ...saved.map(({ name }) => name));
   });
+  expect(saved).toMatchObject([{ target }]);
+  expect(readdirSync(saved[0]?.source ?? '')).toEqual(expect.arrayContaining(files));
+  expect(await layers.save(old, signal)).toEqual(saved);
 });
 
-const send = async (image: string) => (await openImages({ image }, signal)).close();
-
-/** Loads only the top layer, if the engine accepts that. */
-async function loaded(...below: Buffer[]) {
-  return await load(await sampleImage(...below));
-}
-
-async function load({ content, data, top }: Awaited<ReturnType<typeof sampleImage>>) {
-  const tag = `127.0.0.1:1/${randomUUID()}:1`;
-  const names = { tag, copyOf: `${tag}@${content.id}` };
-  const onBase = await images.load(content, names, data.slice(-1), signal).catch(() => undefined);
-  const id = onBase ?? (await images.load(content, names, data, signal));
-  onTestFinished(() => remove(id));
-  return { content, top, tag, id, wantedAll: onBase === undefined };
-}
-
-async function opened(image: string) {
-  const archive = await openImages({ image }, signal);
-  onTestFinished(() => archive.close());
-  const read = (layer: Buffer) => archive.read({ digest: digestOf(layer), at: 0, bytes: layer.length });
-  return { image: archive.images[0], read };
-}
-
-test('a previously sent layer is read only when a cell requests it', async () => {
-  const one = await loaded();
-  const two = await loaded(one.top);
-  const three = await loaded(one.top);
-  for (const { tag } of [one, two]) await send(tag);
-  const [first, again] = [await opened(three.tag), await opened(two.tag)];
-  expect(first.image).toMatchObject(three.content);
-  expect([await again.read(one.top), await again.read(two.top)]).toEqual([one.top, two.top]);
-  // After removing the image, only the layers that were read eagerly are available.
-  await remove(three.id);
-  expect(await first.read(three.top)).toEqual(three.top);
-  // Docker may send a small layer before its push is stopped. The next test uses a large one.
-  if (testEngine === 'docker') return;
-  await expect(first.read(one.top).then(() => 'read')).rejects.toThrow(three.tag);
-});
-
-test("skips unchanged layers on an image's first change, even if the engine never pushed them", async () => {
-  // Larger than the socket buffers.
-  const base = await tarOf({ file: randomBytes(24_000_000) });
-  const one = await load(imageWith([base]));
-  const two = await loaded(base);
-  await send(one.tag);
-  const { image, read } = await opened(two.tag);
-  expect(image).toMatchObject(two.content);
-  await remove(two.id);
-  expect(await read(two.top)).toEqual(two.top);
-  // Podman has no BuildKit and only sends the config after all layers.
-  if (!onPodman) await expect(read(base).then(() => 'read')).rejects.toThrow(two.tag);
-});
-
-test('reads a new layer even if it starts with the same bytes as a known one', async () => {
-  const [below, start] = [await tarOf({ file: randomBytes(8_000_000) }), randomBytes(1_100_000)];
-  const ending = (end: string) => tarOf({ start, end }, new Date(0));
-  const [before, after] = [await ending('one'), await ending('two')];
-  await load(imageWith([below]));
-  await send((await load(imageWith([below, before]))).tag);
-  const two = await load(imageWith([below, after]));
-  const { read } = await opened(two.tag);
-  await remove(two.id);
-  expect(digestOf(Buffer.from(await read(after)))).toBe(digestOf(after));
-});
-
-test('an image keeps its names and stays local after being loaded on a base and exported', async () => {
-  const one = await loaded();
-  const { tag, id, wantedAll } = await loaded(one.top);
-  const names = () => docker('image', 'inspect', '-f', '{{.RepoTags}} {{.RepoDigests}}', id);
-  const before = (await names()).split(/[ [\]]/).sort();
-  await send(one.tag);
-  await send(tag);
-  expect((await names()).split(/[ [\]]/).sort()).toEqual(before);
-  expect(wantedAll).toBe(false);
-  const own = `127.0.0.1:1/${randomUUID()}:1`;
-  await docker('tag', id, own);
-  // Podman gives every name a digest.
-  expect((await runtime.heldImage(own, { signal }))?.isFromRegistry).toBe(testEngine.startsWith('podman'));
-});
-
-test('an image built on a pulled base can be exported', async () => {
-  const { top: base } = await sampleImage();
-  const registry = await startRegistry({ below: [base] });
-  onTestFinished(() => registry.close().then(() => remove(registry.image)));
-  await runtime.ensureImage(registry.image, { signal });
-  const { tag, content, wantedAll } = await loaded(base);
-  expect(wantedAll).toBe(testEngine === 'docker-containerd');
-  const { image, read } = await opened(tag);
-  expect(image).toMatchObject(content);
-  expect(await read(base)).toEqual(base);
+test('a container that is set aside frees its instance', async () => {
+  const spec = containers.spec(['true'], { image: testImage });
+  const old = await runtime.create(spec, { signal });
+  await layers.setAside(old, signal);
+  await runtime.create(spec, { signal });
+  expect((await runtime.inspect(old, { signal }))?.identity.instanceGuid).toBe(old.slice(0, 12));
 });

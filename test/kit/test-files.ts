@@ -56,6 +56,7 @@ export const slowFiles: readonly string[] = [
 /** The slowest files. They run only in the nightly job or by name, which keeps CI within an hour. */
 export const nightlyFiles: readonly string[] = [
   'test/contract/install/dist',
+  'test/e2e/applications/container-files',
   'test/e2e/applications/continuity',
   'test/e2e/applications/parity',
   'test/e2e/applications/unmanaged',

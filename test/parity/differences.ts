@@ -46,12 +46,6 @@ export const differences: readonly Difference[] = [
     manual: 'The instance receives connections only after that',
   },
   {
-    fact: 'restarts, files after a restart',
-    skep: 'new',
-    finding: 'Skep creates a new container on every restart',
-    manual: 'Every restart creates a new container',
-  },
-  {
     fact: 'variables, others',
     skep: 'CF_INSTANCE_ADDR|CF_INSTANCE_GUID|CF_INSTANCE_INDEX|CF_INSTANCE_INTERNAL_IP|CF_INSTANCE_IP|CF_INSTANCE_PORT|CF_INSTANCE_PORTS|HOME|HOSTNAME|INSTANCE_GUID|PATH',
     manual: '`CF_INSTANCE_*`',
@@ -144,11 +138,5 @@ export const differences: readonly Difference[] = [
     skep: 'text',
     finding: 'add --all',
     manual: 'Copies to one instance',
-  },
-  {
-    fact: 'cp_from_stopped, copy',
-    skep: 'fails',
-    finding: 'does not keep the files of a stopped container',
-    manual: 'requires a running container',
   },
 ];

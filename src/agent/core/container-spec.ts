@@ -1,6 +1,7 @@
 /** Describes the container for an LRP or a task. */
 
 import { isLoopback, withPort } from '../../model/address.ts';
+import { keepsFiles } from '../../model/container-files.ts';
 import { optionsOf } from '../../model/container-options.ts';
 import { type DesiredLrp, definitionOf } from '../../model/desired-lrp.ts';
 import type { CellId } from '../../model/ids.ts';
@@ -83,7 +84,13 @@ export function lrpSpec(
   const env = lrp.dockerDefaults ? lastWins([...told, ...lrp.env]) : told;
   const { guid, stopGraceMs } = lrp;
   const own = { definition: definitionOf(lrp), stopGraceMs, ...(lrp.rehearsal && { isCopy: true }) };
-  const identity = { kind: 'lrp', guid, ...names, ...own } as const;
+  const identity = {
+    kind: 'lrp',
+    guid,
+    ...names,
+    ...own,
+    ...(keepsFiles(lrp) && { keepsFiles: true }),
+  } as const;
   // Bind to all addresses, because the host's address may belong to a VPN. Not on loopback, where several cells share a
   // machine.
   const openPorts = owner.outerAddress === undefined ? lrp.fixedPorts : ports;

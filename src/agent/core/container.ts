@@ -37,6 +37,8 @@ export interface ContainerIdentity {
   readonly isLimited?: boolean | undefined;
   /** The container belongs to a rehearsal. It can reach only the other copies, and its data is discarded. */
   readonly isCopy?: boolean | undefined;
+  /** The instance's next container gets the files that this one wrote outside its mounts. */
+  readonly keepsFiles?: boolean | undefined;
   /** The MAC address that the kernel restricts it to, if any. */
   readonly mac?: string | undefined;
   /** The volume data sets that it mounts, if any. */

@@ -11,7 +11,26 @@ import type { Engine } from './engine.ts';
 const scanDeadlineMs = 120_000;
 /** A directory whose first GiB is all new counts as having no files from the image. */
 const scannedMaxBytes = 2 ** 30;
-const [added, deleted] = [1, 2];
+const kinds = ['modified', 'added', 'deleted'] as const;
+
+export interface Change {
+  readonly path: string;
+  readonly kind: (typeof kinds)[number];
+}
+
+/** The paths that differ from the image, as in `docker diff`. */
+export async function changesOf(engine: Engine, id: string, signal: AbortSignal): Promise<Change[]> {
+  const call = { what: `list the files in container ${id.slice(0, 12)}`, signal, deadlineMs: scanDeadlineMs };
+  const all = await engine.getJson<{ Path: string; Kind: 0 | 1 | 2 }[] | null>(
+    call,
+    `/containers/${id}/changes`,
+  );
+  // Without changes, Docker sends `null`, which docker-modem returns unparsed.
+  return (Array.isArray(all) ? all : []).map(({ Path, Kind }) => ({ path: Path, kind: kinds[Kind] }));
+}
+
+export const withoutDeletions = (changes: readonly Change[]): Awaited<ReturnType<Layer['changes']>> =>
+  changes.flatMap(({ path, kind }) => (kind === 'deleted' ? [] : { path, isAdded: kind === 'added' }));
 
 /** Streams a directory's contents as a tar archive. */
 export async function openDirectory(
@@ -30,15 +49,7 @@ export async function openDirectory(
 export function layerOf(engine: Engine, id: string, signal: AbortSignal): Layer {
   const call = { what: `list the files in container ${id.slice(0, 12)}`, signal, deadlineMs: scanDeadlineMs };
   return {
-    async changes() {
-      const all = await engine.getJson<{ Path: string; Kind: number }[] | null>(
-        call,
-        `/containers/${id}/changes`,
-      );
-      return (all ?? []).flatMap(({ Path, Kind }) =>
-        Kind === deleted ? [] : { path: Path, isAdded: Kind === added },
-      );
-    },
+    changes: () => changesOf(engine, id, signal).then(withoutDeletions),
     stat: (path) => engine.call(call, (docker, inner) => stat(docker, id, path, inner)),
     hasOtherFiles: (directory, paths) =>
       engine.call(call, async (_docker, inner) => {

@@ -23,6 +23,7 @@ const names = {
   domain: 'skep.domain',
   isLimited: 'skep.egress',
   isCopy: 'skep.rehearsal',
+  keepsFiles: 'skep.keeps-files',
   mac: 'skep.mac',
   /** Space-separated `VOLUME:SET:EPOCH:rw` entries. */
   volumes: 'skep.volumes',
@@ -56,6 +57,7 @@ export function labelsOf(identity: ContainerIdentity): Record<string, string> {
     ...(identity.application === undefined ? {} : { [names.application]: identity.application }),
     ...(identity.domain === undefined ? {} : { [names.domain]: identity.domain }),
     ...(identity.isCopy === true ? { [names.isCopy]: 'copy' } : {}),
+    ...(identity.keepsFiles === true ? { [names.keepsFiles]: 'true' } : {}),
     ...(identity.isLimited === true ? { [names.isLimited]: 'limited' } : {}),
     ...(identity.mac === undefined ? {} : { [names.mac]: identity.mac }),
     ...(identity.volumes === undefined ? {} : { [names.volumes]: identity.volumes.map(setText).join(' ') }),
@@ -144,6 +146,7 @@ export function identityOf(
     ...(application ? { application } : {}),
     ...(domain ? { domain } : {}),
     ...(labels[names.isCopy] ? { isCopy: true } : {}),
+    ...(labels[names.keepsFiles] ? { keepsFiles: true } : {}),
     ...(labels[names.isLimited] ? { isLimited: true } : {}),
     ...(/^[\da-f]{2}(:[\da-f]{2}){5}$/.test(mac) ? { mac } : {}),
     ...(volumes ? { volumes: setsOf(volumes) } : {}),
@@ -178,6 +181,9 @@ export function containerName(identity: ContainerIdentity): string {
   return `skep-${identity.guid}-${identity.index}-${containerKey(identity)}`;
 }
 
+/** Labels cannot change, so this name marks a container that no longer belongs to its instance. */
+export const setAsideName = (id: string): string => `skep-exited-${id.slice(0, 12)}`;
+
 /**
  * Docker's states, then Podman's. Unknown states are treated as running, so no container is declared dead by mistake.
  */
@@ -202,7 +208,10 @@ export function containerFrom(info: Docker.ContainerInspectInfo, identity: Conta
   const finishedAt = millis(info.State.FinishedAt);
   return {
     id: info.Id,
-    identity,
+    identity:
+      info.Name === `/${setAsideName(info.Id)}`
+        ? { ...identity, instanceGuid: info.Id.slice(0, 12) }
+        : identity,
     state,
     hostname: info.Config.Hostname,
     ...(info.State.Status === 'paused' ? { isPaused: true } : {}),

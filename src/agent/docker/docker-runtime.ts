@@ -124,7 +124,7 @@ export function dockerRuntime(options: DockerRuntimeOptions): Runtime {
   };
 }
 
-function copying(engine: Engine): Pick<Runtime, 'files' | 'isCopying'> {
+function copying(engine: Engine): Pick<Runtime, 'files' | 'layers' | 'isCopying'> {
   const locks = new Set<{ readonly id: string }>();
   const lock = (held: { readonly id: string }) => {
     locks.add(held);
@@ -133,6 +133,7 @@ function copying(engine: Engine): Pick<Runtime, 'files' | 'isCopying'> {
   return {
     files: async (id) =>
       (await import('./container-archives.ts')).containerFiles(engine, id, () => lock({ id })),
+    layers: async () => (await import('./layer-copy.ts')).engineLayers(engine),
     isCopying: (id) => [...locks].some((held) => held.id === id),
   };
 }

@@ -7,6 +7,7 @@ import type { Socket } from '../../base/socket.ts';
 import type { CellContext } from '../cell-context.ts';
 import type { CellOptions } from '../cell-parts.ts';
 import { serveCopy } from '../copy/serve-copy.ts';
+import type { Container } from '../core/container.ts';
 import { Relays } from '../forward/relays.ts';
 import { serveForward } from '../forward/serve-forward.ts';
 import { sendControl } from '../links/send.ts';
@@ -36,7 +37,10 @@ export function copyForwardStreams(
         'Busy',
         `host ${config.cellId} has reached the limit of ${streamsMax} file copies and forwarded connections`,
       );
-    const container = target({ find }, request);
+    const index = request.kind === 'copyOut' ? request.stopped : undefined;
+    const stopped = index && find({ ...request, index }, true);
+    if (stopped) await openStopped(cell, stopped, signal);
+    const container = stopped ?? target({ find }, request);
     if (request.kind === 'forward') {
       const isRootless = cell.engine.status.isRootless === true;
       const ways = { clock, witness, isRootless, relays: cell.steps.isUsable ? relays : undefined };
@@ -69,4 +73,17 @@ export function copyForwardStreams(
       }
     },
   };
+}
+
+/** Throws if the container would show a volume's outdated copy. */
+async function openStopped(
+  { runtime, mounts }: CellContext,
+  { id, identity }: Container,
+  signal: AbortSignal,
+) {
+  if (!(identity.volumes ?? []).every((set) => mounts.isActive(set)))
+    throw new SkepError('NotRunning', 'its volumes were moved or restored after the container stopped', {
+      hint: 'start the service, then copy the files',
+    });
+  await (await runtime.layers?.())?.restoreMounts(id, signal);
 }

@@ -13,9 +13,14 @@ import { CellCopies } from '../volumes/cell-copies.ts';
 import { checkCopy, requireComplete } from '../volumes/check-copy.ts';
 import { compareWithIndex, sendIndex } from '../volumes/compare-copy.ts';
 import { answerAboutCompose } from '../volumes/compose-projects.ts';
+import type { WritableLayers } from '../workloads/writable-layers.ts';
 
 /** @param options provides the host adapters that a request may need */
-export function volumeAsks(cell: CellContext, options: CellOptions): StreamService<VolumeAsk> {
+export function volumeAsks(
+  cell: CellContext,
+  options: CellOptions,
+  layers: WritableLayers,
+): StreamService<VolumeAsk> {
   const backups = new BackupService(cell, options.backupTools, options.imageFiles, async (path) => {
     const owner = await options.hostPaths?.ownerOf(path);
     return owner && ownersWarning(owner, cell.engine.status.remappedTo);
@@ -51,6 +56,8 @@ export function volumeAsks(cell: CellContext, options: CellOptions): StreamServi
           return await sendData(socket, await answerAboutCompose(cell, ask.compose, signal));
         case 'kept':
           return await sendData(socket, await cell.imageVolumes.answer(ask.kept, signal));
+        case 'files':
+          return await sendData(socket, await layers.answer(ask.files, signal));
         case 'joined':
           return await sendData(socket, { owner: await cell.imageVolumes.ownerOf(ask) });
         case 'copying':

@@ -92,6 +92,10 @@ export class CellMounts {
       this.#agreed.set(volumeId, Math.max(epoch, this.#agreed.get(volumeId) ?? 0));
   }
 
+  isActive({ volumeId, setId }: MountedSet): boolean {
+    return this.#assigned.records.some((record) => record.volumeId === volumeId && record.data === setId);
+  }
+
   get #assigned(): AssignedVolumes {
     return this.#options.assigned().volumes;
   }

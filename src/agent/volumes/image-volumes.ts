@@ -158,6 +158,13 @@ export class ImageVolumes {
     }
   }
 
+  /** Retains volumes that hold a copy of an exited container's files. No container inherits them. */
+  async retain(container: Container, imageVolumes: NonNullable<Container['imageVolumes']>): Promise<void> {
+    for (const note of notesOf({ ...container, imageVolumes }, this.#notes, this.#options.clock.now()))
+      this.#put({ ...note, fate: 'replaced' });
+    await this.#save();
+  }
+
   /** Moves all pending data into the volume. The caller holds the volume lock. */
   async joinAll(volumeId: string): Promise<void> {
     for (const { name, joins, target, ...user } of this.notes) {

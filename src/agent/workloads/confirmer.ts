@@ -32,7 +32,7 @@ export function startConfirmer(cell: CellContext, instances: Instances, tasks: T
       const isAll = asked.length === unclaimed.length && askedTasks.length === unclaimedTasks.length;
       const restoredAt = cell.restoredAt();
       const epoch = isAll && instances.hasListed && restoredAt > 0 ? restoredAt : undefined;
-      const { kept } = instances;
+      const { all: kept, withFiles } = instances.kept;
       if (asked.length + askedTasks.length + kept.length === 0 && epoch === undefined) return;
       const params = cellRequests.confirm.params.parse({
         instances: asked.map(({ guid, index, instanceGuid, container }) => ({
@@ -49,10 +49,16 @@ export function startConfirmer(cell: CellContext, instances: Instances, tasks: T
           hasEnded: container?.state === 'exited',
         })),
         epoch,
-        ...(kept.length === 0 ? {} : { kept: kept.map(({ identity }) => identity) }),
+        ...(kept.length === 0
+          ? {}
+          : {
+              kept: kept
+                .slice(0, maxAsked)
+                .map((one) => ({ ...one.identity, hasFiles: withFiles.includes(one) })),
+            }),
       });
       const answer = await cell.links.request('confirm', params, { signal });
-      instances.heardOfKept(kept, answer.kept);
+      instances.heardOfKept(kept.slice(0, maxAsked), answer);
       const ours = new Set([...answer.instances, ...answer.tasks]);
       const gone = asked.filter(({ instanceGuid }) => !ours.has(instanceGuid));
       const goneTasks = askedTasks.filter(({ guid, attempt }) => !ours.has(attempt) && !ours.has(guid));

@@ -23,7 +23,7 @@ import type { CellContext } from '../cell-context.ts';
 import { type Container, type ContainerSpec, containerKey } from '../core/container.ts';
 import { withDockerRights } from '../core/docker-rights.ts';
 import { withLastLines } from '../core/exit-reason.ts';
-import { type Health, lastOutput, startHealth } from '../core/health.ts';
+import { startHealth } from '../core/health.ts';
 import { withAwaitedPorts, withHealthcheck } from '../core/healthcheck.ts';
 import type { WorkerStep } from '../core/instance-activity.ts';
 import { refuseRemappedGvisor } from '../core/isolation.ts';
@@ -50,6 +50,8 @@ import { definitionFor, freshContainer, restartedAfter, specOf, startingOf } fro
 import type { KeptContainers } from './kept-containers.ts';
 import { endCause, readLastLines } from './last-lines.ts';
 import { logEndOf } from './log-end.ts';
+import { logHealth } from './log-health.ts';
+import type { WritableLayers } from './writable-layers.ts';
 
 export const allowedOn = ({ config, network }: Pick<CellContext, 'config' | 'network'>): Allowed => ({
   ...config,
@@ -74,14 +76,21 @@ type StepOf<K extends PartStep['kind']> = Extract<PartStep, { readonly kind: K }
 export class InstanceActions {
   readonly #cell: CellContext;
   readonly #kept: KeptContainers;
+  readonly #layers: WritableLayers;
   readonly #dependencies: DependencyGate;
   readonly #onHealth: (instance: Instance) => void;
   readonly #agentStartedAt: number;
 
   /** @param onHealth called when the health of an instance has changed */
-  constructor(cell: CellContext, kept: KeptContainers, onHealth: (instance: Instance) => void) {
+  constructor(
+    cell: CellContext,
+    kept: KeptContainers,
+    layers: WritableLayers,
+    onHealth: (instance: Instance) => void,
+  ) {
     this.#cell = cell;
     this.#kept = kept;
+    this.#layers = layers;
     this.#dependencies = new DependencyGate(cell);
     this.#onHealth = onHealth;
     this.#agentStartedAt = cell.clock.now();
@@ -197,7 +206,7 @@ export class InstanceActions {
       this.#countStart(instance);
       const before = part.health ?? health;
       part.health = next;
-      this.#logHealth(withSidecarName(instance.label, sidecar), before, next);
+      logHealth(this.#cell.log, withSidecarName(instance.label, sidecar), before, next);
       this.#onHealth(instance);
     });
   }
@@ -261,7 +270,14 @@ export class InstanceActions {
   async remove(instance: Instance, { container, keep, sidecar }: StepOf<'remove'>): Promise<void> {
     const { clock, hostPorts } = this.#cell;
     const end = logEndOf(instance, clock.monotonic(), clock.now(), sidecar);
-    await removeInTurn(this.#cell, keep ? this.#kept.keep(container, clock.now(), end) : [container]);
+    const why = { hasCrashed: keep, hasFiles: this.#layers.needs(instance, container) };
+    // A restart without a server reuses the instance GUID.
+    const isReused = why.hasFiles && !keep && instance.crash !== undefined;
+    const left = isReused ? await this.#layers.setAside(container) : container;
+    await removeInTurn(
+      this.#cell,
+      keep || why.hasFiles ? this.#kept.keep(left, clock.now(), end, why) : [left],
+    );
     removedContainer(instance, sidecar);
     if (containersIn(instance).length === 0) hostPorts.release(instance.key);
   }
@@ -316,6 +332,7 @@ export class InstanceActions {
     const { runtime, signal } = this.#cell;
     const part = partOf(instance, sidecar);
     this.#at(instance, 'starting', sidecar);
+    await this.#layers.restore(instance, part.container);
     if (sidecar === undefined && instance.desired?.completes === 'must')
       await this.#cell.runs.noteRun(instance.assigned, false);
     const { assigned } = instance;
@@ -356,20 +373,10 @@ export class InstanceActions {
     const key = containerKey({ instanceGuid: instance.key, sidecar });
     const only = (identity: Container['identity']) =>
       identity.kind === 'lrp' && containerKey(identity) === key;
-    const [found] = await runtime.list({ clusterId, cellId, signal, only });
+    const found = (await runtime.list({ clusterId, cellId, signal, only })).find(({ identity }) =>
+      only(identity),
+    );
     sawContainer(partOf(instance, sidecar), found);
-  }
-
-  /** Logs each change of the state once, and the output of a failed check when it is new. */
-  #logHealth(instance: string, before: Health, after: Health): void {
-    const { log } = this.#cell;
-    const fields = { instance, output: lastOutput(after) };
-    if (before.phase !== after.phase && after.phase === 'healthy') log.info('instance.healthy', fields);
-    else if (before.routable !== after.routable && after.phase === 'healthy') {
-      log.info(after.routable ? 'instance.ready' : 'instance.not_ready', fields);
-    } else if (fields.output !== undefined && fields.output !== lastOutput(before)) {
-      log.info('instance.check_failed', fields);
-    }
   }
 
   /** Counts each start once, when the instance is healthy for the first time. */

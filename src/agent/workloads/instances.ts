@@ -3,7 +3,7 @@
  * takes one step at a time until nothing is left to do.
  */
 
-import { type AssignedLrp, isSameHostname } from '../../api/cells/cell-protocol.ts';
+import { type AssignedLrp, type CellRequestResult, isSameHostname } from '../../api/cells/cell-protocol.ts';
 import type { LogEnd } from '../../api/cells/log-end.ts';
 import type { InstanceActivity } from '../../api/workloads/instance-activity.ts';
 import { type SkepError, unreachable } from '../../base/core/errors.ts';
@@ -22,7 +22,7 @@ import {
   type PartStep,
   viewOfPart,
 } from '../core/sidecar-step.ts';
-import { containersIn, networkOwner } from '../core/sidecars.ts';
+import { byTurn, containersIn, networkOwner } from '../core/sidecars.ts';
 import type { StreamTarget } from '../links/stream-target.ts';
 import {
   type Instance,
@@ -34,9 +34,10 @@ import {
   sawContainer,
 } from './instance.ts';
 import { InstanceActions } from './instance-actions.ts';
-import { keptContainers } from './kept-containers.ts';
+import { type KeptContainers, keptContainers } from './kept-containers.ts';
 import { logEndOf } from './log-end.ts';
 import { type ListMark, type PassiveStep, Units } from './units.ts';
+import { WritableLayers } from './writable-layers.ts';
 
 /** How many retained containers are removed at a time when the disk is full. */
 const givenUpAtOnce = 8;
@@ -52,13 +53,17 @@ const reportedWaitMs = 5_000;
 export class Instances {
   readonly #cell: CellContext;
   readonly #kept = keptContainers();
+  readonly layers: WritableLayers;
+  readonly #onChange: () => void;
   readonly #actions: InstanceActions;
   readonly #units: Units<Instance, ReportName, ActiveStep>;
   /** True once preexisting containers have been listed. Nothing starts before then. */
   #hasListed = false;
 
-  constructor(cell: CellContext) {
+  /** @param onChange called when the presence may have changed */
+  constructor(cell: CellContext, onChange: () => void) {
     this.#cell = cell;
+    this.#onChange = onChange;
     this.#units = new Units<Instance, ReportName, ActiveStep>(cell, {
       isReady: () => this.#hasListed,
       nextStep: (instance) => nextPartStep(instance, cell.clock.monotonic()),
@@ -72,12 +77,16 @@ export class Instances {
           withoutOwnPause(cell, instance),
           cell.config,
           exposedBy(cell, instance),
-          cell.imageVolumes.foldersOf(instance),
+          // An empty list still records the host, so that the instance returns to its files.
+          cell.imageVolumes.foldersOf(instance) ?? (this.layers.appliesTo(instance) ? [] : undefined),
         ),
       answered,
       refused,
     });
-    this.#actions = new InstanceActions(cell, this.#kept, (instance) => this.#units.changed(instance));
+    this.layers = new WritableLayers({ cell, kept: this.#kept, instances: () => this.#units.all, onChange });
+    this.#actions = new InstanceActions(cell, this.#kept, this.layers, (instance) =>
+      this.#units.changed(instance),
+    );
   }
 
   get count(): number {
@@ -141,6 +150,7 @@ export class Instances {
     // A retained container may have been removed externally.
     const ids = new Set(containers.map(({ id }) => id));
     for (const { id } of this.#kept.all) if (!ids.has(id)) this.#kept.release(id);
+    this.layers.keepOnly(ids);
     this.#cell.secrets.look();
   }
 
@@ -164,17 +174,22 @@ export class Instances {
     this.#units.disown(instances);
   }
 
-  /** Crashed containers retained for their logs. */
-  get kept(): readonly Container[] {
-    return this.#kept.all;
+  /** Exited containers retained for their logs or files. */
+  get kept(): Pick<KeptContainers, 'all' | 'withFiles'> {
+    return this.#kept;
   }
 
   /**
-   * Removes the retained containers whose LRPs no longer exist.
-   * @param wanted the instance GUIDs to keep, or undefined if the server is too old to report them
+   * Removes the retained containers whose LRPs no longer exist, and releases those whose instances run again.
    */
-  heardOfKept(asked: readonly Container[], wanted: readonly string[] | undefined): void {
-    this.#removeAll(this.#kept.heard(asked, wanted, this.#cell.clock.now()));
+  heardOfKept(asked: readonly Container[], { kept, replaced = [] }: CellRequestResult<'confirm'>): void {
+    this.#removeAll(this.#kept.heard(asked, kept, this.#cell.clock.now()));
+    for (const { instanceGuid, isOutdated } of replaced)
+      this.#units.workers.run(`kept ${instanceGuid}`, async () => {
+        const own = this.#kept.withFiles.filter(({ identity }) => identity.instanceGuid === instanceGuid);
+        for (const old of own.toSorted(byTurn).reverse())
+          await removeInTurn(this.#cell, await this.layers.release(old, isOutdated));
+      });
   }
 
   /** Removes the oldest retained containers to free disk space. */
@@ -301,6 +316,7 @@ export class Instances {
   #removeAll(containers: readonly Container[]): void {
     for (const [key, own] of Map.groupBy(containers, ({ identity }) => identity.instanceGuid))
       this.#units.workers.run(`kept ${key}`, () => removeInTurn(this.#cell, own));
+    if (containers.length > 0) this.#onChange();
     this.#cell.secrets.look();
   }
 
@@ -317,7 +333,7 @@ export class Instances {
       case 'stop':
         return this.#actions.stop(instance, step);
       case 'remove':
-        return this.#actions.remove(instance, step);
+        return this.#actions.remove(instance, step).then(this.#onChange);
       default:
         return unreachable(step);
     }

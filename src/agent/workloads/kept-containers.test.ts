@@ -71,3 +71,14 @@ test('evicts the earliest exit at the overall limit, regardless of arrival order
   expect(ids(kept.giveUp(2))).toEqual(['c254', 'c253']);
   expect(kept.all).toHaveLength(254);
 });
+
+test('a container with needed files survives a full disk, and a later instance whose sidecar crashed', () => {
+  const kept = keptContainers();
+  const why = { hasCrashed: false, hasFiles: true };
+  const later = dead('side', 0, 20);
+  kept.keep(dead('main', 0, 10), 30, {}, why);
+  expect(ids(kept.keep({ ...later, identity: { ...later.identity, sidecar: 'vpn' } }, 30))).toEqual([]);
+  expect(ids(kept.giveUp(8))).toEqual(['side']);
+  expect(ids(kept.withFiles)).toEqual(['main']);
+  expect(ids(kept.releaseFiles('main', false))).toEqual(['main']);
+});

@@ -1,6 +1,7 @@
 /**
  * Retains crashed containers so their logs can be read. The newest for each index is kept, with its sidecars, until its
- * LRP is removed. The oldest are evicted when there are too many or the disk is full.
+ * LRP is removed. The oldest are evicted when there are too many or the disk is full. Also retains the exited
+ * containers whose files an instance still needs, and never evicts those.
  */
 import type { LogEnd } from '../../api/cells/log-end.ts';
 import { instanceName, type Millis } from '../../model/ids.ts';
@@ -18,16 +19,28 @@ interface Kept {
   readonly end: LogEnd;
   /** When a server last confirmed that the LRP exists. */
   heardAt: Millis;
+  /** Why it is retained. */
+  readonly hasCrashed: boolean;
+  hasFiles: boolean;
 }
 
 export interface KeptContainers {
   /** The currently retained containers. */
   readonly all: readonly Container[];
+  /** Those whose files the instance's next container gets. */
+  readonly withFiles: readonly Container[];
   /**
    * Retains a container, and returns the evicted ones, which the caller must remove.
    * @param end the cell's details about its exit
    */
-  keep(container: Container, now: Millis, end?: LogEnd): Container[];
+  keep(
+    container: Container,
+    now: Millis,
+    end?: LogEnd,
+    why?: Pick<Kept, 'hasCrashed' | 'hasFiles'>,
+  ): Container[];
+  /** Returns the container for removal, unless it crashed and is still wanted for its log. */
+  releaseFiles(containerId: string, mustGo: boolean): Container[];
   /** Returns the recorded details of a container's exit. */
   endOf(containerId: string): LogEnd;
   has(containerId: string): boolean;
@@ -60,7 +73,7 @@ export function keptContainers(): KeptContainers {
   }
 
   function giveUp(count: number): Container[] {
-    const all = [...kept.values()].sort((a, b) => a.endedAt - b.endedAt);
+    const all = [...kept.values()].filter(({ hasFiles }) => !hasFiles).sort((a, b) => a.endedAt - b.endedAt);
     const oldest = new Set(all.slice(0, count).map(({ container }) => indexOf(container)));
     return drop(all.filter(({ container }) => oldest.has(indexOf(container))));
   }
@@ -69,18 +82,28 @@ export function keptContainers(): KeptContainers {
     get all() {
       return [...kept.values()].map(({ container }) => container);
     },
-    keep(container, now, end = {}) {
+    get withFiles() {
+      return [...kept.values()].flatMap(({ container, hasFiles }) => (hasFiles ? container : []));
+    },
+    releaseFiles(containerId, mustGo) {
+      const entries = [...kept.values()].filter(({ container }) => container.id === containerId);
+      for (const entry of entries) entry.hasFiles = false;
+      return drop(entries.filter(({ hasCrashed }) => mustGo || !hasCrashed));
+    },
+    keep(container, now, end = {}, why = { hasCrashed: true, hasFiles: false }) {
       const name = nameOf(container);
       const endedAt = container.finishedAt ?? now;
       const others = [...kept.values()].filter(
-        ({ container: one }) =>
+        ({ container: one, hasFiles }) =>
           one.id !== container.id &&
           indexOf(one) === indexOf(container) &&
-          (nameOf(one) === name || one.identity.instanceGuid !== container.identity.instanceGuid),
+          // A later instance may have ended before it started all of its containers.
+          (nameOf(one) === name ||
+            (!hasFiles && !why.hasFiles && one.identity.instanceGuid !== container.identity.instanceGuid)),
       );
       if (others.some((one) => one.endedAt > endedAt)) return [container];
       const replaced = drop(others);
-      kept.set(name, { container, endedAt, end, heardAt: now });
+      kept.set(name, { container, endedAt, end, heardAt: now, ...why });
       return [...replaced, ...giveUp(Math.max(0, kept.size - keptMax))];
     },
     endOf: (containerId) =>

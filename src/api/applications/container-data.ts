@@ -45,8 +45,9 @@ const software = /^\/(etc|s?bin|lib\d*|usr\/(?!src\/))/;
 const databaseFile = /\.(db|sqlite3?|rdb|aof)$/i;
 const isData = (path: string): boolean => databaseFile.test(path) || /\/(\.?data|db|uploads?)\//i.test(path);
 
-const isDisposable = (path: string): boolean =>
-  disposable.some((pattern) => pattern.test(path)) || (software.test(path) && !isData(path));
+export const isTemporary = (path: string): boolean => disposable.some((pattern) => pattern.test(path));
+
+const isDisposable = (path: string): boolean => isTemporary(path) || (software.test(path) && !isData(path));
 
 const parentOf = (path: string): string => path.slice(0, path.lastIndexOf('/')) || '/';
 
@@ -103,7 +104,7 @@ async function measure(layer: Layer, written: readonly { readonly path: string }
 }
 
 /** The directories are never nested, unless the outer one is not separate. */
-async function findDirectories(container: Container, layer: Layer): Promise<ContainerData[]> {
+export async function findDirectories(container: Container, layer: Layer): Promise<ContainerData[]> {
   const mounts = (container.Mounts ?? []).map(({ Destination }) => Destination);
   const written = writtenFiles(await layer.changes(), mounts);
   const files = written.filter(({ path }) => !isDisposable(path));

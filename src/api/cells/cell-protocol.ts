@@ -172,7 +172,7 @@ export const cellRequests = {
         .max(1_000),
       epoch: z.number().optional(),
       kept: z
-        .array(z.object({ ...instanceRef, definition }))
+        .array(z.object({ ...instanceRef, definition, hasFiles: z.boolean().optional() }))
         .max(1_000)
         .optional(),
       images: z.array(z.string().max(imageMaxChars)).max(10_000).optional(),
@@ -181,6 +181,8 @@ export const cellRequests = {
       instances: z.array(z.string()),
       tasks: z.array(z.string()),
       kept: z.array(z.string()).optional(),
+      /** Those with `hasFiles` whose index is running again. `isOutdated` means that it has another definition. */
+      replaced: z.array(z.object({ instanceGuid: z.string(), isOutdated: z.boolean() })).optional(),
       images: z.array(z.string()).optional(),
       /** Images that only older definitions reference. They are removed after unreferenced images. */
       olderImages: z.array(z.string()).optional(),

@@ -40,6 +40,7 @@ import { arrivedTriesSchema, tryProblemsSchema } from '../status/port-tries.ts';
 import { copyCheckSchema } from '../volumes/copy-checks.ts';
 import { type KeptAsk, keptOnCellSchema } from '../volumes/kept-data.ts';
 import type { VolumeAsk } from '../volumes/volume-asks.ts';
+import { type FilesAsk, instanceFilesSchema } from '../workloads/container-files.ts';
 import { instanceActivitySchema } from '../workloads/instance-activity.ts';
 import { callbackAnswerSchema } from './callback-shapes.ts';
 import type { StreamRequest } from './cell-protocol.ts';
@@ -177,6 +178,10 @@ export const cellQuestions = {
   keptData: {
     request: (kept: KeptAsk) => aboutVolume({ action: 'kept', kept }),
     answer: z.array(keptOnCellSchema),
+  },
+  containerFiles: {
+    request: (files: FilesAsk) => aboutVolume({ action: 'files', files }),
+    answer: z.array(instanceFilesSchema),
   },
   engineSurvey: {
     request: (wanted: ActionFields<ForeignAsk, 'survey'>) => aboutForeign({ action: 'survey', ...wanted }),

@@ -24,8 +24,14 @@ const container = { instanceGuid: z.string(), sidecar: z.string().optional() };
 export const copyForwardRequests = [
   /** The client sends a tar. The cell unpacks it in `path` if that is a directory, or else in its parent. */
   z.object({ kind: z.literal('copyIn'), ...container, path }),
-  /** The cell sends a tar whose first entry is `path`. */
-  z.object({ kind: z.literal('copyOut'), ...container, path, followLink: z.boolean() }),
+  /** The cell sends a tar whose first entry is `path`. `stopped` selects that instance's exited container. */
+  z.object({
+    kind: z.literal('copyOut'),
+    ...container,
+    path,
+    followLink: z.boolean(),
+    stopped: z.object({ guid: z.string(), index: z.number().int() }).optional(),
+  }),
   /** One TCP connection. */
   z.object({ kind: z.literal('forward'), instanceGuid: z.string(), port, check: z.boolean() }),
 ] as const;

@@ -118,6 +118,8 @@ export const rolloutRoutes = {
       atOnce: z.number().int().min(1).max(rolloutAtOnceMax).default(1),
       /** Timeout for each replacement to become ready, in ms. */
       timeoutMs: z.number().int().min(1_000).max(86_400_000).default(300_000),
+      /** Discards the files that a Compose service has written outside its mounts. */
+      recreate: z.boolean().optional(),
     }),
     response: z.object({
       revision: z.number(),

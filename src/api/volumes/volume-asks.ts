@@ -6,6 +6,7 @@ import { composeAskSchema } from '../applications/compose-projects.ts';
 import { foreignAskSchema } from '../applications/foreign-shapes.ts';
 import { handoverAskSchema, probeAskSchema, standbyAskSchema } from '../failover/protocol.ts';
 import { mirrorAskSchema } from '../mirror/protocol.ts';
+import { filesAskSchema } from '../workloads/container-files.ts';
 import { backupAskSchema } from './backup-asks.ts';
 import { receiveAskSchema, sendAskSchema } from './copy-asks.ts';
 import { checkAskSchema } from './copy-checks.ts';
@@ -17,6 +18,7 @@ export const volumeAskSchema = z.discriminatedUnion('action', [
   z.object({ action: z.literal('foreign'), foreign: foreignAskSchema }),
   z.object({ action: z.literal('compose'), compose: composeAskSchema }),
   z.object({ action: z.literal('kept'), kept: keptAskSchema }),
+  z.object({ action: z.literal('files'), files: filesAskSchema }),
   /** Responds with `{ owner }`: the owner of the `VOLUME` directory merged into the set at this path, if any. */
   z.object({
     action: z.literal('joined'),

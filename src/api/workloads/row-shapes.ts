@@ -44,7 +44,7 @@ export const lrpViewSchema = z.object({
 export type LrpView = z.infer<typeof lrpViewSchema>;
 
 export const cellViewSchema = z.object({
-  presence: cellPresenceSchema.omit({ runs: true, lastStarts: true }),
+  presence: cellPresenceSchema.omit({ runs: true, lastStarts: true, instanceFiles: true }),
   used: resourcesSchema,
   /** Reserved GPUs (`gpu`) and named devices, with their users. Omitted if there are none. */
   usedDevices: z.array(z.object({ name: z.string(), count: z.number().int(), by: z.string() })).optional(),

@@ -29,7 +29,7 @@ import { checkDirectories, withMigrationHint } from './compose-project.ts';
 import { fillVolumes, refuseUnknownRefill } from './fill.ts';
 import { applicationIfAny } from './find.ts';
 import type { Loaded } from './load.ts';
-import { defaultLines, missingSettings } from './plan-end.ts';
+import { bindMountLines, missingSettings } from './plan-end.ts';
 import { findRenewals, renewVolumes, withRenewals } from './renew.ts';
 import { takeOver } from './take-over.ts';
 import { type HostedProject, type Move, warnOfOld } from './take-over-facts.ts';
@@ -109,7 +109,7 @@ export async function bringUp(
       // Listing a volume in `refill` makes the server record which version of the directory it holds.
       for (const name of await fillVolumes(cli, uploads, plan)) if (!refill.includes(name)) refill.push(name);
     },
-    remarks: defaultLines(spec),
+    remarks: bindMountLines(spec),
     lines: await missingSettings(cli, reading.project, spec),
   };
 

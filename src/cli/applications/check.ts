@@ -7,7 +7,7 @@ import { routeName } from '../../model/route.ts';
 import { type Cli, printData } from '../cli.ts';
 import { exitCodes } from '../core/exit-codes.ts';
 import type { Loaded } from './load.ts';
-import { defaultLines, settingLines } from './plan-end.ts';
+import { bindMountLines, settingLines } from './plan-end.ts';
 
 /** Uses the compiler format that editors understand: `compose.yml:12: warning: services.web.ipc: …`. */
 export function printFindings(cli: Cli, findings: readonly Finding[]): void {
@@ -32,6 +32,6 @@ export async function printCheck(cli: Cli, { reading, findings, spec }: Loaded):
   }
   printFindings(cli, findings);
   if (reading !== undefined && spec !== undefined)
-    for (const line of [...defaultLines(spec), ...settingLines(reading.project, spec)]) cli.note(line);
+    for (const line of [...bindMountLines(spec), ...settingLines(reading.project, spec)]) cli.note(line);
   return findings.every(({ severity }) => severity === 'note') ? exitCodes.done : exitCodes.failed;
 }

@@ -7,18 +7,8 @@ import type { CellPresence } from '../../model/cell.ts';
 import { bindsAsVolumesLine, convertibleBinds } from '../../model/convertible-binds.ts';
 import type { Cli } from '../cli.ts';
 
-/** The defaults that differ from Compose on purpose. */
-export function defaultLines(spec: ApplicationSpec): string[] {
-  const { services } = spec;
-  return [
-    ...bindMountLines(spec),
-    services.some(({ lrp }) => !lrp.noRestart) &&
-      'Unlike Compose, Skep creates a new container on every restart. To keep files, store them in a volume',
-  ].filter((line) => line !== false);
-}
-
 /** Suggests volumes in place of writable bind mounts. With failover, the plan's warnings already do so. */
-function bindMountLines({ services, volumes, failover }: ApplicationSpec): string[] {
+export function bindMountLines({ services, volumes, failover }: ApplicationSpec): string[] {
   const paths = convertibleBinds(services.map(({ lrp }) => lrp));
   if (paths.length === 0 || failover) return [];
 

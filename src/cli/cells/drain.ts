@@ -97,7 +97,7 @@ async function drain(cli: Cli, names: readonly string[], flags: Flags): Promise<
   if (flags.plan === true) return await previewDrain(cli, cells, flags.moveVolumes && !flags.force);
   if (flags.monitor === true) return await watchDrain(cli, cells);
   const moveVolumes = flags.force !== true && (await offerMoves(cli, cells, flags));
-  for (const cell of cells) await tellImageData(cli, { cell }, { container: leavesText });
+  await warnOfDataLeft(cli, cells);
   for (const cell of cells) await warnOfJobsInside(cli, { cell });
   if (flags.force !== true && flags.anyway !== true) await awaitUpdates(cli, cells);
   const refused = await begin(cli, cells, { ...flags, moveVolumes });
@@ -109,6 +109,14 @@ async function drain(cli: Cli, names: readonly string[], flags: Flags): Promise<
     return refused;
   }
   return (await watchDrain(cli, cells)) || refused;
+}
+
+/** Only the plan knows about files outside mounts. Its errors are left to the drain request. */
+async function warnOfDataLeft(cli: Cli, cells: CellId[]): Promise<void> {
+  const plan = await cli.client.call('plan', { body: { kind: 'drain', cells } }, cli).catch(() => undefined);
+  const warnings = (plan?.warnings ?? []).filter((text) => text.includes('skep volume kept'));
+  for (const text of warnings) cli.warn(text);
+  for (const cell of cells) await tellImageData(cli, { cell }, { container: leavesText }, warnings);
 }
 
 const updatesLimitMs = 60 * 60_000;

@@ -33,9 +33,9 @@ SOURCE/. copies only the contents. Use - to stream a tar archive through standar
 output. If a local path contains a colon, write it as ./a:b.
 
 Permissions, timestamps and links are preserved. Copied files are owned by root in the
-container, or by you locally. Files copied outside a volume are lost when the instance is
-replaced. The exit status is 9 if a file changed during the copy. This command requires the
-console role.
+container, or by you locally. Files copied outside a volume are lost when the service is
+updated or moved. You can also copy from a Compose service that has stopped or completed. The
+exit status is 9 if a file changed during the copy. This command requires the console role.
 
 Examples:
   $ skep cp db:/var/lib/postgresql/data/pg_hba.conf .
@@ -45,7 +45,7 @@ Examples:
 
 export function copyCommand(host: Host): Command {
   const command = new Command('cp')
-    .description('Copies files and directories between this machine and a running container.')
+    .description('Copies files and directories between this machine and a container.')
     .usage('[OPTIONS] SOURCE TARGET')
     .argument('<source>', 'local path, NAME:PATH or -')
     .argument('<target>', 'local path, NAME:PATH or -')
@@ -157,11 +157,7 @@ async function refuseStopped(cli: Cli, instance: string, error: unknown): Promis
   if (!(error instanceof SkepError) || !['NotRunning', 'ResourceNotFound'].includes(error.code)) return;
   const { desired } = await findLrp(cli, parseTarget(instance).name);
   if (error.code !== 'NotRunning' && desired.instances > 0) return;
-  if (!desired.mounts?.length && desired.dockerDefaults === undefined) return;
-  if (!desired.mounts?.length)
-    throw new SkepError(error.code, error.message, {
-      hint: 'unlike Compose, Skep does not keep the files of a stopped container. To keep them, mount a volume',
-    });
+  if (!desired.mounts?.length || error.message.endsWith('not found in the container')) return;
   throw new SkepError(error.code, error.message, {
     hint: `to open a shell in a new container with the same volumes: skep task run -it --like ${instance} --entrypoint sh`,
   });

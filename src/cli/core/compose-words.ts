@@ -102,7 +102,7 @@ const exitStatus =
 const taskPorts = "tasks cannot publish ports. Deploy the service with 'skep up' instead";
 const buildArgs = 'set build.args in the Compose file. Its values can refer to environment variables';
 const recreate =
-  "use 'skep restart' to recreate all of the application's containers, or 'skep restart SERVICE' for one service";
+  "use 'skep restart --recreate' for all of the application's containers, or add SERVICE for one service";
 const oneInstance = 'use NAME/INDEX, such as web/1; indexes start at 0';
 export const pullAlone =
   '--pull takes no value. It checks for newer images; without it, Skep pulls only missing images';

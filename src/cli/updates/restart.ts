@@ -25,7 +25,8 @@ const manual = `
 The cluster replaces instances one at a time while this command shows the progress. Each old
 instance stops once its replacement is ready or, if there is no check, has been running for
 two seconds. The old instance stops first if there is no capacity for both, or if the
-replacement needs its data.
+replacement needs its data. A Compose service keeps its files outside volumes, unless you
+pass --recreate.
 
 If a new instance crashes or misses the --ready-within deadline, the restart stops and the
 remaining instances are left untouched. The restart continues if you press Ctrl-C; use
@@ -45,6 +46,7 @@ interface Flags extends ScopeFlag {
   readonly deps?: boolean;
   readonly maxParallel: number;
   readonly timeout: number;
+  readonly recreate?: true;
   readonly stop?: boolean;
 }
 
@@ -64,6 +66,7 @@ export function restartCommand(host: Host): Command {
         .argParser((text) => parseDurationMs('--ready-within', text))
         .default(defaultTimeoutMs, '5m'),
     )
+    .option('--recreate', 'discard the files that a Compose service has written outside its volumes')
     .option('--no-deps', 'do not restart dependent services that set depends_on.restart', true)
     .addOption(scopeOption())
     // Replaced by `skep cancel`.
@@ -116,7 +119,12 @@ interface Options {
 
 async function restart(cli: Cli, names: readonly string[], flags: Flags): Promise<number> {
   const { lrps, watched } = await optionsOf(cli, names);
-  const body = { lrps, atOnce: flags.maxParallel, timeoutMs: flags.timeout };
+  const body = {
+    lrps,
+    atOnce: flags.maxParallel,
+    timeoutMs: flags.timeout,
+    ...(flags.recreate && { recreate: true }),
+  };
   for (const { guid } of lrps) await tellImageData(cli, { guid }, { container: stopsFirstText });
   await warnOfJobsInside(cli, {}, (instance) => {
     const { name, index = 0 } = parseTarget(instance);

@@ -35,6 +35,19 @@ describe('moves', () => {
     expect(after).toBeCloseTo(0);
   });
 
+  test('Compose services, except those with substantial files outside their mounts', () => {
+    const imageData = { cellId: 'c1' as CellId, folders: [] };
+    const state = buildState({
+      desired: definitions(6, 100).map((lrp) => ({ ...lrp, dockerDefaults: {} })),
+      actual: singles(6, 'c1').map((lrp) => ({ ...lrp, imageData })),
+      cells: [
+        { ...buildCell('c1'), instanceFiles: ['lrp-0/0', 'lrp-1/0', 'lrp-3/0', 'lrp-4/0', 'lrp-5/0'] },
+        'c2',
+      ],
+    });
+    expect(texts(rebalance(state, 100, builtAt).moves)).toEqual(['lrp-2/0 c1>c2']);
+  });
+
   test('nothing into the capacity that is reserved for a manual standby copy', () => {
     const { memoryMb } = buildCell('c2').capacity;
     const volume = buildVolume('data', 'c1', {

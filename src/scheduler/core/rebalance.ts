@@ -10,6 +10,8 @@ import { allAtOnce } from '../../base/core/steps.ts';
 import type { AuctionCell, LrpWork } from '../../model/auction.ts';
 import type { CellId, Millis, ProcessGuid } from '../../model/ids.ts';
 import { cellWithData } from '../../model/image-data.ts';
+import { instanceName } from '../../model/instance-name.ts';
+import { hasFilesOf } from '../../store/core/container-files.ts';
 import type { ActualRef, ClusterState } from '../../store/core/state.ts';
 import { isSingleWorker } from '../../store/core/workers.ts';
 import { type AuctionOptions, auction } from './auction/auction.ts';
@@ -66,11 +68,15 @@ export function rebalance(state: ClusterState, maxMoves: number, now: Millis): R
   return allAtOnce(rebalanceSteps(state, maxMoves, now));
 }
 
-/** Like `rebalance`, but yields periodically, so records are read at different moments. */
+/**
+ * Like `rebalance`, but yields periodically, so records are read at different moments.
+ * @param pinned instances that must not move, such as `web/0`
+ */
 export function* rebalanceSteps(
   state: ClusterState,
   maxMoves: number,
   now: Millis,
+  pinned: readonly string[] = [],
 ): Generator<void, Rebalance> {
   const cells = cellsById(
     (yield* auctionCellsSteps(state))
@@ -82,7 +88,7 @@ export function* rebalanceSteps(
     cells,
     balance,
     options: settledOptions(state),
-    movable: movableBy(state, lastResorts(state, now)),
+    movable: movableBy(state, lastResorts(state, now), new Set(pinned)),
     moves: [],
     maxMoves,
     triesLeft: Math.ceil(workMax / Math.max(1, cells.size)),
@@ -94,7 +100,11 @@ export function* rebalanceSteps(
 }
 
 /** Reads each cell lazily, because most are never tried. */
-function movableBy(state: ClusterState, heed: (work: LrpWork) => LrpWork): Search['movable'] {
+function movableBy(
+  state: ClusterState,
+  heed: (work: LrpWork) => LrpWork,
+  pinned: ReadonlySet<string>,
+): Search['movable'] {
   const followed = new Set<ProcessGuid>();
   for (const { value } of state.desired.values()) {
     if (value.placement.sameCellAs !== undefined) followed.add(value.placement.sameCellAs);
@@ -107,6 +117,11 @@ function movableBy(state: ClusterState, heed: (work: LrpWork) => LrpWork): Searc
     for (const ref of state.claimsByCell.get(cellId)?.values() ?? []) {
       const work = movableWork(state, ref);
       if (work === undefined || followed.has(work.guid)) continue;
+      if (
+        pinned.has(instanceName(ref.guid, ref.index)) ||
+        hasFilesOf(state.cells.get(cellId)?.value, ref.guid, ref.index)
+      )
+        continue;
       const list = byGuid.get(work.guid);
       if (list === undefined) byGuid.set(work.guid, [heed(work)]);
       else list.push(heed(work));

@@ -45,7 +45,10 @@ export async function confirmClaims(
     ...tasks.map((task) => taskKey(task.guid)),
     ...(keepsStrays ? [straysKey(cellId)] : []),
   ];
-  const wanted = asked.kept && { kept: await withLrp(context, asked.kept, keepsStrays) };
+  const wanted = asked.kept && {
+    kept: await withLrp(context, asked.kept, keepsStrays),
+    ...(!keepsStrays && (await replacedOf(context, asked.kept))),
+  };
   if (keys.length === 0) return { instances: [], tasks: [], ...wanted };
   const { records } = await bbs.read(keys, { signal });
   const slotsOf = (ref: InstanceRef) => {
@@ -105,6 +108,31 @@ async function withLrp(
     return slot !== 'corrupt' && !isOf(slot?.value, definition);
   });
   return kept.filter((ref) => !gone.includes(ref)).map(({ instanceGuid }) => instanceGuid);
+}
+
+/** Finds the exited containers whose files no instance is waiting for. A stale replica could show their predecessor. */
+async function replacedOf({ bbs, replica, signal }: CellContext, kept: NonNullable<Asked['kept']>) {
+  const replaces = (lrp: ActualLrp | undefined, { instanceGuid }: InstanceRef): lrp is ActualLrp =>
+    lrp?.state === 'RUNNING' && lrp.retire === undefined && lrp.instanceGuid !== instanceGuid;
+  const likely = kept.filter(
+    (ref) =>
+      ref.hasFiles === true &&
+      replaces(replica.state.actual.get(ref.guid)?.get(ref.index)?.ordinary?.value, ref),
+  );
+  if (likely.length === 0) return {};
+
+  const keys = [...new Set(likely.map(({ guid, index }) => actualKey(guid, index)))];
+  const { records } = await bbs.read(keys, { signal });
+  const replaced = likely.flatMap((ref) => {
+    const slot = slotOf('actual', records[keys.indexOf(actualKey(ref.guid, ref.index))]);
+    const lrp = slot === 'corrupt' ? undefined : slot?.value;
+    if (!replaces(lrp, ref)) return [];
+    return {
+      instanceGuid: ref.instanceGuid,
+      isOutdated: !ref.definition?.endsWith(`/${lrp.definition ?? 1}`),
+    };
+  });
+  return { replaced };
 }
 
 /**

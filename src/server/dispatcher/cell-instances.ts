@@ -258,15 +258,24 @@ function killedLine({ killedAfterMs: afterMs }: CellRequestParams<'stopped'>): T
   return { type: 'instance.retired', message, cause: { code: 'killed', afterMs } };
 }
 
+/** A Compose service reports an empty list, so that its replacement finds the host with the stopped container. */
+function hostWithFiles(lrp: ActualLrp): string | undefined {
+  const isReplaced = !['scaled', 'removed'].includes(lrp.retire?.cause?.code ?? '');
+  return isReplaced && lrp.imageData?.folders.length === 0 ? lrp.imageData.cellId : cellWithData(lrp);
+}
+
 function removal(context: CellContext, subject: string, record: Versioned<ActualLrp>, told?: Told): Decision {
   const puts = told === undefined ? [] : eventPuts(context, { ...told, subject });
   const compare = [{ key: record.key, revision: record.revision }];
   const { value, key } = record;
-  if ((value.home ?? value.completed ?? cellWithData(value)) === undefined || value.presence !== 'ORDINARY') {
+  if (
+    (value.home ?? value.completed ?? hostWithFiles(value)) === undefined ||
+    value.presence !== 'ORDINARY'
+  ) {
     return { kind: 'write', mutation: { compare, puts, deletes: [key] } };
   }
   // Keep the record: a sticky instance must return to its volume, and only the record has the location. Completed
-  // instances and those with data in an image VOLUME need theirs too. The converger deletes records that are no longer
+  // instances and those with data in an image VOLUME or a container need theirs too. The converger deletes records that are no longer
   // desired.
   const waiting = { key, value: encode('actual', awaitingHome(value, context.clock.now())) };
   return { kind: 'write', mutation: { compare, puts: [waiting, ...puts] } };

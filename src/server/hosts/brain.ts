@@ -9,7 +9,8 @@ import { requestRebalance } from '../../model/rebalance.ts';
 import { rebalanceKey, settingsKey } from '../../store/core/keys.ts';
 import { refuseOlderHosts } from '../../store/core/older-hosts.ts';
 import type { ClusterState } from '../../store/core/state.ts';
-import { currentState, type Handler, planOf } from '../context.ts';
+import { currentState, type Handler } from '../context.ts';
+import { planRebalance } from '../mounts/container-files.ts';
 import { decodeRecord, put, putEvent, write } from '../write.ts';
 
 const getSettings: Handler<'getSettings'> = async (context, _input, call) => {
@@ -66,7 +67,7 @@ function changed(before: BrainSettings, change: SettingsChange, now: Millis): Br
 /** Starts a rebalance, unless no move would help. Throws `ResourceConflict` while another is in progress. */
 const rebalance: Handler<'rebalance'> = async (context, { body }, call) => {
   const state = await currentState(context, call.signal);
-  const plan = await planOf(context, state, { kind: 'rebalance', maxMoves: body.maxMoves }, call);
+  const plan = await planRebalance(context, body.maxMoves, call);
   const { revision } = await write(context, call, [rebalanceKey], ([record]) => {
     const before = decodeRecord('rebalance', record);
     if (before !== undefined) {

@@ -8,6 +8,7 @@ import type { CellId } from '../../model/ids.ts';
 import { hasMounts, volumeText } from '../../model/volume-use.ts';
 import type { ClusterState } from '../../store/core/state.ts';
 import type { ApiContext } from '../context.ts';
+import { directoriesOf, surveyFiles } from '../mounts/container-files.ts';
 import { directoryAdvice, placesOnCells, possibleCells } from '../mounts/data-places.ts';
 import { withImageData } from '../mounts/image-data.ts';
 import { readRevision } from '../records/applications.ts';
@@ -21,6 +22,7 @@ export async function dataOnlyOn(
   const lrps = [...lrpsWithData(state), ...(await servicesThatAreDown(context, signal))];
   const all = [
     ...lrps.flatMap((lrp) => dataOfLrp(state, host, lrp)),
+    ...(await containerFiles(context, host, signal)),
     ...keptData(state, host),
     ...backups(state, host),
   ];
@@ -59,6 +61,28 @@ function dataOfLrp(state: ClusterState, host: CellId, lrp: DesiredLrpSpec): Obst
           : `to move the data into a named volume, run 'skep stop ${lrp.guid}', then 'skep volume kept'`,
     };
   });
+}
+
+async function containerFiles(context: ApiContext, host: CellId, signal: AbortSignal): Promise<Obstacle[]> {
+  const { claimsByCell, cells } = context.replica.state;
+  const stopped = (cells.get(host)?.value.instanceFiles ?? []).map((name) => {
+    const [guid = '', index] = name.split('/');
+    return { guid, index: Number(index) };
+  });
+  const instances = [...(claimsByCell.get(host)?.values() ?? []), ...stopped];
+  const { files, unchecked } = await surveyFiles(context, instances, { signal, cellId: host });
+  return [
+    ...files.flatMap((one) =>
+      directoriesOf(one).map((path) => ({
+        text: `it has data for ${one.guid} in ${path}, which is not in a volume`,
+        hint: `copy it with 'skep cp', or drain the host and see 'skep volume kept'`,
+      })),
+    ),
+    ...unchecked.map(({ guid, why }) => ({
+      text: `it may have data for ${guid} outside its volumes, which could not be checked: ${why}`,
+      hint: `try again, or see: skep host show ${host}`,
+    })),
+  ];
 }
 
 function keptData(state: ClusterState, host: CellId): Obstacle[] {

@@ -18,6 +18,7 @@ import { volumesOn } from '../../store/core/volumes.ts';
 import { askCell } from '../ask-cell.ts';
 import type { ApiContext, Call, Handler } from '../context.ts';
 import { noSuchCell } from '../lookup.ts';
+import { filesLeftNotes } from '../mounts/container-files.ts';
 import { leavingNotes } from '../mounts/image-data.ts';
 import { seenServers } from '../quorum/servers.ts';
 import { updatesBeforeDrain, updatesBeforePause } from '../updates/at-risk.ts';
@@ -76,6 +77,7 @@ async function planOf(
       ...[...updates].map((update) => `the reboot will wait for ${update}`),
       ...notes,
       ...leavingNotes(state, leaving),
+      ...(await filesLeftNotes(context, leaving, call.signal)),
       ...(isOthers ? [`the host will remain drained, as requested by ${drain.by}`] : []),
     ],
   };

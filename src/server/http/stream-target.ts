@@ -15,6 +15,7 @@ import { capabilities, cellKnows } from '../../model/capabilities.ts';
 import { mayStartSlowly } from '../../model/compose-service.ts';
 import { type CellId, instanceName, type Millis, type ProcessGuid, type TaskGuid } from '../../model/ids.ts';
 import type { Task } from '../../model/task.ts';
+import { cellWithFiles } from '../../store/core/container-files.ts';
 import { lrpOf } from '../../store/core/definitions.ts';
 import type { ClusterState } from '../../store/core/state.ts';
 import type { ActualSlots } from '../../store/core/versioned.ts';
@@ -157,6 +158,14 @@ function instanceTarget(state: ClusterState, call: Call): StreamTarget {
   const { guid, index } = parseInstance(query.target);
   const slots = state.actual.get(guid)?.get(index);
   const lrp = named(slots, query) ?? chosen(slots, query.kind);
+  const stoppedOn = query.kind === 'copyOut' && lrp?.state !== 'RUNNING' && cellWithFiles(state, guid, index);
+  if (stoppedOn) {
+    const request = copyForwardRequest('copyOut', query, '');
+    return {
+      cellId: stoppedOn,
+      request: request.kind === 'copyOut' ? { ...request, stopped: { guid, index } } : request,
+    };
+  }
   if (lrp === undefined) throw noSuchInstance(state, guid, index);
   if (isAnother(lrp, query)) {
     throw new SkepError('ResourceNotFound', `this instance of ${query.target} has been replaced`, {

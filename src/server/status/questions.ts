@@ -27,6 +27,7 @@ import { type ApiContext, type Call, currentState, type Handler, planOf } from '
 import { imageWarnings, pinRequested } from '../images/images.ts';
 import { sidecarNotes, withPinnedSidecars } from '../images/sidecars.ts';
 import { noSuchLrp, refuseRemoved } from '../lookup.ts';
+import { filesLeftNotes, planRebalance } from '../mounts/container-files.ts';
 import { leftDataWarning, mountedDataLeft } from '../mounts/data-places.ts';
 import { dataAtStake, imageDirectories, leavingNotes } from '../mounts/image-data.ts';
 import { admitNewVolumes } from '../mounts/known.ts';
@@ -81,10 +82,15 @@ const why: Handler<'why'> = async (context, { params, query }, call) => {
 
 const plan: Handler<'plan'> = async (context, { body }, call) => {
   const state = await currentState(context, call.signal);
+  if (body.kind === 'rebalance') return planRebalance(context, body.maxMoves, call);
   if (body.kind !== 'update') {
     const planned = withLossVerdicts(context, body, await planOf(context, state, body, call));
     const warnings = leavingNotes(state, [...planned.stops, ...planned.moves]);
-    if (body.kind === 'drain') warnings.push(...drainWarnings(state, body.cells));
+    if (body.kind === 'drain')
+      warnings.push(
+        ...(await filesLeftNotes(context, planned.moves, call.signal)),
+        ...drainWarnings(state, body.cells),
+      );
     const scaled = body.kind === 'scale' && state.desired.get(body.guid)?.value;
     if (scaled) {
       const deployed = await deployedWriter(context, scaled, call.signal);

@@ -1,18 +1,24 @@
 /** Starts and cancels restarts. The brain carries them out. */
 
+import { leavesText } from '../../api/volumes/kept-data.ts';
+import type { InstanceFiles } from '../../api/workloads/container-files.ts';
 import { SkepError } from '../../base/core/errors.ts';
 import { randomName } from '../../base/core/rng.ts';
 import { capabilities } from '../../model/capabilities.ts';
+import { dataPlaces } from '../../model/data-places.ts';
 import { type DesiredLrp, indexesText, isWanted, wantedInstances } from '../../model/desired-lrp.ts';
 import { instanceName } from '../../model/ids.ts';
+import { pathIn } from '../../model/image-data.ts';
 import { endRollout, openRollout, type Rollout, watchEndOf } from '../../model/rollout.ts';
 import type { Put, StoredRecord } from '../../store/bbs.ts';
+import { isOpen } from '../../store/core/claims.ts';
 import { desiredKey, rolloutKey } from '../../store/core/keys.ts';
 import { olderServer } from '../../store/core/older-hosts.ts';
 import { rolloutCounts } from '../../store/core/rollouts.ts';
 import type { ClusterState } from '../../store/core/state.ts';
 import { currentState, type Handler, type HandlerInput } from '../context.ts';
 import { livingLrp } from '../lookup.ts';
+import { directoriesOf, surveyFiles } from '../mounts/container-files.ts';
 import { leftDataWarning, mountedDataLeft } from '../mounts/data-places.ts';
 import { decodeRecord, put, putEvent, write } from '../write.ts';
 import { newestImages } from './newest-images.ts';
@@ -24,10 +30,16 @@ type RestartRequest = HandlerInput<'restart'>['body']['lrps'][number];
 const restart: Handler<'restart'> = async (context, { body }, call) => {
   const state = await currentState(context, call.signal);
   refuseOldServers(state);
-  const { lrps, atOnce, timeoutMs } = body;
+  const { lrps, atOnce, timeoutMs, recreate } = body;
   refuseTwice(lrps);
   const restarted = lrps.flatMap(({ guid }) => state.desired.get(guid)?.value ?? []);
   const newest = await newestImages(context, restarted, call.signal);
+  const instances = lrps.flatMap(({ guid, indexes }) =>
+    (indexes ?? [...(state.actual.get(guid)?.keys() ?? [])]).map((index) => ({ guid, index })),
+  );
+  // Only a container that has stopped can pass its files to its replacement.
+  const { files, unchecked } = await surveyFiles(context, recreate ? [] : instances, call);
+  const withFiles = new Set([...files, ...unchecked].map(({ guid }) => guid));
   const keys = lrps.flatMap(({ guid }) => [desiredKey(guid), rolloutKey(guid)]);
   const { revision, result } = await write(context, call, keys, (records) => {
     const at = context.clock.now();
@@ -44,6 +56,7 @@ const restart: Handler<'restart'> = async (context, { body }, call) => {
         ...asked,
         id: randomName(context.rng),
         turns: [],
+        ...(withFiles.has(wish.guid) && { stopsFirst: true }),
         ...(wish.indexes === undefined ? {} : { indexes: [...new Set(wish.indexes)] }),
         ...(before === undefined ? {} : { after: { guid: before.guid, id: before.id } }),
       });
@@ -56,13 +69,39 @@ const restart: Handler<'restart'> = async (context, { body }, call) => {
     return { puts: [...restarts.map((one) => put(rolloutKey(one.guid), one)), ...others], result: restarts };
   });
   const left = restarted.flatMap((lrp) => mountedDataLeft(state, lrp, lrp));
-  const notes = [...left.map(leftDataWarning), ...newest.notes];
+  const discarded = await surveyFiles(context, recreate ? instances : [], { ...call, discard: true });
+  const notes = [
+    ...left.map(leftDataWarning),
+    ...newest.notes,
+    ...restarted.flatMap((lrp) => filesNote(state, lrp, files)),
+    ...discarded.unchecked.map(
+      ({ guid, cellId }) => `${cellId} did not respond, so ${guid} may keep its files there`,
+    ),
+  ];
   return {
     revision,
     restarts: result.map(({ guid, id }) => ({ guid, id })),
     ...(notes.length > 0 && { notes }),
   };
 };
+
+/** Explains the downtime of a service that would otherwise start its replacement first. */
+function filesNote(state: ClusterState, lrp: DesiredLrp, files: readonly InstanceFiles[]): string[] {
+  const own = files.filter(({ guid }) => guid === lrp.guid);
+  const stranded = own.flatMap((one) => {
+    const { cellId } = state.actual.get(lrp.guid)?.get(one.index)?.ordinary?.value ?? {};
+    return cellId === undefined || isOpen(state, cellId) ? [] : directoriesOf(one);
+  });
+  if (stranded.length > 0)
+    return [`a cordoned host cannot restart ${lrp.guid}, so ${leavesText('it', stranded)}`];
+
+  const [first] = own;
+  if (first === undefined || dataPlaces(lrp).some(({ isWritten }) => isWritten)) return [];
+  const path = pathIn({ sidecar: first.sidecar, path: first.example });
+  return [
+    `${lrp.guid} stops before its replacement starts, to keep files such as ${path}. To discard them instead, use --recreate`,
+  ];
+}
 
 function describe({ indexes }: RestartRequest, desired: DesiredLrp, atOnce: number): string {
   const count = new Set(indexes).size || wantedInstances(desired);

@@ -7,6 +7,7 @@ import { isSameVolume, volumesOf, volumeText } from '../../model/volume-use.ts';
 import { movingWith } from '../../store/core/move-groups.ts';
 import { lrpsMounting } from '../../store/core/volumes.ts';
 import { type ApiContext, currentState, type Handler } from '../context.ts';
+import { directoriesOf, surveyFiles } from '../mounts/container-files.ts';
 import { placesOnCells } from '../mounts/data-places.ts';
 import { keptPlaces } from '../mounts/kept-places.ts';
 import { existingVolume } from './lookup.ts';
@@ -30,12 +31,23 @@ export async function dataBeside(
       volumesOf(lrp, { index, cellId: home }).some((use) =>
         volumes.some((volume) => isSameVolume(volume, use)),
       );
-    return [...placesOnCells(state, lrp), ...(await keptPlaces(context, lrp, signal))]
+    const indexes = [...(state.actual.get(lrp.guid)?.keys() ?? [0])].filter(follows);
+    const { files } = await surveyFiles(
+      context,
+      indexes.map((index) => ({ guid: lrp.guid, index })),
+      { signal },
+    );
+    const ofFiles = files.flatMap(directoriesOf).map((path) => ({
+      text: `${lrp.guid} will start without its data in ${path}, which stays on ${home}`,
+      expires: true,
+    }));
+    const ofPlaces = [...placesOnCells(state, lrp), ...(await keptPlaces(context, lrp, signal))]
       .filter(({ cellId, index }) => cellId === home && follows(index))
       .map((place) => ({
         text: `${lrp.guid} will start without its data in ${placeText(place)}, which stays on ${home}`,
         expires: place.kind === 'image',
       }));
+    return [...ofPlaces, ...ofFiles];
   });
   const ofBackups = volumes
     .filter(({ backup }) => backup?.localTo === home)

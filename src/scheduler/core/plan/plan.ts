@@ -46,7 +46,7 @@ export type WhatIf =
   | { readonly kind: 'drain'; readonly cells: readonly CellId[] }
   | { readonly kind: 'loseCells'; readonly cells: readonly CellId[] }
   | { readonly kind: 'loseZone'; readonly zone: string }
-  | { readonly kind: 'rebalance'; readonly maxMoves: number }
+  | { readonly kind: 'rebalance'; readonly maxMoves: number; readonly pinned?: readonly string[] }
   /** Changes the LRP's instance count or `everyCell` mode, but not its definition. */
   | { readonly kind: 'reshape'; readonly next: DesiredLrp }
   | UpdateQuestion
@@ -89,7 +89,7 @@ export function* planSteps(
     case 'loseZone':
       return yield* planLoss(world, cellsOfZone(state, what.zone), what.zone);
     case 'rebalance': {
-      const { moves, before, after } = yield* rebalanceSteps(state, what.maxMoves, now);
+      const { moves, before, after } = yield* rebalanceSteps(state, what.maxMoves, now, what.pinned);
       const planned = moves.map(({ guid, index, from, to }) => ({ guid, index, from, to }));
       const summary = rebalanceSummary(planned.length, before, after);
       return { summary, moves: planned, stops: [], unplaced: [], tasks: 0 };

@@ -63,7 +63,7 @@ function cleanUp(host: string, { kind, name, bytes, instance, copy }: DiskConsum
     return removal(
       `Recreate ${instance}`,
       `restarts it in a new container, which discards the ${size} that it wrote outside its volumes. This can cause downtime`,
-      ['restart', instance],
+      ['restart', '--recreate', instance],
     );
 
   if (copy) return 'Skep never cleans up volume data. Press Enter to open the volume';

@@ -76,3 +76,19 @@ cp_from_stopped() {
   up && inside web 'touch /f' && dc stop
   outcome copy dc cp web:/f .
 }
+
+cp_from_completed() {
+  echo "job: {<<: *box, command: [sh, -c, 'echo text >/report']}" | services
+  up && eventually has job 0 && eventually dc cp job:/report .
+  fact file "$(cat report)"
+}
+
+files_outside_volumes() {
+  echo "web: {<<: *box, ports: ['8095:80']}" | services
+  state='cat /www/upload; stat -c "%u %a" /www/upload; ls /etc/group 2>/dev/null'
+  up && inside web 'mkdir -p /www; echo one >/www/upload; chown 1000 /www/upload; chmod 640 /www/upload; rm /etc/group'
+  dc restart web && fact 'after a restart' "$(inside web "$state")"
+  inside web 'echo two >>/www/upload'
+  dc stop && dc start && fact 'after a stop' "$(inside web "$state")"
+  change 999 998 && up && fact 'after an update' "$(inside web "$state" 2>/dev/null)"
+}
