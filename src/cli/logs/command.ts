@@ -22,7 +22,7 @@ import { endNote } from './end-note.ts';
 import { followNewServices, printLrpLogs } from './follow-lrp-logs.ts';
 import {
   asSearch,
-  bindMountLines,
+  defaultLines,
   engineRange,
   type LogFlags,
   type LogRange,
@@ -231,7 +231,7 @@ async function hintAtHistory(
     );
   if (grep !== undefined && isTailImplied)
     cli.note(
-      `-- --grep only searched the last ${bindMountLines} lines of each container; add --history to search all logs --`,
+      `-- --grep only searched the last ${defaultLines} lines of each container; add --history to search all logs --`,
     );
   else if (
     (cli.io.stderr.isTTY === true && (grep !== undefined || hasEarlier)) ||

@@ -40,7 +40,7 @@ export interface LogFlags {
   readonly raw?: boolean;
 }
 
-export const bindMountLines = 100;
+export const defaultLines = 100;
 
 /** Selects which log lines to show. */
 export interface LogRange
@@ -65,7 +65,7 @@ export function withLogFlags(command: Command): Command {
     .option('-f, --follow', 'follow log output')
     .option(
       '-n, --lines <n>',
-      `number of recent lines per instance, or 'all' (default: ${bindMountLines}, or all with --since and --until)`,
+      `number of recent lines per instance, or 'all' (default: ${defaultLines}, or all with --since and --until)`,
       (text) => parseLines('-n', text),
     )
     .option('--tail <n>', 'alias for -n', (text) => parseLines('--tail', text))
@@ -141,7 +141,7 @@ export function rangeOf(cli: Cli, flags: LogFlags): LogRange {
   const since = sinceOf(cli, flags);
   const { until } = parsePeriod(flags, { now: cli.io.clock.now(), offsetMinutes: cli.io.offsetMinutes });
   const given = flags.tail ?? flags.lines;
-  const lines = given ?? (since === undefined || until === undefined ? bindMountLines : 'all');
+  const lines = given ?? (since === undefined || until === undefined ? defaultLines : 'all');
   const mustBeWhole = flags.history === true || until !== undefined;
   return {
     since,
@@ -160,8 +160,8 @@ export function rangeOf(cli: Cli, flags: LogFlags): LogRange {
 
 /** @param counts the number of lines read from each log */
 export function noteDefaultLimit(cli: Cli, { isTailImplied }: LogRange, counts: readonly number[]): void {
-  if (isTailImplied && counts.some((count) => count >= bindMountLines))
-    cli.note(`-- showing the last ${bindMountLines} lines of each instance; use -n all for more --`);
+  if (isTailImplied && counts.some((count) => count >= defaultLines))
+    cli.note(`-- showing the last ${defaultLines} lines of each instance; use -n all for more --`);
 }
 
 export const asSearch = (range: LogRange): LogRange => ({ ...range, isSearch: true, mustBeWhole: true });
