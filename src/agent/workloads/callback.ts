@@ -6,7 +6,7 @@ import { callbackRules, isBusyStatus } from '../../model/task-callback.ts';
 import type { CellContext } from '../cell-context.ts';
 import { HttpError, StepError } from '../steps/core/step-error.ts';
 import type { SendHttp } from '../steps/ports.ts';
-import { requireRights } from './instance-actions.ts';
+import { requireRights } from './rights.ts';
 
 /** Throws if this cell cannot make the request, so that another cell can try. */
 export async function sendCallback(

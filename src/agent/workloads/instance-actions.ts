@@ -5,14 +5,6 @@
 
 import { SkepError } from '../../base/core/errors.ts';
 import { mayStartSlowly } from '../../model/compose-service.ts';
-import {
-  type Allowed,
-  type AsksRights,
-  howToAllow,
-  isAllowed,
-  rightsOf,
-  rightText,
-} from '../../model/container-rights.ts';
 import { type KnownCause, wentDownWithHost } from '../../model/crash-cause.ts';
 import { killedStatus } from '../../model/exit-status.ts';
 import { imageToRun } from '../../model/image-name.ts';
@@ -51,23 +43,8 @@ import type { KeptContainers } from './kept-containers.ts';
 import { endCause, readLastLines } from './last-lines.ts';
 import { logEndOf } from './log-end.ts';
 import { logHealth } from './log-health.ts';
+import { allowedOn, requireRights } from './rights.ts';
 import type { WritableLayers } from './writable-layers.ts';
-
-export const allowedOn = ({ config, network }: Pick<CellContext, 'config' | 'network'>): Allowed => ({
-  ...config,
-  bindsAddresses: network.bindsAddresses,
-});
-
-/**
- * Throws `InvalidRequest` if the workload requests privileges that this cell does not allow. Servers cannot override
- * the local settings.
- */
-export function requireRights(cell: Pick<CellContext, 'config' | 'network'>, work: AsksRights): void {
-  const denied = rightsOf(work).filter((right) => !isAllowed(right, allowedOn(cell)));
-  if (denied.length === 0) return;
-  const message = `host ${cell.config.cellId} does not allow ${denied.map(rightText).join(', ')}`;
-  throw new SkepError('InvalidRequest', message, { hint: `${howToAllow(denied)} on that host` });
-}
 
 const maxPortTries = 8;
 

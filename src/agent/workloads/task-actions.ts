@@ -15,8 +15,8 @@ import { hiddenError } from '../core/start-error.ts';
 import { hasLostClient, leftReason, type TaskStep, type TaskView } from '../core/task-step.ts';
 import { isNoAnswer } from '../engine.ts';
 import { admitWriter } from '../mirror/writers.ts';
-import { allowedOn, requireRights } from './instance-actions.ts';
 import { endCause, readLastLines } from './last-lines.ts';
+import { allowedOn, requireRights } from './rights.ts';
 import type { TaskClient } from './task-client.ts';
 import { freshUnit, type Unit } from './unit-workers.ts';
 
