@@ -15,7 +15,7 @@ export const failoverSettingSchema = z
       .max(maxLossMaxMs, 'must be at most 7 days')
       .refine((ms) => ms === 0 || ms >= maxLossMinMs, 'must be at least 3m'),
     /** Whether PostgreSQL gets a mirror. By default, only if it is its application's only protected data. */
-    mirror: z.boolean().optional(),
+    mirror: z.literal([true, false]).optional(),
   })
   .refine(
     ({ maxLossMs, mirror }) => maxLossMs > 0 || mirror !== false,

@@ -52,7 +52,7 @@ export const shownFields = words({
     placement.tags placement.runtime placement.volumeDrivers placement.spreadBy placement.constraints
     annotation sharedMounts service.name service.aliases service.publish.allowFrom service.egress.destinations routes.*
     sidecars.name sidecars.waitsFor sidecars.imageDigest resultFile watchImage.autoUpdate watchImage.timeZone`,
-  update: 'zone message',
+  update: 'zone message sharedMounts',
   setMeshHost: 'publicKey address endpoint',
   syncMesh: 'known report.trouble report.local report.peers.endpoint',
   cordonCell: 'reason',

@@ -4,6 +4,7 @@ import { MirrorWorld } from '../../../../test/kit/mirror/mirror-world.ts';
 import { buildVolume } from '../../../../test/kit/volumes/volume-play.ts';
 import { wordsOf } from '../../../model/capabilities.ts';
 import { protectionOf } from '../../../model/volume-protection.ts';
+import { encode } from '../../../store/core/codec.ts';
 
 const uploads = 'image: "web:1", volumes: ["files:/files"]';
 const line = '{maxLoss: 15m, mirror: true}';
@@ -31,6 +32,7 @@ test('a database with other protected data gets copies, until the file has the l
   expect((await world.app.plan(shop(uploads))).warnings.join()).toContain(`failover: ${line}`);
   expect(await protectionAfter(world, shop(uploads))).toBe('copies');
   expect(await protectionAfter(world, shop(uploads, line))).toBe('mirror');
+  expect(JSON.parse(encode('volume', world.volume))).toMatchObject({ v: 7 });
 });
 
 test.each([
