@@ -26,6 +26,7 @@ export class RandomOperator {
     rehearse: () => this.#rehearse(),
     'move a volume': () => this.#shop.move(this.#volumeOf(this.#oneOf(withVolumes)), this.#isTrue(0.5)),
     'drain a host': () => this.#drain(),
+    'prune Docker': () => this.#prune(),
     'rename a volume': () => this.#rename(),
     'use an old copy': () => this.#useOldCopy(),
     'remove old copies': () => this.#removeOldCopies(),
@@ -101,6 +102,17 @@ export class RandomOperator {
     await shop.stage.until(() => !isPreparingDrain(specOf()), 600_000);
     await shop.stage.advance(20_000);
     await shop.ask('undrainCell', { params: { id } });
+  }
+
+  /** Removes stopped containers on every host, as `docker system prune` does, in the middle of a deployment. */
+  async #prune(): Promise<void> {
+    const { stage } = this.#shop;
+    await this.#raise(this.#oneOf([...databases, 'migrate'] as const));
+    for (let round = 0; round < 20; round++) {
+      await stage.advance(intBetween(this.#rng, 0, 1_000));
+      for (const { engine } of stage.cluster.hosts)
+        for (const { id, state } of engine.containers.values()) if (state !== 'running') engine.vanish(id);
+    }
   }
 
   #typeAny(): Promise<void> {
