@@ -9,9 +9,11 @@ const tickMs = 10;
 
 /** Returns undefined if the kernel has no boot ID, as on macOS. */
 export function hostBootHere(): string | undefined {
-  if (!existsSync(bootIdFile)) return undefined;
+  // In a host that is a container, systemd's sandbox can hide the host's ID from the agent. PID 1 still sees it.
+  const file = [`/proc/1/root${bootIdFile}`, bootIdFile].find((path) => existsSync(path));
+  if (file === undefined) return undefined;
   // A host that is a container keeps its kernel when it reboots, but gets a new PID 1.
-  return `${readFileSync(bootIdFile, 'utf8').trim()}-${startOf('1') ?? 0}`;
+  return `${readFileSync(file, 'utf8').trim()}-${startOf('1') ?? 0}`;
 }
 
 /** The age of PID 1, because the uptime of a container may be that of its kernel. */

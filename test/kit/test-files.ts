@@ -78,6 +78,7 @@ export const fileNeeds: Readonly<Record<string, readonly string[] | 'all'>> = {
   'test/contract/install/install-refusals': [],
   'test/contract/install/install-role': [],
   'test/contract/install/install-services': [],
+  'test/contract/host-boot': ['root'],
   'test/contract/launcher': [],
   'test/contract/outgoing/': ['etcd', 'restic'],
   'test/contract/quorum/': ['etcd'],
