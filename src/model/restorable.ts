@@ -60,7 +60,7 @@ export interface TargetContents {
 }
 
 export type RestorableVolume = { readonly entry: ManifestVolume } & (
-  | { readonly backup: Backup; readonly skipped: readonly Backup[] }
+  | { readonly backup: Backup; readonly skipped: readonly Backup[]; readonly earlier: readonly Backup[] }
   | { readonly lack: string }
 );
 
@@ -152,5 +152,6 @@ function chooseBackup(
 
   if (backup === undefined) return { entry, lack: 'its backup is missing from the repository' };
   const own = backupsOf(entry);
-  return { entry, backup, skipped: own.slice(0, own.indexOf(backup)) };
+  const place = own.indexOf(backup);
+  return { entry, backup, skipped: own.slice(0, place), earlier: own.slice(place + 1) };
 }

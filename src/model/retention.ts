@@ -53,6 +53,17 @@ function hasLostData(before: Sized, after: Sized): boolean {
   return [...sizesIn(before)].some(([volumeId, bytes]) => (sizes.get(volumeId) ?? -1) < bytes / 2);
 }
 
+/** The last backup from before the volume was emptied, if `backup` still lacks that data. */
+export const backupBeforeLoss = (backup: Backup, newestFirst: readonly Backup[]): Backup | undefined =>
+  newestFirst
+    .slice(newestFirst.findIndex(({ id }) => id === backup.id) + 1)
+    .find(
+      (earlier) =>
+        earlier.volume === backup.volume &&
+        backup.at - earlier.at < beforeLossKeptDays * dayMs &&
+        hasLostData(earlier, backup),
+    );
+
 /** The backups that the default policy keeps in addition to those that its rules select. */
 export const safeguardedBackups = (newestFirst: readonly Sized[], now: number): string[] =>
   newestFirst.flatMap((backup, place) => {

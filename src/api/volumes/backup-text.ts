@@ -150,6 +150,9 @@ export const backupCaveats = ({ id, volume, exclude, isPartial }: Backup): strin
     : []),
 ];
 
+export const emptiedText = ({ id, volume }: Backup, fuller: Backup): string =>
+  `backup ${id} has less than half the data of an earlier one. If ${volume} was emptied by mistake, use 'skep volume restore ${volume} ${fuller.id}'`;
+
 export const imageWarnings = (backup: Backup, now: readonly Writer[]): string[] =>
   otherImages(backup.writers, now).map(
     (other) => `${imagesText(other)} Databases often cannot read data from a different version.`,

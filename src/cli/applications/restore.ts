@@ -80,6 +80,7 @@ function describePlan(cli: Cli, name: string, plan: AppRestorePlan, as: string |
     ),
     ...images.map((image) => `  image ${image}: loaded from the backup`),
     ...(deployment?.hasChanges ? applicationPlanLines(deployment, cli.paint).map(painted) : []),
+    ...(deployment?.hasChanges === false ? [`The configuration of ${name} already matches the backup.`] : []),
     ...(copy
       ? [
           `Skep will start ${as}, an isolated copy without routes, schedules or outbound traffic:`,

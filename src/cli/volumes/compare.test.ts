@@ -4,7 +4,7 @@ import { volumeCell } from '../../../test/kit/volumes/volume-play.ts';
 import { standbyCopyOf } from '../../api/volumes/standby.ts';
 import type { CellId } from '../../model/ids.ts';
 import type { FoundSet } from '../../model/volume-disk.ts';
-import { presenceKey } from '../../store/core/keys.ts';
+import { presenceKey, volumeKey } from '../../store/core/keys.ts';
 
 async function upgradedWorld() {
   const world = await copyWorld();
@@ -78,4 +78,15 @@ test('a takeover stops at damage that its plan did not show, and warns when it i
     code: 0,
     text: expect.stringContaining('WARNING: the standby copy of data is damaged'),
   });
+});
+
+test('removing the old copy in an adopted Docker volume says that its files remain, even with --yes', async () => {
+  const { put, skep, volume } = await upgradedWorld();
+  const adopted = { name: 'shop_data', cellId: 'a' as CellId, set: volume().data };
+  await skep('volume move data b');
+  await put(volumeKey(volume()), { ...volume(), adopted });
+
+  expect((await skep('volume rm data@1 --yes')).text).toMatch(
+    /outdated files remain.*docker volume rm shop_data/,
+  );
 });

@@ -107,11 +107,20 @@ async function oneSet(cli: Cli, name: string, which: string): Promise<Doomed> {
   });
   const set = volume?.sets.find((set) => set.id === which || setName(volume, set) === `${text}@${which}`);
   if (volume !== undefined && set !== undefined) {
-    const question =
-      volume.adopted?.set === set.id
-        ? `This removes ${setName(volume, set)} from Skep. Its files remain in Docker volume ${volume.adopted.name} on ${set.cellId}.`
-        : `This deletes ${setName(volume, set)}: ${setText(set, cli.io.clock.now())}.`;
-    return { text, question, done, query: { ifId: volume.id, set: set.id } };
+    const query = { ifId: volume.id, set: set.id };
+    if (volume.adopted?.set !== set.id) {
+      const question = `This deletes ${setName(volume, set)}: ${setText(set, cli.io.clock.now())}.`;
+      return { text, question, done, query };
+    }
+
+    const docker = volume.adopted.name;
+    const kept = `Its outdated files remain in Docker volume ${docker} on ${set.cellId}, where Compose can start on them.`;
+    return {
+      text,
+      question: `This removes ${setName(volume, set)} from Skep. ${kept}`,
+      done: `${done} ${kept} To delete them, run there: docker volume rm ${docker}`,
+      query,
+    };
   }
   if (volume === undefined || !isEpoch) {
     return { text, question: `This deletes copy ${text}@${which}.`, done, query: { set: which } };

@@ -8,6 +8,7 @@ import { buildVolume, mountOf } from '../../../../test/kit/volumes/volume-play.t
 import type { CellId } from '../../../model/ids.ts';
 import { actualKey, volumeKey } from '../../../store/core/keys.ts';
 import { lossChecks } from '../core/problems.ts';
+import { planDirectories } from './restore.ts';
 
 const bindMounts = { exclude: [] };
 
@@ -136,4 +137,19 @@ test('retention deletes what no cluster backup refers to, and the check finds wh
     undefined,
     expect.stringContaining('bind mount /srv/www'),
   ]);
+});
+
+test('an application restore says that a directory is empty in the backup, and how to get its earlier files', async () => {
+  const world = await siteWith('/srv/www');
+  await world.backUpTo({ bindMounts });
+  world.target.volumeBytes = 0;
+  await world.backUpNow();
+
+  const options = { services: ['web'], cell: undefined };
+  expect(
+    await planDirectories(world.context, await latest(world), options, new AbortController().signal),
+  ).toEqual({
+    restores: [],
+    notes: [expect.stringMatching(/is empty in this backup.*skep backup restore-dir \/srv\/www/)],
+  });
 });

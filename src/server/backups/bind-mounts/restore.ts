@@ -105,10 +105,17 @@ export async function planDirectories(
   const restores: DirectoryRestore[] = [];
   const notes: string[] = [];
 
-  for (const entry of withNested(manifest, own).filter(({ backup }) => backup.bytes > 0)) {
+  for (const entry of withNested(manifest, own)) {
     const { path } = entry;
     const host = cell ?? (entry.host as CellId);
     const name = `bind mount ${directoryText({ host, path })}`;
+    if (entry.backup.bytes === 0) {
+      notes.push(
+        `${name} is empty in this backup. To get the latest files that were backed up: skep backup restore-dir ${shellWord(path)}`,
+      );
+      continue;
+    }
+
     const refusal = (why: string, hint: string) =>
       new SkepError('InvalidStateTransition', `cannot restore ${name}: ${why}`, { hint });
     const [facts] = await inspectOn(context, host, { paths: [path] }, signal).catch((error: unknown) => {

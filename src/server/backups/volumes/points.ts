@@ -30,6 +30,8 @@ export interface FoundPoint {
   readonly volumeId: string;
   /** Set for copies only. A backup stores its own hostnames. */
   readonly hostnames?: Volume['hostnames'];
+  /** The repository's backups, newest first, if they were listed. */
+  readonly backups?: readonly Backup[];
 }
 
 interface Origin {

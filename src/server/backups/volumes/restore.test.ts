@@ -189,3 +189,15 @@ test('a restore into a new volume does not claim to stop instances', async () =>
   await restore(world, { params: data, body: { as: { ...data, name: 'rescue' } } });
   expect(progress).toBe('activating the data');
 });
+
+test('the plan for an emptied volume names the last backup that has its data', async () => {
+  const world = await backedUp();
+  const full = world.volume('data')?.backup?.last?.id;
+  const warnings = async (backup?: string) =>
+    (await world.call('planVolumeRestore', { params: data, body: { backup } })).warnings.join();
+
+  world.target.volumeBytes = 0;
+  for (let count = 0; count < 2; count++) await backUpVolume(world);
+  expect(await warnings()).toContain(`skep volume restore data ${full}`);
+  expect(await warnings(full)).not.toContain('emptied');
+});

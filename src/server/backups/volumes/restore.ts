@@ -3,6 +3,7 @@
 import {
   backupCaveats,
   chosenBackup,
+  emptiedText,
   groupWarnings,
   imageWarnings,
   refuseOlderCell,
@@ -15,6 +16,7 @@ import { volumePath } from '../../../model/backup-manifest.ts';
 import { capabilities } from '../../../model/capabilities.ts';
 import type { CellId } from '../../../model/ids.ts';
 import { isDamaged } from '../../../model/restorable.ts';
+import { backupBeforeLoss } from '../../../model/retention.ts';
 import type { Volume } from '../../../model/volume.ts';
 import type { JobOf } from '../../../model/volume-job.ts';
 import type { VolumeId } from '../../../model/volume-use.ts';
@@ -59,7 +61,7 @@ async function findSource(context: ApiContext, input: Input, call: Call): Promis
     const candidates = backups.filter((backup) => backup.at <= (at ?? Infinity));
     const origin = { repository, volumeId: from ? '' : (volume?.id ?? ''), isDeleted: false };
     if (from !== undefined || candidates.some(({ id }) => (point ?? id).startsWith(id)))
-      return backupPoint(origin, cell, chosenBackup(candidates, volumeText(params), point));
+      return { ...backupPoint(origin, cell, chosenBackup(candidates, volumeText(params), point)), backups };
   }
   return await findPoint(context, params, { point, at, cell: reader }, call);
 }
@@ -120,13 +122,15 @@ export function refuseItem(state: ClusterState, item: RestoreItem): void {
 
 export function itemWarnings(
   state: ClusterState,
-  { point: { backup }, source, volumeId }: RestoreItem,
+  { point: { backup }, source, volumeId, backups = [] }: RestoreItem,
 ): string[] {
   if (backup === undefined || !('repository' in source)) return [];
   const faults = state.clusterBackup?.value.faults;
   const hasDamage = [volumePath(volumeId), source.repository.target].some((part) => isDamaged(faults, part));
+  const fuller = backupBeforeLoss(backup, backups);
   return [
     ...backupCaveats(backup),
+    ...(fuller ? [emptiedText(backup, fuller)] : []),
     ...(hasDamage ? [`the backup repository of ${backup.volume} is damaged, so the restore may fail`] : []),
   ];
 }

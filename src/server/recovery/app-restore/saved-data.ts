@@ -62,7 +62,7 @@ export async function findSavedData(
 
   const items: RestoreItem[] = [];
   const writers = spec.services.map(({ lrp: { guid, image } }) => ({ guid, image, definition: 0 }));
-  for (const { entry, backup, skipped } of volumes.filter((one) => 'backup' in one)) {
+  for (const { entry, backup, skipped, earlier } of volumes.filter((one) => 'backup' in one)) {
     const into = destinationOf(context, saved, entry);
     const beside = items.find((item) => entry.mountedWith.includes(item.into.name))?.to;
     const to = receivingCell(
@@ -75,7 +75,7 @@ export async function findSavedData(
       repository: repositoryOfVolume(target.target, target.login, entry),
       isDeleted: false,
     };
-    items.push({ ...backupPoint(origin, to, backup), into, to });
+    items.push({ ...backupPoint(origin, to, backup), backups: [backup, ...earlier], into, to });
 
     const mounting = writers.filter(({ guid }) => backup.writers.some((one) => one.guid === guid));
     warnings.push(...imageWarnings(backup, mounting));
