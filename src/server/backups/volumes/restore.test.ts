@@ -9,7 +9,9 @@ import type { Caller } from '../../../api/access.ts';
 import type { RouteInput } from '../../../api/endpoints.ts';
 import { withFailover } from '../../../api/failover/setting.ts';
 import { pointText } from '../../../api/volumes/restore-points.ts';
-import { presenceKey, root } from '../../../store/core/keys.ts';
+import type { CellId } from '../../../model/ids.ts';
+import { switchData } from '../../../model/volume.ts';
+import { presenceKey, root, rosterKey, volumeKey } from '../../../store/core/keys.ts';
 import { waysWithoutHome } from '../../../store/core/volume-ways.ts';
 import { restorableWarnings } from '../core/deleted-volumes.ts';
 import { prepareImport } from './archives.ts';
@@ -200,4 +202,22 @@ test('the plan for an emptied volume names the last backup that has its data', a
   for (let count = 0; count < 2; count++) await backUpVolume(world);
   expect(await warnings()).toContain(`skep volume restore data ${full}`);
   expect(await warnings(full)).not.toContain('emptied');
+});
+
+test('a volume that has already left its failed host is restored elsewhere only from a named backup', async () => {
+  const world = await backedUp();
+  const volume = world.volume('queue') ?? expect.unreachable();
+  const plan = (body: object) =>
+    world.call('planVolumeRestore', { params: queue, body: { cell: 'a', ...body } });
+  await world.lose('b');
+  await world.put(rosterKey, { v: 1, cells: { ['b' as CellId]: { zone: 'z', lostAt: world.clock.now() } } });
+  await plan({});
+
+  const failedOver = switchData(volume, { id: 'standby', cellId: 'a' as CellId }, world.clock.now());
+  await world.put(volumeKey(volume), failedOver);
+  await expect(plan({})).rejects.toThrow('has already been recovered from b');
+  await plan({ backup: volume.backup?.last?.id });
+
+  await world.put(rosterKey, { v: 1, cells: {} });
+  await plan({});
 });

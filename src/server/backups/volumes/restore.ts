@@ -8,7 +8,7 @@ import {
   imageWarnings,
   refuseOlderCell,
 } from '../../../api/volumes/backup-text.ts';
-import { namedCopy, searchWarnings } from '../../../api/volumes/restore-points.ts';
+import { namedCopy, type RestorePoint, searchWarnings } from '../../../api/volumes/restore-points.ts';
 import { withoutJob } from '../../../api/volumes/volume-jobs.ts';
 import { SkepError } from '../../../base/core/errors.ts';
 import { randomName } from '../../../base/core/rng.ts';
@@ -80,6 +80,23 @@ function newDestination(context: ApiContext, id: VolumeId): Volume {
   return volumeOrNew(context, id);
 }
 
+/** Restoring the latest backup on another host is the remedy for a failed host, but would now discard newer writes. */
+function refuseRecovered(state: ClusterState, volume: Volume, { id }: RestorePoint): void {
+  const { home, epoch, sets } = volume;
+  const previous = sets.find((set) => set.kind === 'aside' && set.epoch === epoch - 1)?.cellId;
+  const isStillDown = previous && state.roster?.value.cells[previous] && !state.cells.has(previous);
+  if (!isStillDown || home === undefined || !state.cells.has(home)) return;
+
+  const text = volumeText(volume);
+  throw new SkepError(
+    'InvalidStateTransition',
+    `volume ${text} has already been recovered from ${previous}, and is available on ${home}`,
+    {
+      hint: `to replace its data with the backup anyway, name the backup: skep volume restore ${text} ${id}`,
+    },
+  );
+}
+
 async function planItems(context: ApiContext, input: Input, call: Call) {
   const { params, body } = input;
   const state = await currentState(context, call.signal);
@@ -88,6 +105,8 @@ async function planItems(context: ApiContext, input: Input, call: Call) {
 
   const into = body.as ? newDestination(context, body.as) : volumeOrNew(context, params);
   const found = await findSource(context, input, call);
+  if (body.cell !== undefined && (body.point ?? body.backup ?? body.at ?? body.from) === undefined)
+    refuseRecovered(state, into, found.point);
   const to = receivingCell(
     state,
     into,
