@@ -299,3 +299,13 @@ test('an image without a digest is loaded on every host, because hosts do not co
 
   expect(planned.images.map(({ hosts }) => hosts.length)).toEqual([3, 2]);
 });
+
+test("an application's volumes that shared a host share one again, as long as they fit", () => {
+  const shop = (size: number) => ['data', 'uploads'].map((name) => volume(name, size, { domain: 'shop' }));
+  expect(plan({ volumes: [...shop(2), volume('pages', 1, { domain: 'wiki' })] }).homes).toEqual({
+    data: 'a',
+    uploads: 'a',
+    pages: 'b',
+  });
+  expect(plan({ volumes: shop(60) }).homes).toEqual({ data: 'a', uploads: 'b' });
+});

@@ -4,6 +4,7 @@ import type { RecoveryView, VolumeOrder } from '../../../../api/recovery/recover
 import { SkepError } from '../../../../base/core/errors.ts';
 import { formatBytes, someOf } from '../../../../base/core/text.ts';
 import { hostIn, meets, parseConstraint, withHeirs } from '../../../../model/constraint.ts';
+import { defaultDomain } from '../../../../model/defaults.ts';
 import type { CellId } from '../../../../model/ids.ts';
 import { fullImageName, isExact } from '../../../../model/image-name.ts';
 import { type Heirs, heirOf, type Move } from '../../../../model/recovery.ts';
@@ -223,6 +224,10 @@ function groupsOf({ volumes, work }: Saved): SavedVolume[][] {
 const bytesOf = (volumes: readonly Pick<SavedVolume, 'data'>[]): number =>
   volumes.reduce((sum, { data }) => sum + ('backup' in data ? data.backup.bytes : 0), 0);
 
+/** An application's volumes are synced and backed up from one instant only while they share a host. */
+const wasBeside = ({ domain, home }: SavedVolume, other: VolumePlan): boolean =>
+  domain !== defaultDomain && domain === other.domain && home === other.oldHome;
+
 /** Places the largest groups first, since they fit on the fewest hosts. */
 function planVolumes(
   { saved, hosts, begun }: PlanInput,
@@ -249,8 +254,10 @@ function planVolumes(
         open.every(({ data }) => !('from' in data) || reaches(host, data.from)),
     );
     const fitting = able.filter((host) => users.every((work) => fits(work)(host)));
+    const beside = plans.find((plan) => plan.home && group.some((one) => wasBeside(one, plan)))?.home;
     const ranked = (fitting.length > 0 ? fitting : able).toSorted(
       (a, b) =>
+        Number(b.name === beside) - Number(a.name === beside) ||
         Number(b.name === heir) - Number(a.name === heir) ||
         (counts.get(a) ?? 0) - (counts.get(b) ?? 0) ||
         (free.get(b) ?? 0) - (free.get(a) ?? 0),
