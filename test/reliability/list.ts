@@ -20,6 +20,7 @@ import { gettingStartedRow } from './getting-started/rows.ts';
 import { isolationRow } from './isolation/rows.ts';
 import { longRunRow } from './long-run.ts';
 import { drillByHand } from './lost/drill-by-hand.ts';
+import { guideRecipes } from './lost/recipes.ts';
 import { lostWithS3, thingsAreLost } from './lost/rows.ts';
 import { smallRestores, smallRestoresFromRelease } from './lost/small-restores.ts';
 import { meshUpkeepRow } from './mesh/host-add.ts';
@@ -161,6 +162,7 @@ export const rows: readonly ListedRow[] = [
     drillByHand,
     smallRestores,
     smallRestoresFromRelease,
+    guideRecipes,
     upgradeFromRelease,
     protectedUpgrade,
     securityUpdates,

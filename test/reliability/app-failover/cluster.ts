@@ -22,8 +22,8 @@ export const threeBareHosts: Testbed = {
   },
 };
 
-const listApplications = async (): Promise<ApplicationRow[]> =>
-  JSON.parse(await must('h1', 'skep apps -o json')) as ApplicationRow[];
+const listApplications = async (host = 'h1'): Promise<ApplicationRow[]> =>
+  JSON.parse(await must(host, 'skep apps -o json')) as ApplicationRow[];
 
 /** Installs Skep, or removes the applications of the previous scenario. */
 export async function resetCluster(notes: Notes): Promise<void> {
@@ -55,8 +55,8 @@ export async function deploy(
 /** A Compose override that mirrors PostgreSQL although its application also has files. */
 export const withMirror = { 'x-skep': { failover: { maxLoss: `${maxLossMs / 60_000}m`, mirror: true } } };
 
-export const waitForProtection = (): Promise<void> =>
+export const waitForProtection = (host?: string): Promise<void> =>
   poll('every application is protected', async () => {
-    const waiting = (await listApplications()).find(({ failover }) => failover?.state !== 'protected');
+    const waiting = (await listApplications(host)).find(({ failover }) => failover?.state !== 'protected');
     if (waiting !== undefined) throw new Error(JSON.stringify(waiting.failover));
   });

@@ -2,6 +2,7 @@
 import { cpSync, mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { intBetween, seededRng } from '../../../src/base/core/rng.ts';
 import { testImage } from '../../kit/e2e-cluster.ts';
 import { foundCluster } from '../../kit/host-cluster.ts';
 import { buildProgram } from '../../kit/program.ts';
@@ -60,30 +61,35 @@ async function makeHost(): Promise<void> {
 
 const prune = 'docker system prune -f --volumes && { docker volume prune -af || docker volume prune -f; }';
 
-async function moveDataRoot(notes: Notes): Promise<void> {
+/** Copies Docker's data-root to `to` and switches to it. Returns the old one. */
+async function moveDataRoot(notes: Notes, to: string): Promise<string> {
+  const from = (await must('h1', 'docker info -f {{.DockerRootDir}}')).trim();
   await must('h1', 'kill -STOP $(cat /run/agent.pid); docker ps -q | xargs -r docker stop');
   await rig('stop-docker', 'h1');
   // The host's root is an overlay, which Docker cannot use.
   await type(
     notes,
-    `mkdir /var/lib/docker/.disk /docker && mount --bind /var/lib/docker/.disk /docker && cp -ax /var/lib/docker/* /docker &&
-    sed -i '1s|{|{"data-root": "/docker", |' /etc/docker/daemon.json`,
+    `mkdir -p /var/lib/docker/.disks${to} ${to} && mount --bind /var/lib/docker/.disks${to} ${to} && cp -ax ${from}/* ${to} &&
+    sed -i '1s|{\\("data-root": "[^"]*", \\)\\?|{"data-root": "${to}", |' /etc/docker/daemon.json`,
     'h1',
   );
   await rig('start-docker', 'h1');
   await must('h1', 'kill -CONT $(cat /run/agent.pid)');
+  return from;
 }
 
-async function useDatabases(notes: Notes): Promise<void> {
+const sql = (service: string, text: string) =>
+  eventually(`${service} runs ${text}`, () =>
+    must(
+      'h1',
+      `docker exec $(docker ps -q -f status=running -f name=${service} | head -1) psql -qAt 'host=localhost user=postgres password=secret' -c '${text}'`,
+    ),
+  );
+
+/** Migrates two databases. Returns the faults, each of which must keep every row. */
+async function migrateDatabases(notes: Notes) {
   const { run, tryTo } = commandsIn(notes, 'shop');
   const services = ['named', 'bound'];
-  const sql = (service: string, text: string) =>
-    eventually(`${service} runs ${text}`, () =>
-      must(
-        'h1',
-        `docker exec $(docker ps -q -f status=running -f name=${service} | head -1) psql -qAt 'host=localhost user=postgres password=secret' -c '${text}'`,
-      ),
-    );
   let rows = 0;
   const insert = async () => {
     for (const service of services) await sql(service, 'insert into t select generate_series(1, 100)');
@@ -95,10 +101,33 @@ async function useDatabases(notes: Notes): Promise<void> {
       notes.holds(`${service} has every row ${when}`, count === rows, `${count} of ${rows}`);
     }
   };
-  const checkBlocked = async (when: string) => {
-    const { code } = await tryTo('docker compose up -d named');
-    const running = await must('h1', 'docker ps -qf name=shop-named-1');
-    notes.holds(`Compose cannot start on the named volume ${when}`, code !== 0 && running === '');
+
+  const faults: Record<string, () => Promise<unknown>> = {
+    'Compose starts on the named volume': async () => {
+      const { code } = await tryTo('docker compose up -d named');
+      const running = await must('h1', 'docker ps -qf name=shop-named-1');
+      notes.holds('Compose cannot start on the named volume', code !== 0 && running === '');
+    },
+    'Compose starts on the bind mount': async () => {
+      await run('docker compose up -d bound');
+      const status = await eventually('the second database is frozen', () =>
+        run('skep status | grep -A9 frozen'),
+      );
+      notes.holds('the status advises to kill it', /docker\s+kill\s+shop-bound-1/.test(status));
+      await insert();
+      // This ignores the advice, as a deployment script would.
+      await run('docker compose stop -t 3 && skep restart shop_bound --yes');
+    },
+    'Compose removes its volumes': () => tryTo('docker compose down --volumes'),
+    'Docker is pruned': () => run(prune),
+    'Docker is pruned during a stop': () => run(`skep stop shop --yes && ${prune} && skep start shop --yes`),
+    "Docker's data-root moves": async () => {
+      const old = await moveDataRoot(notes, `/docker-${rows}`);
+      await insert();
+      await run(`skep exec shop_named -- touch /var/lib/postgresql/data/after-${rows}`);
+      await run(`skep volume export shop/data - | tar -t ./after-${rows}`);
+      await run(`rm -rf --one-file-system ${old}/volumes ${old}/skep-volumes`);
+    },
   };
 
   await loadImage('postgres', ['h1']);
@@ -106,35 +135,24 @@ async function useDatabases(notes: Notes): Promise<void> {
   await run('docker version -f {{.Server.Version}} && mkdir -p /srv/pg && docker compose up -d');
   for (const service of services) await sql(service, 'create table t (n int)');
   await run('skep up --take-over --yes');
-  await insert();
-  await checkBlocked('after the migration');
+  return { faults, insert, checkRows };
+}
 
-  await run('docker compose up -d bound');
-  const status = await eventually('the second database is frozen', async () => {
-    const { output } = await tryTo('skep status');
-    if (!output.includes('frozen')) throw new Error(output);
-    return output;
-  });
-  notes.holds('the status advises to kill it', /docker\s+kill\s+shop-bound-1/.test(status));
-  await insert();
-  // This ignores the advice, as a deployment script would.
-  await run('docker compose stop -t 3 && skep restart shop_bound --yes');
-  await checkRows('after Compose was stopped again');
+/** Injects every fault twice, in an order that depends on the seed. */
+async function useDatabases(notes: Notes, seed: number): Promise<void> {
+  const { run, tryTo } = commandsIn(notes, 'shop');
+  const { faults, insert, checkRows } = await migrateDatabases(notes);
 
-  await tryTo('docker compose down --volumes');
-  await run(`skep stop shop --yes && ${prune}`);
-  await checkBlocked("after 'docker compose down' and pruning");
-  await run('skep start shop --yes');
-  await checkRows('after pruning');
+  const rng = seededRng(seed);
+  const left = [...Object.entries(faults), ...Object.entries(faults)];
+  while (left.length > 0)
+    for (const [name, inject] of left.splice(intBetween(rng, 0, left.length - 1), 1)) {
+      await insert();
+      await inject();
+      await checkRows(`after ${name}`);
+    }
 
-  await moveDataRoot(notes);
-  await insert();
-  await run('skep exec shop_named -- touch /var/lib/postgresql/data/after');
-  await run('skep volume export shop/data - | tar -t ./after');
-  await run('rm -rf --one-file-system /var/lib/docker/volumes /var/lib/docker/skep-volumes');
-  await checkRows("after Docker's data-root has moved");
-
-  await tryTo('skep app hand-back --yes');
+  await tryTo('docker compose down; skep app hand-back --yes');
   await run('docker compose create && skep app hand-back --yes');
   await checkRows('after a hand-back');
   await run('skep volume rm shop/data --yes && docker compose down --volumes');
@@ -194,9 +212,9 @@ async function useDirectories(notes: Notes): Promise<void> {
   await run('skep exec wiki_web -- grep 3 /data/rows && skep exec wiki_first -- ls /named/rows');
 }
 
-const row = (steps: (notes: Notes) => Promise<void>) => async (notes: Notes) => {
+const row = (steps: typeof useDatabases) => async (notes: Notes, seed: number) => {
   await makeHost();
-  await steps(notes);
+  await steps(notes, seed);
 };
 
 export const composeAgainRows: readonly Playable[] = [
@@ -204,7 +222,7 @@ export const composeAgainRows: readonly Playable[] = [
     id: 222,
     name: 'compose-again',
     fault:
-      'After PostgreSQL is migrated, Compose is started again, Docker is pruned, and its data-root moves',
+      'After PostgreSQL is migrated, Compose is started again, Docker is pruned, and its data-root moves, in random order',
     outcome: 'Compose cannot open a named volume, and is frozen on a bind mount. No row is lost',
     play: row(useDatabases),
   },

@@ -31,6 +31,8 @@ export const mixedRig = withInit('systemd', { RIG_DEBIAN: '12 13', RIG_ENGINE: '
 /** Benchmarks need identical hosts. */
 export const oldestRig = withInit('systemd', { RIG_DEBIAN: '12', RIG_ENGINE: 'default' });
 export const newestRig = withInit('systemd', { RIG_DEBIAN: '13', RIG_ENGINE: 'newest' });
+/** h1 has Compose, which comes with the newest Docker. */
+export const composeRig = withInit('systemd', { RIG_DEBIAN: '12', RIG_ENGINE: 'newest default' });
 /** Hosts that can mount a storage pool. */
 export const poolRig = withInit('systemd', { RIG_POOLS: '1', RIG_DISK: '32G' });
 

@@ -42,7 +42,7 @@ export function commandsOf(heading: string): { readonly host: string; readonly c
   });
 }
 
-async function follow(notes: Notes, heading: string): Promise<void> {
+export async function follow(notes: Notes, heading: string): Promise<void> {
   for (const { host, command } of commandsOf(heading)) {
     await type(notes, command, host);
     // A user would also wait until the host is ready.
@@ -132,7 +132,7 @@ async function restoreAsThePageSays(notes: Notes): Promise<void> {
   }
 }
 
-async function readWithoutSkep(notes: Notes): Promise<void> {
+export async function readWithoutSkep(notes: Notes): Promise<void> {
   await must(
     laptop,
     "scp -q h5:/usr/bin/restic /usr/local/bin/; printf 'Host nas\\nIdentityFile ~/backup-key\\n' >>.ssh/config",
