@@ -1,5 +1,6 @@
 /** The notes printed at the end of a Compose plan and of `skep up --check`. */
 
+import { someOf } from '../../base/core/text.ts';
 import type { Project } from '../../compose/read/project.ts';
 import { cellSettingLines } from '../../compose/translate/cell-settings.ts';
 import type { ApplicationSpec } from '../../model/application.ts';
