@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
-import { isComposeService } from './compose-service.ts';
-import { type DesiredLrpInput, desiredLrpSpecSchema } from './desired-lrp.ts';
+import { isComposeService, mayStartSlowly } from './compose-service.ts';
+import { type DesiredLrpInput, desiredLrpSpecSchema, desireLrp } from './desired-lrp.ts';
 
 const isCompose = (fields: Partial<DesiredLrpInput>) =>
   isComposeService(
@@ -19,4 +19,15 @@ test('Swarm stacks and plain services do not get them', () => {
   expect(isCompose({ placement: { constraints: ['node.role == manager'] } })).toBe(false);
   expect(isCompose({ placement: { maxPerCell: 1 } })).toBe(false);
   expect(isCompose({ placement: { spreadBy: 'rack' } })).toBe(false);
+});
+
+test('only a Compose service with writable data may take any time to start', () => {
+  const data = { kind: 'volume', volume: 'data', path: '/data' } as const;
+  const maySlowly = (fields: Partial<DesiredLrpInput>) => {
+    const spec = { guid: 'db', image: 'db:1', dockerDefaults: {}, mounts: [data], ...fields };
+    return mayStartSlowly(desireLrp(desiredLrpSpecSchema.parse(spec), 0, 'epoch'));
+  };
+  expect(maySlowly({})).toBe(true);
+  expect(maySlowly({ mounts: [{ ...data, readOnly: true }] })).toBe(false);
+  expect(maySlowly({ placement: { maxPerCell: 1 } })).toBe(false);
 });

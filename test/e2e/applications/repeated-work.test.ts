@@ -13,7 +13,9 @@ const docker = (...args: string[]) => execFileSync('docker', args, { encoding: '
 
 let cluster: E2eCluster;
 beforeAll(async () => {
-  docker('tag', testImage, newImage);
+  const container = docker('create', testImage, 'true').trim();
+  docker('commit', '--change', 'EXPOSE 80', container, newImage);
+  docker('rm', container);
   cluster = await e2eCluster({ cells: 1, servers: 1 });
 });
 afterAll(async () => {
@@ -81,6 +83,28 @@ test(
 
     const { stdout } = await skep('logs', 'mail_app', '--history', '-n', 'all');
     expect(stdout.match(/(?<=version)\d/g)?.join('')).toMatch(/^1+2+$/);
+  },
+  caseMs,
+);
+
+test(
+  "the image's ports make it a server only if it keeps the image's command",
+  async () => {
+    const planOf = async (service: object) => (await up('plan', service, 'true', '--plan')).stdout;
+    expect(await planOf({ image: newImage })).toContain('restart: no');
+    expect(await planOf({ image: newImage, command: undefined })).toMatch(
+      /^(?!.*restart: no).*instances: 1/s,
+    );
+  },
+  caseMs,
+);
+
+test(
+  'skep update --on-failure pause keeps a failed update for the operator',
+  async () => {
+    await skep('run', 'plain', testImage, '--stop-grace', '0s', '--', 'sleep', '999');
+    const { code, stderr } = await skep('update', 'plain', '--on-failure', 'pause', '--yes', '--', 'false');
+    expect([code, stderr]).toEqual([9, expect.stringContaining('skep cancel plain')]);
   },
   caseMs,
 );

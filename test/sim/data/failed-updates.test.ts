@@ -187,3 +187,12 @@ test('after a migration, the old instance keeps serving, but is not started agai
   await shop.stage.advance(90_000);
   expect([new Set(started), started.length > 2]).toEqual([new Set(['crash']), true]);
 });
+
+test('a service with data that is never healthy is reported, but not killed', async () => {
+  const { shop, up } = await deploy(false, 'side: {image: side}');
+  await up('side: {image: side}', app('stuck'));
+  await shop.stage.advance(120_000);
+
+  expect(shop.instance('app')).toMatchObject({ state: 'CLAIMED', crashCount: 0 });
+  expect(JSON.stringify((await shop.ask('status', {})).problems)).toContain('shop_app');
+});
