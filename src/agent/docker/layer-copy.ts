@@ -103,6 +103,9 @@ function deletePath(engine: Engine, id: string, path: string, signal: AbortSigna
   );
 }
 
+const deletedPaths = (changes: readonly Change[]): string[] =>
+  changes.flatMap(({ path, kind }) => (kind === 'deleted' ? path : []));
+
 async function copyLayer(engine: Engine, from: string, to: string, signal: AbortSignal): Promise<boolean> {
   const [old, next] = await Promise.all([inspect(engine, from, signal), inspect(engine, to, signal)]);
   if (old.Image !== next.Image) return false;
@@ -118,17 +121,18 @@ async function copyLayer(engine: Engine, from: string, to: string, signal: Abort
   if (ownChanges(changes, mounts).length === 0) return true;
   const own = changes.filter(({ path }) => ![...mounts, ...engineFiles].some((one) => isWithin(path, one)));
 
-  const deleted = own.flatMap(({ path, kind }) => (kind === 'deleted' ? path : []));
-  for (const path of deleted) await deletePath(engine, to, path, signal);
+  const undeleted = async (): Promise<string[]> => {
+    const wanted = deletedPaths(own);
+    const gone = new Set(wanted.length === 0 ? [] : deletedPaths(await changesOf(engine, to, signal)));
+    return wanted.filter((path) => !gone.has(path));
+  };
+  // After an interrupted copy, a second deletion could follow a copied link into a volume.
+  for (const path of await undeleted()) await deletePath(engine, to, path, signal);
   await withExport(engine, from, signal, (tar, inner) =>
     uploadTar(engine, extraction(to), filterTar(tar, selecting(own)), inner),
   );
-  if (deleted.length === 0) return true;
 
-  const gone = new Set(
-    (await changesOf(engine, to, signal)).flatMap(({ path, kind }) => (kind === 'deleted' ? path : [])),
-  );
-  const path = deleted.find((one) => !gone.has(one));
+  const [path] = await undeleted();
   if (path !== undefined) engine.log.warn('instance.file_not_deleted', { container: to.slice(0, 12), path });
   return true;
 }

@@ -356,7 +356,6 @@ export class InstanceActions {
     sawContainer(partOf(instance, sidecar), found);
   }
 
-  /** Counts each start once, when the instance is healthy for the first time. */
   /** An exit that the agent missed may come from a shutdown, but not if the host has stayed up since. */
   #mayBeShutdown({ desired }: Instance, { state, exitCode, finishedAt = 0 }: Container): boolean {
     const { clock, engine, uptimeMs } = this.#cell;
@@ -365,6 +364,7 @@ export class InstanceActions {
     return state === 'exited' && finishedAt < engine.answersSince;
   }
 
+  /** Counts each start once, when the instance is healthy for the first time. */
   #countStart(instance: Instance): void {
     const { metrics, clock } = this.#cell;
     if (instance.launchedAt === undefined || instance.healthySince === undefined) return;
