@@ -90,7 +90,8 @@ export const shownFields = words({
   checkRequest: 'params query body',
   application: `spec.services.name spec.services.dependsOn.service spec.services.dialled.by
     spec.services.schedules.cron spec.services.schedules.timeZone
-    spec.services.schedules.user spec.services.schedules.sidecar spec.externalNetworks basis message only keep
+    spec.services.schedules.user spec.services.schedules.sidecar spec.externalNetworks spec.withoutRestartPolicy
+    basis message only keep
     digests.* pendingImages`,
   volume: 'driver.name adopt hostPath fill.folder fill.digest',
   setSchedule: 'cron timeZone job.user job.sidecar',

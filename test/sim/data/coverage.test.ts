@@ -48,16 +48,16 @@ test("without failover, the VOLUMEs of a service's and a sidecar's image get vol
   expect(warnings.join()).not.toContain('cannot check');
 });
 
-test('an image that cannot be pulled or fenced does not stop the plan', async () => {
+test('an image that cannot be pulled stops the plan, but a service that cannot be fenced does not', async () => {
   const cluster = await ComposeCluster.start();
   cluster.shop.stage.cluster.world.images['gone:1'] = {
     pullError: new SkepError('ResourceNotFound', 'unknown'),
   };
 
-  const { warnings } = await cluster.plan(
-    file('a: {image: "gone:1"}, b: {image: "redis:7", network_mode: host}'),
-  );
-  expect(warnings.join()).toContain('cannot check which VOLUME paths the image for a declares');
+  await expect(cluster.plan(file('a: {image: "gone:1"}'))).rejects.toThrow('cannot pull gone:1');
+  expect(await cluster.plan(file('b: {image: "redis:7", network_mode: host}'))).toMatchObject({
+    hasChanges: true,
+  });
 });
 
 test.for([
