@@ -110,7 +110,7 @@ async function clusterWithDatabase() {
 test.each([
   ['volume backup shop/data --before date', /next backup is due at .*\nSaved the command to run before/],
   ['volume show shop/data', /none since backups to \/all\/data were enabled/],
-  ['scale db=3 --plan', /Warning: all instances of db .* write to volume shop\/data/],
+  ['scale db=3 --plan', /3 instances of db would write to volume shop\/data/],
 ])('`%s` for a database in cluster backups', async (line, text) => {
   const run = (await clusterWithDatabase())(line);
   await run.code;
