@@ -40,7 +40,7 @@ test.each([
   [file('cron: daily, command: pg_dump -f x'), 'dump.command', 'must be an array'],
   [file('cron: daily, every: 1h'), 'dump.every', 'Unknown x-skep key'],
   [file('cron: daily', 'a b'), 'a b', 'may only contain'],
-  [file('cron: daily, command: [dump, hunter-2]'), 'dump.command', 'appears to contain a password'],
+  [file('cron: daily, command: [dump, hunter-2]'), 'dump.command', 'would be stored in plaintext'],
 ])('reports a finding for problematic schedule %#', (text, key, words) => {
   const finding = translated(text).findings.find((one) => one.key.includes('schedules'));
   expect(finding).toMatchObject({ key: expect.stringContaining(key), text: expect.stringContaining(words) });

@@ -66,8 +66,8 @@ export function schedulesOf(job: Job, member: Member, passwords: Passwords): Ser
     if (spellsPassword(line) || passwords.hide(line) !== line)
       place
         .at('command')
-        .warn(
-          'This value appears to contain a password. It is stored unencrypted and is visible to operators. Use one of the service\'s environment variables: sh -c "… $$NAME".',
+        .refuse(
+          'This value appears to contain a password, and would be stored in plaintext. Use one of the service\'s environment variables: sh -c "… $$NAME".',
         );
     return { name, ...schedule, cron, timeZone, ...(main && { sidecar: member.name }) };
   });

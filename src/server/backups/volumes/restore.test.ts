@@ -213,6 +213,9 @@ test('a volume that has already left its failed host is restored elsewhere only 
   await world.put(rosterKey, { v: 1, cells: { ['b' as CellId]: { zone: 'z', lostAt: world.clock.now() } } });
   await plan({});
 
+  await world.put(volumeKey(volume), { ...volume, failover: { maxLossMs: 180_000, attempt: 'one' } });
+  await expect(plan({})).rejects.toThrow('is about to fail over');
+
   const failedOver = switchData(volume, { id: 'standby', cellId: 'a' as CellId }, world.clock.now());
   await world.put(volumeKey(volume), failedOver);
   await expect(plan({})).rejects.toThrow('has already been recovered from b');

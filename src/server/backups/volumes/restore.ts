@@ -82,19 +82,18 @@ function newDestination(context: ApiContext, id: VolumeId): Volume {
 
 /** Restoring the latest backup on another host is the remedy for a failed host, but would now discard newer writes. */
 function refuseRecovered(state: ClusterState, volume: Volume, { id }: RestorePoint): void {
-  const { home, epoch, sets } = volume;
+  const { home, epoch, sets, failover } = volume;
+  const text = volumeText(volume);
+  const refusal = (why: string) =>
+    new SkepError('InvalidStateTransition', `volume ${text} ${why}`, {
+      hint: `to replace its data with the backup anyway, name the backup: skep volume restore ${text} ${id}`,
+    });
+  if (failover?.attempt !== undefined) throw refusal('is about to fail over automatically');
+
   const previous = sets.find((set) => set.kind === 'aside' && set.epoch === epoch - 1)?.cellId;
   const isStillDown = previous && state.roster?.value.cells[previous] && !state.cells.has(previous);
-  if (!isStillDown || home === undefined || !state.cells.has(home)) return;
-
-  const text = volumeText(volume);
-  throw new SkepError(
-    'InvalidStateTransition',
-    `volume ${text} has already been recovered from ${previous}, and is available on ${home}`,
-    {
-      hint: `to replace its data with the backup anyway, name the backup: skep volume restore ${text} ${id}`,
-    },
-  );
+  if (isStillDown && home !== undefined && state.cells.has(home))
+    throw refusal(`has already been recovered from ${previous}, and is available on ${home}`);
 }
 
 async function planItems(context: ApiContext, input: Input, call: Call) {
