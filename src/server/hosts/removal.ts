@@ -7,6 +7,7 @@ import { shellWord } from '../../base/core/text.ts';
 import { type CellId, instanceName } from '../../model/ids.ts';
 import { imagesToRun } from '../../model/image-name.ts';
 import { isPreparingDrain } from '../../model/pending-drain.ts';
+import { isMirrored } from '../../model/volume-protection.ts';
 import { volumeText } from '../../model/volume-use.ts';
 import { lrpOf } from '../../store/core/definitions.ts';
 import type { ClusterState } from '../../store/core/state.ts';
@@ -77,6 +78,7 @@ const planHostRemoval: Handler<'planHostRemoval'> = async (context, { params: { 
       ...(query.force ? bound.map(({ note }) => note) : []),
       ...edge.notes,
       ...copyNotes(state, id),
+      ...keptOriginalNotes(state, id),
     ],
   };
 };
@@ -247,3 +249,12 @@ const deletionWaits = ({ cells, volumes }: ClusterState, host: CellId): string[]
   cells.has(host) && volumes.discards.has(host) ? ['deleting the copies that it no longer needs'] : [];
 
 export const removalHandlers = { planHostRemoval, drainForRemoval };
+
+/** Matches the exceptions in `verifiedOriginal`. */
+const keptOriginalNotes = (state: ClusterState, host: CellId): string[] =>
+  volumesOn(state, host)
+    .filter((volume) => volume.home === host && (isMirrored(volume) || volume.data === volume.adopted?.set))
+    .map(
+      (volume) =>
+        `the original of volume ${volumeText(volume)} is an exception, and stays on the host's disk`,
+    );

@@ -217,6 +217,13 @@ test('blocks removal of a host with a volume that no other cell can take', async
   expect(await removal()).toEqual([expect.stringContaining('the only copy of volume data')]);
 });
 
+test('a removal plan says that an adopted original is not deleted', async () => {
+  const adopted = { name: 'shop_data', cellId: params.id, set: 'set-data' };
+  await seed({ raw: volumeTexts(buildVolume('data', 'a', { adopted }), buildVolume('own', 'a')) });
+  const { notes } = await server.client.call('planHostRemoval', { params }, { signal: server.signal });
+  expect(notes).toEqual([expect.stringContaining('the original of volume data is an exception')]);
+});
+
 test("abandons a per-host LRP's volume only with --force", async () => {
   const desired = [
     buildDesired({ everyCell: true, cells: [params.id], mounts: [mountOf('data', { each: true })] }),
