@@ -166,6 +166,18 @@ test('a rolled-back update warns that data it wrote was not rolled back', () => 
   expect(said(written('data', 1))).toBeUndefined();
 });
 
+test.each([
+  ['a backup from before the update', { from: 50, until: 300 }, false],
+  ['a backup from during the update', { from: 150, until: 300 }, true],
+  ['an archive of unknown age', { from: 0, until: 300 }, true],
+  ['a backup while the new version could still run', { from: 50, until: 150 }, true],
+])('the warning about changed data after restoring %s', (_name, gap, remains) => {
+  const change = { ...policy, from: 1, to: 2, back: { ...back, at: 200 } };
+  const rollout = { id: 'u2', guid: 'db' as ProcessGuid, at: 100, change } as Rollout;
+  const volume = { ...written('data', 2, [], 'ext4'), gaps: [gap] };
+  expect(changedByUpdate(fixture(1, [volume]).state, volume, rollout) !== undefined).toBe(remains);
+});
+
 test('the advice after a failed image suggests only available options', () => {
   const hint = (volume: Volume) => {
     const { state, desired } = fixture(1, [volume]);

@@ -293,10 +293,13 @@ function toBackup(text: string, volume: Volume, updatedAt: Millis): Advice {
 
 /**
  * Describes how a rolled-back update may have changed a volume. Returns undefined if its definition never wrote to the
- * volume.
+ * volume, or its writes are gone.
  */
 export function changedByUpdate(state: ClusterState, volume: Volume, { id, guid, at, change }: Rollout) {
   if (change?.back === undefined || !volume.writers?.some(({ update }) => update === id)) return undefined;
+  const { at: backAt } = change.back;
+  if (volume.gaps?.some(({ from, until }) => from > 0 && from <= at && until >= backAt)) return undefined;
+
   const text = `version ${change.to} of ${guid} may have changed the data, which was not rolled back`;
   if (volume.sets.some(({ before }) => before?.update === id))
     return { text, ...toSnapshot('to roll back the data too', guid) };
