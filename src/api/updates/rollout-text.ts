@@ -21,6 +21,9 @@ export function needOf({ phase, problem }: Pick<RolloutView, 'phase' | 'problem'
   return hasFailed && problem !== undefined && !expected.has(problem.code) ? 'failed' : undefined;
 }
 
+/** How the reason of a deployment step begins if its update was paused instead of rolled back. */
+export const pausedUpdateText = 'its update is paused: ';
+
 export const preparingText = (cells: readonly string[]): string =>
   `the old instance keeps running until the image is available on ${cells.join(', ')}`;
 

@@ -1,7 +1,10 @@
 /** Watches a deployment until it finishes. It runs in the cluster, so Ctrl-C only stops watching. */
 
 import type { ApplicationView } from '../../api/applications/application-shapes.ts';
+import type { RolloutView } from '../../api/updates/rollout-routes.ts';
+import { pausedUpdateText } from '../../api/updates/rollout-text.ts';
 import { SkepError } from '../../base/core/errors.ts';
+import type { Step } from '../../model/application-record.ts';
 import { type Cli, isData, printData } from '../cli.ts';
 import { exitCodes } from '../core/exit-codes.ts';
 import type { WaitFlags } from '../flags.ts';
@@ -86,6 +89,13 @@ export async function followApply(cli: Cli, name: string, id: string, flags: Fol
   return exitCodes.done;
 }
 
+/** A paused update finishes on its own if the new version was only slow, often before the deployment has ended. */
+const hasRecovered = ({ text, definition }: Step, rollout: RolloutView | undefined): boolean =>
+  text?.startsWith(pausedUpdateText) === true &&
+  (rollout?.phase === 'watching' || rollout?.phase === 'ended') &&
+  rollout.to === definition &&
+  rollout.problem === undefined;
+
 async function tellEnd(
   cli: Cli,
   view: ApplicationView,
@@ -114,6 +124,12 @@ async function tellEnd(
   cli.warn(`skep: ${what}: ${failed.name}: ${failed.text}`);
   const guid = failed.kind === 'service' ? services.find((one) => one.name === failed.name)?.guid : undefined;
   const lrp = guid && (await ifAny(cli.client.call('getLrp', { params: { guid } }, { signal: cli.signal })));
+  if (hasRecovered(failed, lrp?.rollout)) {
+    cli.warn(
+      `  hint: ${failed.name} has since become healthy. To finish the deployment, run 'skep up' again`,
+    );
+    return exitCodes.failed;
+  }
   if (guid !== undefined) {
     // The failed version may have run on other hosts than the instances that remain.
     const version = failed.action === 'update' && lrp?.rollout?.problem ? lrp.rollout.to : undefined;

@@ -1,5 +1,6 @@
 /** Determines a service's health, and whether its deployment step has succeeded. */
 
+import { pausedUpdateText } from '../../api/updates/rollout-text.ts';
 import { type LrpSituation, lrpHealth, type RowHealth } from '../../api/workloads/row-health.ts';
 import { spanOf } from '../../base/core/words.ts';
 import type { ActualLrp } from '../../model/actual-lrp.ts';
@@ -118,7 +119,7 @@ export function judge(judged: Judged, { action, since = 0, definition }: Step): 
   if (rollout !== undefined) {
     const problem = phaseOf(rollout) === 'paused' ? rollout.change?.pause?.problem : undefined;
     if (problem === undefined || volumesToRestore(state, rollout) !== undefined) return going;
-    if (haltOf(rollout) !== undefined) return failed(`its update is paused: ${problem.text}`);
+    if (haltOf(rollout) !== undefined) return failed(pausedUpdateText + problem.text);
     return failed(`${rollout.change?.back?.problem.text ?? 'its update is paused'}; then ${problem.text}`);
   }
   if (kind === 'restart' && at >= since && ended?.problem)
