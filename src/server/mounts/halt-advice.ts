@@ -46,6 +46,8 @@ function waysToOldData({ guid }: Rollout, from: number, volumes: readonly Volume
   // The service must be stopped, or the new version would start on the restored data.
   const backedUp = volumes.find(({ backup }) => backup?.last !== undefined);
   if (backedUp === undefined) return [];
-  const text = `return to a backup and lose later writes, stop ${guid}, cancel its update and restore one from before the update`;
-  return [{ text, command: ['volume', 'backups', volumeText(backedUp)], onlyReads: true }];
+  const name = volumeText(backedUp);
+  const steps = `skep stop ${guid} && skep cancel ${guid} && skep volume restore ${name} ID && skep start ${guid}`;
+  const text = `restore a backup from before the update and lose later writes (${steps}), first find its ID`;
+  return [{ text, command: ['volume', 'backups', name], onlyReads: true }];
 }
