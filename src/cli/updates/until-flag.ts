@@ -32,7 +32,5 @@ export function tellWatch(cli: Cli, until: number, howToWatch: string): void {
   cli.note(
     `The cluster will monitor the new instances for ${formatDuration(left)}. To follow the update: ${howToWatch}`,
   );
-  cli.note(
-    "If a new instance fails, Skep rolls back automatically, reports the failure in 'skep status' and sends an alert.",
-  );
+  cli.note("If a new instance fails, Skep reports it in 'skep status' and sends an alert.");
 }

@@ -82,7 +82,7 @@ function planning(
           changes: [...notes(plan), ...planLines(plan)],
           keeps: say(planEntries(plan).unchanged),
           undo: say(
-            'a failed service rolls back automatically',
+            'a failed service rolls back, unless data may have changed',
             `later: skep rollback --app ${name} ${plan.revision ?? ''}`,
           ),
         }),

@@ -53,7 +53,7 @@ export function updateSpec(words: UpdateWords): ActionSpec {
       replaces: seen.plan === undefined ? [] : replacedLines(seen.plan),
       keeps: keptLines(seen.plan),
       survives: survivalOf(seen),
-      undo: say('rolls back automatically if a new instance fails', `later: skep rollback ${guid}`),
+      undo: say('a failure rolls back, unless data may have changed', `later: skep rollback ${guid}`),
     }),
     act: (values, seen) => [startCall(guid, { ...bodyOf(values, seen), ...onlyIfShown(seen) })],
     done: () => `updating ${guid}`,

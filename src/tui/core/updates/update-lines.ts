@@ -94,7 +94,7 @@ function stateOf(rollout: RolloutView, { settings }: PageContext): State {
     }
     default:
       if (to === undefined) return { text: why.slice(2), role: 'bad' };
-      return { text: `If a new instance fails, the service rolls back to version ${from}`, role: 'text' };
+      return { text: `A failure rolls back to version ${from}, unless data may have changed`, role: 'text' };
   }
 }
 
