@@ -64,7 +64,8 @@ async function manageKeptData(cli: Cli, id: string, { to, rm }: Flags): Promise<
     const body = parseVolume(to);
     await client.call('recoverKeptData', { params, body }, { signal });
     cli.note(`Volume ${to} on ${row.cellId} now contains ${what}.`);
-    cli.note(`To mount the volume: skep update NAME -v ${body.name}:${row.path}`);
+    const mount = `${body.name}:${row.path}`;
+    cli.note(`To mount it, add ${mount} to the Compose file, or run: skep update NAME -v ${mount}`);
     return;
   }
 
