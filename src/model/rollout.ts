@@ -94,7 +94,9 @@ export const changeSchema = z.object({
   /** What a failure does. By default, the update rolls back unless it has `changedData`. */
   onFailure: failureActionSchema.optional(),
   /** Why `from` must not start automatically. With `isPerInstance`, that applies only to replaced instances. */
-  changedData: z.object({ text: z.string(), isPerInstance: z.boolean().optional() }).optional(),
+  changedData: z
+    .object({ text: z.string(), isPerInstance: z.boolean().optional(), byOneShot: z.boolean().optional() })
+    .optional(),
   /** Set with `changedData` once a new instance has received traffic. */
   wasHealthy: z.boolean().optional(),
   /** Pacing for a rollback to `from`. */

@@ -1,5 +1,6 @@
 /** Explains why a failed update was not rolled back, and what each way out costs. */
 
+import { timeWord } from '../../api/timeline/story-command.ts';
 import { type Advice, type Way, wayText } from '../../base/core/advice.ts';
 import { haltOf, type Rollout } from '../../model/rollout.ts';
 import type { Volume } from '../../model/volume.ts';
@@ -12,12 +13,15 @@ export function haltAdvice(state: ClusterState, rollout: Rollout): (Advice & { t
   const failure = haltOf(rollout);
   if (failure === undefined || change?.changedData === undefined) return undefined;
 
-  const volumes = volumesIn(state, state.desired.get(guid)?.value.domain ?? '').filter(({ writers = [] }) =>
+  const domain = state.desired.get(guid)?.value.domain ?? '';
+  const volumes = volumesIn(state, domain).filter(({ writers = [] }) =>
     writers.some(({ update }) => update === id),
   );
   const ways: Way[] = [
     { text: 'try again after fixing the cause', command: ['resume', guid] },
-    ...waysToOldData(rollout, change.from, volumes),
+    ...(change.changedData.byOneShot
+      ? waysToOldApplication(state, domain)
+      : waysToOldData(rollout, change.from, volumes)),
     {
       text: `run version ${change.from} on the current data, which it may misread or damage`,
       command: ['cancel', guid],
@@ -32,6 +36,22 @@ export function haltAdvice(state: ClusterState, rollout: Rollout): (Advice & { t
     hint: ways.map((way) => `To ${wayText(way)}`).join('. '),
     ways,
   };
+}
+
+/** A one-shot service may have changed any of the application's data, such as another service's database. */
+function waysToOldApplication({ applications, clusterBackup }: ClusterState, name: string): Way[] {
+  const deployedAt = applications.get(name)?.value.history[0].at;
+  if (deployedAt === undefined || clusterBackup?.value.last === undefined) return [];
+
+  const loses = 'data written since that backup';
+  const command = ['app', 'restore', name, '--at', timeWord(deployedAt)];
+  return [
+    {
+      text: `restore the application from its last backup before the deployment, losing ${loses}`,
+      command,
+      loses,
+    },
+  ];
 }
 
 function waysToOldData({ guid }: Rollout, from: number, volumes: readonly Volume[]): Way[] {

@@ -41,7 +41,7 @@ export function changedDataOf(
   if (old === undefined) return undefined;
   const peers = servicesDeployedSince(state, old, rollout);
   const oneShot = peers.find(({ lrp, since }) => hasRunOnce(state, lrp, since));
-  if (oneShot !== undefined) return { text: `${oneShot.lrp.guid} has already run` };
+  if (oneShot !== undefined) return { text: `${oneShot.lrp.guid} has already run`, byOneShot: true };
 
   // Services that share a volume usually share an image too, so their updates count as well.
   const others = peers.flatMap(({ lrp, since }) => {

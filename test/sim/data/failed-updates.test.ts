@@ -8,6 +8,7 @@ import { updateProblems } from '../../../src/server/updates/problems.ts';
 import { specOf, translated } from '../../kit/applications/compose-apps.ts';
 import type { ImageScript } from '../../kit/cells/fake-container.ts';
 import { ComposeCluster } from './compose-cluster.ts';
+import { backUpCluster, filesOf } from './grouped-shop.ts';
 
 const healthyAfter = (ms: number): ImageScript => ({
   execs: (_args, sinceStartMs) => ({ code: sinceStartMs < ms ? 1 : 0, output: '' }),
@@ -19,6 +20,7 @@ const images: Record<string, ImageScript> = {
   'app:crash': { ...healthyAfter(Infinity), exits: { afterMs: 3_000, code: 1 } },
   'app:late-crash': { ...healthyAfter(0), exits: { afterMs: 30_000, code: 1 } },
   'app:broken': { startError: new SkepError('InvalidRequest', 'executable file not found') },
+  'job:db': {},
   'job:1': { exits: { afterMs: 1_000, code: 0 } },
   'job:2': { exits: { afterMs: 1_000, code: 0 } },
 };
@@ -195,4 +197,31 @@ test('a service with data that is never healthy is reported, but not killed', as
 
   expect(shop.instance('app')).toMatchObject({ state: 'CLAIMED', crashCount: 0 });
   expect(JSON.stringify((await shop.ask('status', {})).problems)).toContain('shop_app');
+});
+
+test("after a one-shot migration, the way back restores the whole application's data", async () => {
+  const file = (job: number, tag: string) => [
+    `db: {image: 'job:db', restart: always, volumes: ['other:/data']}`,
+    `migrate: {image: 'job:${job}'}`,
+    `app: {image: 'app:${tag}', ${checked}, depends_on: {migrate: {condition: service_completed_successfully}}}`,
+  ];
+  const { shop, up, problems } = await deploy(false, ...file(1, '1'));
+  filesOf(shop, 'shop/other').set('schema', 'old');
+  await backUpCluster(shop);
+  await shop.stage.advance(5_000);
+  await up(...file(2, 'crash'));
+  filesOf(shop, 'shop/other').set('schema', 'new');
+
+  const [, { command = [] } = {}] = problems().find(({ code }) => code === 'update.failed')?.ways ?? [];
+  expect(command.slice(0, 4)).toEqual(['app', 'restore', 'shop', '--at']);
+  const request = { params: { name: 'shop' }, body: { at: Date.parse(command[4] ?? '') } };
+  const { volumes } = await shop.ask('planAppRestore', request);
+  shop.writes.agreeToLeave('db');
+  await shop.ask('restoreAppData', {
+    ...request,
+    body: { ...request.body, volumes: volumes.map(({ backup }) => backup.id) },
+  });
+  await shop.stage.advance(200_000);
+  expect([filesOf(shop, 'shop/other').get('schema'), problems()]).toEqual(['old', []]);
+  expect(shop.state.desired.get(params.guid)?.value.image).toBe('app:1');
 });
