@@ -53,7 +53,7 @@ data_of() {
 # As with "skep volume rm", an adopted volume goes back to Docker instead of being deleted.
 return_to_docker() {
   moved=$(label_field "$1" movedTo) original=$(label_field "$1" path)
-  if [ -d "$moved" ] && [ -L "$original" ] && [ ! -e "$original" ]; then rm -- "$original" && mv -T -- "$moved" "$original"; fi
+  if [ -d "$moved" ] && [ -L "$original" ] && [ ! -e "$original" ]; then rm -- "$original" && move_file "$moved" "$original"; fi
 }
 
 has_volumes() { [ -n "$(volume_sets)" ] || has_pool; }

@@ -82,7 +82,7 @@ test.each(['W', 'd'])('%s shows the problem first, and the real free space', (ke
 
 test.each([
   ['1G free', 'skep image prune --host host-b'],
-  ['container', 'skep restart worker/0'],
+  ['container', 'skep restart --recreate worker/0'],
   ['old copy', 'skep volume rm shop/db@c1'],
   ['46G', 'Skep never cleans up volume data'],
 ])('X on "%s" shows "%s" and runs nothing yet', (row, text) => {

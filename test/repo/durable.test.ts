@@ -14,6 +14,7 @@ const exceptions: Readonly<Record<string, readonly [calls: string, reason: strin
   'src/agent/copy/spool.ts': ['open', 'a temporary file without a name'],
   'src/cli/copy/unpack.ts': ['open rename writeFile', 'a copy, as cp makes one; the original stays'],
   'src/agent/docker/archive-files.ts': ['open', 'a temporary file without a name'],
+  'src/agent/docker/layer-copy.ts': ['writeFile', 'an empty placeholder for a mount'],
   'src/agent/host/database-files.ts': ['open', 'it only reads'],
   'src/agent/host/digest-main.ts': ['open', 'only reads, and follows no link'],
   'src/agent/host/directory-tree.ts': ['open', 'only reads, and follows no link'],

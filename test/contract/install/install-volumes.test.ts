@@ -18,7 +18,7 @@ import { systemClock } from '../../../src/base/node/system-clock.ts';
 
 const parts = fileURLToPath(new URL('../../../packaging/install', import.meta.url));
 const script = `
-. "$PARTS/volumes.sh"; . "$PARTS/storage.sh"; . "$PARTS/uninstall.sh"
+. "$PARTS/disk.sh"; . "$PARTS/volumes.sh"; . "$PARTS/storage.sh"; . "$PARTS/uninstall.sh"
 OPT=$DATA-opt
 data_folder() { printf '%s' "$DATA"; }
 step() { :; }; step_ok() { :; }; change() { :; }; reload_units() { :; }
