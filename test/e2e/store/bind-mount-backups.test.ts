@@ -84,7 +84,7 @@ test('bind mounts are backed up from one instant, and restored only where there 
   expect(readFileSync(at('www/index.html'), 'utf8')).toBe('hello');
   expect(statSync(at('www/uploads/log')).size).toBeGreaterThanOrEqual(inner);
 
-  execFileSync('fallocate', ['-l', '370m', join(top, 'target/other')]);
+  writeFileSync(join(top, 'target/other'), Buffer.alloc(370 * 2 ** 20));
   await cluster.skep(['backup', 'now'], { deadlineMs: 900_000 });
   expect(await skep('backup show')).toMatch(/has only an earlier backup: .*reserved for volumes/s);
 }, 1_500_000);
