@@ -209,7 +209,10 @@ test("a sidecar's VOLUME survives a restart, and an update prompts about its dat
 }, 600_000);
 
 test('a VOLUME nested in a mounted volume is stored there, and is not shared with other instances', async () => {
-  await skep(`run below ${volumeImage} --stop-grace 0s --user app -v above:/var/lib/db`, appends);
+  await skep(
+    `run below ${volumeImage} --stop-grace 0s --user app -v above:/var/lib/db --shared-mount /var/lib/db`,
+    appends,
+  );
   await skep('update below -e A=1 -y --healthy-for 0s --watch-for 0s');
   await skep('scale below 2');
   await skep('restart below/0');
