@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import type { ApplicationPlan } from '../../api/applications/application-shapes.ts';
 import type { Cli } from '../cli.ts';
-import { askAboutPlan } from './apply.ts';
+import { askAboutPlan, refuseOldVersion } from './apply.ts';
 
 test('the prompt says that anonymous volume data is left behind and kept, not deleted', async () => {
   const warnings: string[] = [];
@@ -31,4 +31,15 @@ test('--yes does not continue past a host that could not be checked for data', a
     hint: expect.stringContaining('--delete-data'),
   });
   await expect(askAboutPlan(cli, plan, { deleteData: true }, 'Deploy?')).resolves.toBeUndefined();
+});
+
+test('--yes does not start an old version on changed data', () => {
+  const services = [{ name: 'db', guid: 'shop_db', changedData: 'shop_migrate has already run' }];
+  const plan = { name: 'shop', services } as unknown as ApplicationPlan;
+
+  expect(() => refuseOldVersion(plan, {})).toThrow(
+    'old version of db, although shop_migrate has already run',
+  );
+  for (const flags of [{ deleteData: true }, { data: true }])
+    expect(() => refuseOldVersion(plan, flags)).not.toThrow();
 });

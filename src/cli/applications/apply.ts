@@ -112,6 +112,7 @@ async function applyPlan(
   wait: Parameters<typeof waitForCurrentRevision>[3],
 ): Promise<number> {
   const { name } = plan;
+  refuseOldVersion(plan, flags);
   await askAboutPlan(cli, plan, flags);
   await hooks?.onConfirmed(plan);
 
@@ -209,6 +210,22 @@ async function refuseOlderServer({ client, signal }: Cli, error: unknown): Promi
     );
   });
   throw error;
+}
+
+/** `--yes` alone must not start an old version on data that a failed update has changed. `--data` rolls that back too. */
+export function refuseOldVersion(
+  { services }: ApplicationPlan,
+  { deleteData, data }: ApplyFlags & { readonly data?: boolean },
+): void {
+  const service = services.find(({ changedData }) => changedData !== undefined);
+  if (service === undefined || deleteData === true || data === true) return;
+  throw new SkepError(
+    'InvalidStateTransition',
+    `this would start the old version of ${service.name}, although ${service.changedData}`,
+    {
+      hint: `'skep status' lists the ways back. To start it on the current data anyway: skep cancel ${service.guid}`,
+    },
+  );
 }
 
 export async function askAboutPlan(

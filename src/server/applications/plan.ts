@@ -154,7 +154,7 @@ export async function planAnswer(
     warnings: [
       ...new Set([
         ...leftData.flat().map(leftDataWarning),
-        ...withRevertWarnings(prepared),
+        ...(restore?.replacesData ? prepared.warnings : withRevertWarnings(prepared)),
         ...migrations.flatMap((one) => one?.warning ?? []),
         ...ofPauses,
         ...failoverWarnings(prepared, planned),

@@ -275,8 +275,8 @@ function removal(context: CellContext, subject: string, record: Versioned<Actual
     return { kind: 'write', mutation: { compare, puts, deletes: [key] } };
   }
   // Keep the record: a sticky instance must return to its volume, and only the record has the location. Completed
-  // instances and those with data in an image VOLUME or a container need theirs too. The converger deletes records that are no longer
-  // desired.
+  // instances and those with data in an image VOLUME or a container need theirs too. The converger deletes
+  // records that are no longer desired.
   const waiting = { key, value: encode('actual', awaitingHome(value, context.clock.now())) };
   return { kind: 'write', mutation: { compare, puts: [waiting, ...puts] } };
 }

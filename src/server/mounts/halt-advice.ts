@@ -1,4 +1,4 @@
-/** Explains why a failed update was not rolled back, and what each way out costs. */
+/** Explains why a failed update was not rolled back, and what each option costs. */
 
 import { timeWord } from '../../api/timeline/story-command.ts';
 import { type Advice, type Way, wayText } from '../../base/core/advice.ts';

@@ -115,7 +115,7 @@ describe.skipIf(because(noNamespaces())).each([false, true])('with the mesh: %s'
     routers.push(router.done);
     router.holds(containers);
     world.tells(1, listedCells({ a: addressOfA, b: addressOfB }), services);
-    await eventually('the rules are in force', async () => expect(router.routing.revision).toBe(1));
+    await eventually('the rules are applied', async () => expect(router.routing.revision).toBe(1));
   }
 
   beforeAll(async () => {
