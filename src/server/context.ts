@@ -103,6 +103,8 @@ interface ProblemMonitor {
   whyUnreachable?(state: ClusterState, route: string): string | undefined;
   /** Takes into account the images that too few hosts have. */
   withImageRisks?(survives: Survives): Survives;
+  /** Whether a service uses this tag, and only hosts have it. */
+  isBuiltOnHosts?(image: string): boolean;
 }
 
 // The API must not import the scheduler, so it gets placement explanations and dry runs through `Explainer` and

@@ -13,7 +13,7 @@ import type { ImageAnswer } from './image-description.ts';
 import { loadImage, packImage, tagImage } from './image-loading.ts';
 import { readWhole } from './image-reading.ts';
 import { restoreImage } from './image-restoring.ts';
-import { findImage, idOf } from './image-store.ts';
+import { findImage, fingerprintOf, idOf } from './image-store.ts';
 
 /** Listing layers takes one request per image, so only the newest images are compared. */
 const comparedMax = 256;
@@ -43,7 +43,8 @@ export function imageEngine({ dockerHost, clock, log }: DockerRuntimeOptions, fo
       const found =
         (await findImage(engine, content.id, signal)) ??
         (await findOriginal(engine, content, names, folder, signal)) ??
-        (await findImage(engine, names.copyOf, signal));
+        // An earlier copy of a tag may have other content.
+        (isExact(names.copyOf) ? await findImage(engine, names.copyOf, signal) : undefined);
       if (found === undefined) return undefined;
       await tagImage(engine, found.Id, tagsOf(names), signal);
       // The image may have just arrived from `docker build`, or from an agent that exited before syncing it.
@@ -107,6 +108,8 @@ async function copiesOf(
       image,
       id: hasOtherIds ? undefined : idOf(found.Id),
       layers: [...(found.RootFS?.Layers ?? [])],
+      fingerprint: fingerprintOf(found),
+      ...(found.isCopy && { isCopy: true }),
     });
   }
   return { store: `${info.Name}:${info.DockerRootDir}`, copies };

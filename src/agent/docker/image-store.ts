@@ -4,7 +4,7 @@ import { hash } from 'node:crypto';
 import type { HeldImage } from '../../api/images/image-shapes.ts';
 import { SkepError } from '../../base/core/errors.ts';
 import { platformOf } from '../../model/image-content.ts';
-import { imageIdOf, repositoryOf } from '../../model/image-name.ts';
+import { imageIdOf, isExact, repositoryOf } from '../../model/image-name.ts';
 import type { ExposedPort } from '../../model/service.ts';
 import type { ImageHealthcheck } from '../core/healthcheck.ts';
 import { imagePorts } from '../core/image-ports.ts';
@@ -22,12 +22,13 @@ export async function findImage(
   engine: Engine,
   image: string,
   signal: AbortSignal,
-): Promise<ImageAnswer | undefined> {
-  const copy = copyName(image);
-  return (
-    (await inspectImage(engine, image, signal)) ??
-    (copy === undefined ? undefined : await inspectImage(engine, copy, signal))
-  );
+): Promise<(ImageAnswer & { readonly isCopy?: true }) | undefined> {
+  const original = await inspectImage(engine, image, signal);
+  const name = copyName(image);
+  if (original !== undefined || name === undefined) return original;
+
+  const copy = await inspectImage(engine, name, signal);
+  return copy && !isExact(image) ? { ...copy, isCopy: true } : copy;
 }
 
 async function inspectImage(
@@ -112,6 +113,7 @@ export async function heldImage(
     id: idOf(found.Id),
     fingerprint: fingerprintOf(found),
     isFromRegistry: isFromRegistry(found, image),
+    ...(found.isCopy && { isCopy: true }),
     repoDigest: repoDigestOf(found, image),
     platform: platformOf(found.Os, found.Architecture),
     volumes: Object.keys(found.Config?.Volumes ?? {}),
@@ -125,7 +127,7 @@ export async function heldImage(
  * Returns a fingerprint that is the same on every engine, unlike IDs in the containerd store. Undefined if the engine
  * lists no layers.
  */
-function fingerprintOf({ RootFS, Created = '', Config }: ImageAnswer): string | undefined {
+export function fingerprintOf({ RootFS, Created = '', Config }: ImageAnswer): string | undefined {
   if (!RootFS?.Layers?.length) return undefined;
   const { Env, Entrypoint, Cmd, User, WorkingDir } = Config ?? {};
   const settings = [Env, Entrypoint, Cmd, User, WorkingDir].map((one) => (one?.length ? one : null));

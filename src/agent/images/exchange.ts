@@ -68,20 +68,26 @@ export class ImageExchange {
     const { runtime, pulled } = this.#options;
     const held = await runtime.heldImage(image, how);
     if (held !== undefined && isExact(image)) return undefined;
-    if (held !== undefined && how.pull !== 'always') return await pulled.ensureImage(image, how);
-    const pushed = await this.#copy(image, false, how, held === undefined ? retriesMax : 0).catch(
-      (error: unknown) => {
-        how.signal.throwIfAborted();
-        if (held === undefined) throw notCopied(image, error);
-        return held.id;
-      },
-    );
+    const isCopy = held?.isCopy === true;
+    if (held !== undefined && !isCopy && how.pull !== 'always') return await pulled.ensureImage(image, how);
+    // The original of a copy may have been rebuilt since.
+    const pushed = await this.#copy(
+      image,
+      { ifBuilt: isCopy },
+      how,
+      held === undefined ? retriesMax : 0,
+    ).catch((error: unknown) => {
+      how.signal.throwIfAborted();
+      if (held === undefined) throw notCopied(image, error);
+      return held.id;
+    });
     if (pushed !== undefined) return pushed;
     try {
       return await pulled.ensureImage(image, how);
     } catch (error) {
-      if (how.signal.aborted || !mayCopyAfter(image, error)) throw error;
-      const copied = await this.#copy(image, true, how).catch((refusal: unknown) => {
+      if (how.signal.aborted || causeOf(error).code === 'disk-full') throw error;
+      const wanted = { pullFailed: mayCopyAfter(image, error), ifBuilt: true };
+      const copied = await this.#copy(image, wanted, how).catch((refusal: unknown) => {
         this.#options.log.warn('image.not_copied', { image, reason: messageOf(refusal) });
         return undefined;
       });
@@ -125,12 +131,17 @@ export class ImageExchange {
    */
   async #copy(
     image: string,
-    pullFailed: boolean,
+    { pullFailed = false, ifBuilt }: { readonly pullFailed?: boolean; readonly ifBuilt: boolean },
     how: Ensuring,
     retries = retriesMax,
   ): Promise<string | undefined> {
     const { links, clock, cellId } = this.#options;
-    const query = new URLSearchParams({ cell: cellId, image, pullFailed: String(pullFailed) }).toString();
+    const query = new URLSearchParams({
+      cell: cellId,
+      image,
+      pullFailed: String(pullFailed),
+      ifBuilt: String(ifBuilt),
+    }).toString();
     for (let tried = 0; ; tried++) {
       try {
         const live = links.status.filter((link) => link.live);
@@ -152,21 +163,15 @@ export class ImageExchange {
   ): Promise<string | undefined> {
     const { dial, clock } = this.#options;
     const late = () => new SkepError('Unavailable', `server ${address} did not respond`);
-    let socket: Socket;
-    try {
-      socket = await withDeadline(clock, defaults.cellRequestDeadlineMs, signal, late, (inner) =>
-        dial(`ws://${address}${cellImagePath}?${query}`, { signal: inner }),
-      );
-    } catch (error) {
-      // An older server rejects this path. Images cannot be pushed while it is in the cluster.
-      if (isDefinite(error) && error.code !== 'Unauthenticated') return undefined;
-      throw error;
-    }
+    const socket = await withDeadline(clock, defaults.cellRequestDeadlineMs, signal, late, (inner) =>
+      dial(`ws://${address}${cellImagePath}?${query}`, { signal: inner }),
+    );
     const wire = new ImageWire(socket, `server ${address}`, clock, signal);
     return await wire.use(async () => {
       if (!(await wire.receive(['search'], defaults.apiDeadlineMs)).isOn) return undefined;
       onProgress?.(pullBegun);
-      return await this.#receive(wire, image, await wire.receive(['offer']), onProgress);
+      const offer = await wire.receive(['offer', 'done']);
+      return offer.kind === 'done' ? undefined : await this.#receive(wire, image, offer, onProgress);
     });
   }
 
@@ -222,10 +227,8 @@ export class ImageExchange {
 }
 
 /** A tag missing from the registry may be a typo, so it must not resolve to another cell's copy. */
-function mayCopyAfter(image: string, error: unknown): boolean {
-  const { code } = causeOf(error);
-  return isExact(image) ? code !== 'disk-full' : code === 'image-unreachable';
-}
+const mayCopyAfter = (image: string, error: unknown): boolean =>
+  isExact(image) || causeOf(error).code === 'image-unreachable';
 
 function notCopied(image: string, error: unknown): StartError {
   if (error instanceof StartError) return error;

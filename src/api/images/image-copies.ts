@@ -16,6 +16,8 @@ export const copyQuerySchema = z.object({
   image: z.string().max(1_024),
   /** If false, the host wants the image only if it was pushed, and otherwise pulls from the registry. */
   pullFailed: z.stringbool().default(false),
+  /** The host also wants an image that was built on another host, unless its own copy is up to date. */
+  ifBuilt: z.stringbool().default(false),
   /** Number of previous attempts. Each starts with a different host, so one bad copy cannot block the transfer. */
   tried: z.coerce.number().int().min(0).default(0),
 });
@@ -40,6 +42,10 @@ const copySchema = z.object({
   /** The hash of the image config, if the engine reports it. */
   id: digestSchema.optional(),
   layers: z.array(digestSchema).max(layersMax),
+  /** Identifies the content across image stores. */
+  fingerprint: z.string().max(64).optional(),
+  /** True if the host lacks the tag, and has a copy from another host instead. */
+  isCopy: z.boolean().optional(),
 });
 export type ImageCopy = z.infer<typeof copySchema>;
 
@@ -50,6 +56,15 @@ export const copiesSchema = z.object({
   copies: z.array(copySchema).max(askedCopiesMax),
 });
 export type ImageCopies = z.infer<typeof copiesSchema>;
+
+/** Drops the copies that differ from every original, as they do after a rebuild. Originals come first. */
+export function currentBuilds<T extends ImageCopy>(all: readonly T[]): readonly T[] {
+  const originals = all.filter(({ isCopy }) => isCopy !== true);
+  if (originals.length === 0) return all;
+
+  const isCurrent = (copy: T) => originals.some(({ fingerprint }) => fingerprint === copy.fingerprint);
+  return [...originals, ...all.filter((one) => one.isCopy === true && isCurrent(one))];
+}
 
 export interface PushCell extends Pick<CellPresence, 'cellId' | 'zone' | 'os' | 'arch'> {
   /** The cell runs an image from the same repository. */

@@ -18,6 +18,8 @@ export const heldImageSchema = z.object({
   fingerprint: textSchema.optional(),
   /** False if the image was built or loaded locally, so no registry has information about it. */
   isFromRegistry: z.boolean(),
+  /** True if the host lacks the tag, and has a copy from another host instead. */
+  isCopy: z.boolean().optional(),
   /** Its digest in the named repository, according to the engine. Older agents omit it. */
   repoDigest: textSchema.optional(),
   platform: platformSchema,

@@ -2,6 +2,7 @@
 
 import {
   type CopyQuery,
+  currentBuilds,
   doubtAbout,
   type Holder,
   uncheckedImageText,
@@ -26,7 +27,8 @@ export async function serveCopy(context: ApiContext, query: CopyQuery, socket: S
   const wire = new ImageWire(socket, `host ${cell}`, context.clock);
   const copy = async (): Promise<void> => {
     const [pushed] = await readPushed(context.bbs, [image], wire.signal);
-    const isOn = pushed !== undefined || query.pullFailed;
+    const isBuilt = query.ifBuilt && context.monitor?.isBuiltOnHosts?.(image) === true;
+    const isOn = pushed !== undefined || query.pullFailed || isBuilt;
     const platform = isOn ? await admit(context, query, pushed) : undefined;
     await wire.send({ kind: 'search', isOn }, pieceDeadlineMs);
     if (platform === undefined) return;
@@ -34,6 +36,9 @@ export async function serveCopy(context: ApiContext, query: CopyQuery, socket: S
     const reasons: string[] = [];
     const unchecked: CellId[] = [];
     for await (const { holders, silent } of holdersOf(context, exact, platform, pushed, wire.signal)) {
+      if (isBuilt && !pushed && holders.some(({ cellId }) => cellId === cell))
+        return await wire.send({ kind: 'done' }, pieceDeadlineMs);
+
       unchecked.push(...silent);
       const first = query.tried % holders.length;
       for (const { cellId } of [...holders.slice(first), ...holders.slice(0, first)]) {
@@ -80,7 +85,7 @@ async function* holdersOf(
   platform: string,
   pushed: PushedImage | undefined,
   signal: AbortSignal,
-): AsyncGenerator<{ holders: Holder[]; silent: CellId[] }> {
+): AsyncGenerator<{ holders: readonly Holder[]; silent: CellId[] }> {
   const { cells } = context.replica.state;
   const name = fullImageName(image);
   const running = await cellsRunning(context, (one) => fullImageName(one) === name, signal);
@@ -93,7 +98,7 @@ async function* holdersOf(
     const holders = answers.flatMap(({ cellId, copies: [copy] }) =>
       copy === undefined ? [] : [{ ...copy, cellId, runsIt: running.has(cellId) }],
     );
-    yield { holders, silent: silentAmong(batch, answers) };
+    yield { holders: currentBuilds(holders), silent: silentAmong(batch, answers) };
     // A later batch must not overrule holders that disagreed about the image.
     if (pushed === undefined && holders.length > 0) return;
   }

@@ -8,7 +8,7 @@ import type { Socket } from '../../base/socket.ts';
 import { capabilities } from '../../model/capabilities.ts';
 import type { CellId } from '../../model/ids.ts';
 import type { ImageContent } from '../../model/image-content.ts';
-import { imageIdOf, repositoryOf } from '../../model/image-name.ts';
+import { imageIdOf, isExact, repositoryOf } from '../../model/image-name.ts';
 import { refuseOlderHosts } from '../../store/core/older-hosts.ts';
 import type { ClusterState } from '../../store/core/state.ts';
 import { type ApiContext, type Call, currentState } from '../context.ts';
@@ -87,7 +87,7 @@ export async function pushFromCell(
   });
 }
 
-/** Copies an image from one cell to another under its exact name, so that no tag changes. */
+/** Copies an image from one cell to another. The copy gets a name of its own, so that no tag changes. */
 export async function copyBetweenCells(
   context: Pick<ApiContext, 'dispatcher' | 'clock' | 'bbs'>,
   { image, from, to }: { readonly image: string; readonly from: CellId; readonly to: CellId },
@@ -101,7 +101,9 @@ export async function copyBetweenCells(
     const doubt = doubtAbout(content, pushed?.id ?? imageIdOf(image), []);
     if (doubt !== undefined) throw new SkepError('ResourceConflict', `host ${from}: ${doubt}`);
 
-    const failure = new Map(await pushTo(context, [to], sender, image, content)).get(to)?.error;
+    const failure = new Map(await pushTo(context, [to], sender, image, content, isExact(image))).get(
+      to,
+    )?.error;
     if (failure !== undefined) throw failure;
     await sender.send({ kind: 'done' }, pieceDeadlineMs);
   });
@@ -157,6 +159,7 @@ async function pushTo(
   client: ImageWire,
   image: string,
   content: ImageContent,
+  isPushed = true,
 ) {
   const { signal } = client;
   const receivers: Receiver[] = [];
@@ -175,6 +178,6 @@ async function pushTo(
     }
   };
   const ends = await Promise.all(cells.map(open));
-  await relay(client, content, true, receivers);
+  await relay(client, content, isPushed, receivers);
   return ends;
 }

@@ -1,6 +1,6 @@
 import { expect, test, vi } from 'vitest';
 import { buildDesired } from '../../../test/kit/builders.ts';
-import { imageOf, oldLayout, tarOf } from '../../../test/kit/images/image-files.ts';
+import { imageOf, type MadeImage, oldLayout, tarOf } from '../../../test/kit/images/image-files.ts';
 import { imageWorld } from '../../../test/kit/images/image-world.ts';
 import { survivesText } from '../../api/status/status-text.ts';
 import type { CellId } from '../../model/ids.ts';
@@ -99,7 +99,7 @@ const hosts = [...zones].map(([cellId, zone]) => ({
   runsIt: false,
   isWell: true,
 }));
-const users = { services: ['web'], instances: 2 };
+const users = { outdated: [], services: ['web'], instances: 2 };
 
 test('two copies in one zone get a third in another', () => {
   const spread = { ...users, image: exact, holders: [a, b], lacking: [c] };
@@ -109,12 +109,61 @@ test('two copies in one zone get a third in another', () => {
   ).toContain('can lose any one host; single point of failure: zone east');
 });
 
-test('an image that was built on a host is not copied under its tag, and the status says how to distribute it', () => {
-  const spread = { ...users, image: 'web:1', holders: [a], lacking: [b, c] };
-  expect(copyTargets(spread, hosts)).toEqual([]);
-  for (const one of [spread, { ...spread, holders: [a, b], lacking: [c] }]) {
-    const text = survivesText(withImageRisks(roomEnough, [one], zones));
-    expect(text).toContain('skep image push web:1');
-    expect(text).not.toContain('can lose');
-  }
+const rebuilt = imageOf([Buffer.from('proxy, rebuilt')]);
+
+/** Host a has built `proxy:1`, which the registry does not know. */
+async function imageBuiltOnHost() {
+  const world = await imageOnOneHost();
+  const build = (image: MadeImage) => world.a.engine.hold(image, { copyOf: 'local:1' });
+  const desired = buildDesired({ image: 'local:1', instances: 1 });
+  await world.server.seed({ puts: [{ key: desiredKey(desired.guid), value: encode('desired', desired) }] });
+  for (const cell of [world.b, world.c]) cell.pullFails = 'image-not-found';
+  build(proxy);
+  await world.becomeLeader();
+  return {
+    ...world,
+    build,
+    builds: () => [world.b, world.c].map(({ engine }) => engine.find('local:1')?.id),
+  };
+}
+
+test('an image that was built on a host gets a second copy, which follows a rebuild', async () => {
+  const { tolerance, build, builds } = await imageBuiltOnHost();
+  expect([await tolerance(), builds()]).toEqual([
+    'can lose any one host; only one zone',
+    [proxy.id, undefined],
+  ]);
+
+  build(rebuilt);
+  expect([await tolerance(), builds()]).toEqual([
+    'can lose any one host; only one zone',
+    [rebuilt.id, undefined],
+  ]);
+});
+
+test('a host starts the current build, even if its copy has not been renewed yet', async () => {
+  const { tolerance, build, builds, need } = await imageBuiltOnHost();
+  await tolerance();
+  build(rebuilt);
+
+  await need('c', 'local:1');
+  await need('b', 'local:1');
+  expect(builds()).toEqual([rebuilt.id, rebuilt.id]);
+});
+
+test('the copy of a build outlives its original, and is passed on', async () => {
+  const { a: builder, tolerance, builds, need } = await imageBuiltOnHost();
+  await tolerance();
+  builder.engine.held.clear();
+
+  await need('b', 'local:1');
+  await need('c', 'local:1');
+  expect(builds()).toEqual([proxy.id, proxy.id]);
+});
+
+test('a tag that no service uses is not copied when the registry lacks it', async () => {
+  const { a: builder, tolerance, need } = await imageBuiltOnHost();
+  builder.engine.hold(proxy, { copyOf: 'typo:1' });
+  await tolerance();
+  await expect(need('b', 'typo:1')).rejects.toThrow('the registry gave nothing');
 });

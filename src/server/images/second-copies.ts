@@ -2,13 +2,15 @@
  * Keeps each image that no registry has on two hosts, in two zones if possible. Every server tracks the copies for its
  * status, and the leader makes them.
  */
-import { askedCopiesMax } from '../../api/images/image-copies.ts';
+import { askedCopiesMax, currentBuilds, type ImageCopies } from '../../api/images/image-copies.ts';
 import type { Survives } from '../../api/status/plan-shapes.ts';
 import { pause } from '../../base/clock.ts';
 import { messageOf } from '../../base/core/errors.ts';
 import { inSlices } from '../../base/slices.ts';
+import { capabilities } from '../../model/capabilities.ts';
 import type { CellId } from '../../model/ids.ts';
-import { imagesToRun } from '../../model/image-name.ts';
+import { imagesToRun, isExact } from '../../model/image-name.ts';
+import { hasOlderHost } from '../../store/core/older-hosts.ts';
 import type { ClusterState } from '../../store/core/state.ts';
 import { askCell } from '../ask-cell.ts';
 import type { CensusContext } from './census.ts';
@@ -22,7 +24,7 @@ import { readPushed } from './pushed.ts';
 export type SpreadContext = CensusContext & OriginContext;
 
 const passEveryMs = 5_000;
-/** `docker system prune` can delete an unused copy at any time. */
+/** `docker system prune` can delete an unused copy at any time. A tag can be rebuilt, so it always counts as at risk. */
 const recheckMs = { atRisk: 30_000, safe: 300_000 };
 const answerDeadlineMs = 8_000;
 
@@ -34,6 +36,9 @@ interface Tracked extends ImageSpread {
   /** `registry` also stands for an image that no host has: it is pulled later, or reported as lost. */
   readonly origin: 'registry' | 'hosts' | 'unknown';
 }
+
+/** The copies that a host has of the images in `names`. */
+type Answer = ImageCopies & { readonly cellId: CellId; readonly names: readonly string[] };
 
 const zonesOf = ({ cells }: ClusterState) => new Map([...cells].map(([id, { value }]) => [id, value.zone]));
 
@@ -54,6 +59,10 @@ export class SecondCopies {
     if (survives.cellCount < 2) return survives;
     if (this.#images === undefined) return { ...survives, unchecked: 'images have not been checked yet' };
     return withImageRisks(survives, this.#atRisk(), zonesOf(this.#context.replica.state));
+  }
+
+  isBuiltOnHosts(image: string): boolean {
+    return !isExact(image) && this.#images?.get(image)?.origin === 'hosts';
   }
 
   async run(signal: AbortSignal): Promise<void> {
@@ -105,6 +114,7 @@ export class SecondCopies {
         image,
         holders: [],
         lacking: [],
+        outdated: [],
         origin: 'unknown',
         dueAt: 0,
       };
@@ -120,31 +130,25 @@ export class SecondCopies {
   async #locate(due: readonly Tracked[], signal: AbortSignal): Promise<Tracked[]> {
     const { replica, clock } = this.#context;
     const zones = zonesOf(replica.state);
-    const found = due.map((one) => ({ ...one, holders: [] as CellId[], lacking: [] as CellId[] }));
+    const answers: Answer[] = [];
     const likely = [...new Set(due.flatMap(({ holders }) => holders))].filter((host) => zones.has(host));
     const others = [...zones.keys()].filter((host) => !likely.includes(host));
+    const isSafe = (one: Tracked) => isExact(one.image) && isSpread(withAnswers(one, answers), zones);
 
     for (const batch of [...batchesOf(likely), ...batchesOf(others)]) {
-      const open = found.filter((one) => !isSpread(one, zones));
-      if (open.length === 0) break;
-      const names = open.map(({ image }) => image);
-      for (const { cellId, copies } of await askForCopies(
-        this.#context,
-        batch,
-        names,
-        signal,
-        answerDeadlineMs,
-      ))
-        for (const one of open)
-          one[copies.some(({ image }) => image === one.image) ? 'holders' : 'lacking'].push(cellId);
+      const names = due.flatMap((one) => (isSafe(one) ? [] : one.image));
+      if (names.length === 0) break;
+      const found = await askForCopies(this.#context, batch, names, signal, answerDeadlineMs);
+      answers.push(...found.map((answer) => ({ ...answer, names })));
     }
 
     const results: Tracked[] = [];
-    for (const one of found) {
-      const isSafe = isSpread(one, zones);
-      const origin = isSafe ? 'unknown' : await this.#originOf(one, zones.size, signal);
+    for (const one of due.map((tracked) => withAnswers(tracked, answers))) {
+      const origin = isSafe(one) ? 'unknown' : await this.#originOf(one, zones.size, signal);
       const isSettled = origin === 'registry' && one.holders.length > 0;
-      const restMs = isSettled ? Infinity : recheckMs[isSafe || origin === 'registry' ? 'safe' : 'atRisk'];
+      const restMs = isSettled
+        ? Infinity
+        : recheckMs[isSafe(one) || origin === 'registry' ? 'safe' : 'atRisk'];
       results.push({ ...one, origin, dueAt: clock.monotonic() + restMs });
     }
     return results;
@@ -170,11 +174,16 @@ export class SecondCopies {
     const targets = copyTargets(spread, describeCells(this.#context, replica.state, new Set()));
     const [from, to] = [holders[this.#attempts % holders.length], targets[this.#attempts % targets.length]];
     if (origin !== 'hosts' || from === undefined || to === undefined) return spread;
+    // An agent of the previous release would start an outdated copy without asking for the current build.
+    if (!isExact(image) && hasOlderHost(replica.state, capabilities.format7)) return spread;
 
     try {
       await copyBetweenCells(this.#context, { image, from, to }, signal);
       log.info('image.copied', { image, from, to });
-      return { ...spread, holders: [...holders, to], failure: undefined };
+      const outdated = spread.outdated.filter((host) => host !== to);
+      // Further outdated copies are renewed in the next pass.
+      const dueAt = outdated.length > 0 ? 0 : spread.dueAt;
+      return { ...spread, holders: [...holders, to], outdated, dueAt, failure: undefined };
     } catch (error) {
       signal.throwIfAborted();
       this.#attempts += 1;
@@ -182,6 +191,17 @@ export class SecondCopies {
       return { ...spread, failure: `copying it to ${to} failed: ${messageOf(error)}` };
     }
   }
+}
+
+function withAnswers(tracked: Tracked, answers: readonly Answer[]): Tracked {
+  const asked = answers.filter(({ names }) => names.includes(tracked.image));
+  const all = asked.flatMap(({ cellId, copies }) =>
+    copies.flatMap((copy) => (copy.image === tracked.image ? { ...copy, cellId } : [])),
+  );
+  const holders = currentBuilds(all).map(({ cellId }) => cellId);
+  const without = (hosts: readonly { readonly cellId: CellId }[]) =>
+    hosts.flatMap(({ cellId }) => (holders.includes(cellId) ? [] : cellId));
+  return { ...tracked, holders, lacking: without(asked), outdated: without(all) };
 }
 
 /** Includes stopped services, which need their images to start again. */

@@ -54,6 +54,10 @@ export class Monitor {
     return this.#secondCopies.correct(survives);
   }
 
+  isBuiltOnHosts(image: string): boolean {
+    return this.#secondCopies.isBuiltOnHosts(image);
+  }
+
   whyUnreachable(state: ClusterState, route: string): string | undefined {
     return this.#backends.whyUnreachable(state, route);
   }

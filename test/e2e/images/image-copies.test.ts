@@ -48,6 +48,23 @@ hostTest(
 );
 
 hostTest(
+  'an image that was built on a host is copied without its tag, and other hosts never start an outdated build',
+  async () => {
+    const image = '127.0.0.1:1/local:1';
+    await build(image, 'one');
+    await skep(`run local ${image} --constraint node.id==h1`, ...idle);
+    await eventually('h2 has a copy', () => net.rig.must('h2', 'docker images | grep skep-copy-of-1'));
+    expect(await net.rig.must('h2', `docker images -q ${image}`)).toBe('');
+
+    await build(image, 'two');
+    await skep(`run other ${image} --constraint node.id==h2`, ...idle);
+    await runs('h2', 'other', 'two');
+    await net.clear();
+  },
+  400_000,
+);
+
+hostTest(
   'a tag that is pushed again rolls out, and a rollback copies the old image from another cell',
   async () => {
     const image = '127.0.0.1:1/web:1';

@@ -6,7 +6,7 @@ import { readArchive } from '../../../src/agent/docker/image-archive.ts';
 import type { ImageEngine, ImageNames, LayerData } from '../../../src/agent/images/ports.ts';
 import { SkepError } from '../../../src/base/core/errors.ts';
 import type { ImageContent } from '../../../src/model/image-content.ts';
-import { fullImageName } from '../../../src/model/image-name.ts';
+import { fullImageName, isExact } from '../../../src/model/image-name.ts';
 import { digestOf, type MadeImage, oldLayout, tarOf } from './image-files.ts';
 
 export class FakeImageEngine implements ImageEngine {
@@ -14,6 +14,8 @@ export class FakeImageEngine implements ImageEngine {
   readonly unpack = () => Promise.reject(new Error('this engine reads no tar'));
   /** The engine's images, by full name. */
   readonly held = new Map<string, MadeImage>();
+  /** The tags in `held` that name a copy from another host. */
+  readonly copied = new Set<string>();
   /** Require all layers on load, as the containerd store does when the base image was pulled. */
   wantsAllLayers = false;
   store: string;
@@ -31,10 +33,23 @@ export class FakeImageEngine implements ImageEngine {
     return image.id;
   }
 
+  #receive(image: MadeImage, names: ImageNames): string {
+    if (names.tag === undefined && !isExact(names.copyOf)) this.copied.add(names.copyOf);
+    return this.hold(image, names);
+  }
+
   async copies(images: readonly string[]) {
     const copies = images.flatMap((image) => {
       const found = this.find(image);
-      return found ? [{ image, id: found.id, layers: found.layers.map(digestOf) }] : [];
+      if (found === undefined) return [];
+      const { id, layers } = found;
+      return {
+        image,
+        id,
+        layers: layers.map(digestOf),
+        fingerprint: id.slice(7),
+        isCopy: this.copied.has(image),
+      };
     });
     return { store: this.store, copies };
   }
@@ -58,7 +73,7 @@ export class FakeImageEngine implements ImageEngine {
 
   async name({ id }: ImageContent, names: ImageNames) {
     const found = this.find(id);
-    return found && this.hold(found, names);
+    return found && this.#receive(found, names);
   }
 
   async load(
@@ -77,6 +92,6 @@ export class FakeImageEngine implements ImageEngine {
       layers.push(await buffer(layer.read()));
     }
     await onTaken?.();
-    return this.hold({ id: content.id, config: Buffer.from(content.config), layers }, names);
+    return this.#receive({ id: content.id, config: Buffer.from(content.config), layers }, names);
   }
 }

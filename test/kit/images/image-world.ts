@@ -9,11 +9,12 @@ import { layerSpool } from '../../../src/agent/host/layer-spool.ts';
 import { ImageExchange } from '../../../src/agent/images/exchange.ts';
 import { PulledImages } from '../../../src/agent/images/pulled-images.ts';
 import { sendData } from '../../../src/agent/links/send.ts';
+import type { HeldImage } from '../../../src/api/images/image-shapes.ts';
 import { silentLog as log } from '../../../src/base/log.ts';
 import { systemClock } from '../../../src/base/node/system-clock.ts';
 import { wsDial } from '../../../src/base/node/ws-socket.ts';
 import type { Socket } from '../../../src/base/socket.ts';
-import { capabilities } from '../../../src/model/capabilities.ts';
+import { cellWords, wordsOf } from '../../../src/model/capabilities.ts';
 import { newFields } from '../../../src/model/cell.ts';
 import type { CrashCode } from '../../../src/model/crash-cause.ts';
 import type { CellId } from '../../../src/model/ids.ts';
@@ -32,6 +33,17 @@ import { FakeImageEngine } from './fake-image-engine.ts';
 /** Skips the delays between retries. */
 const clock = { ...systemClock, sleep: async () => undefined };
 
+function heldIn(engine: FakeImageEngine, image: string): HeldImage | undefined {
+  const found = engine.find(image);
+  const facts = {
+    isFromRegistry: false,
+    platform: { os: 'linux', arch: 'x64' },
+    volumes: [],
+    entrypoint: [],
+  };
+  return found && { ...facts, id: found.id, isCopy: engine.copied.has(image) };
+}
+
 class ImageCell {
   readonly engine: FakeImageEngine;
   readonly exchange: ImageExchange;
@@ -47,7 +59,7 @@ class ImageCell {
     const engine = new FakeImageEngine(cellId);
     this.engine = engine;
     const runtime = {
-      heldImage: async (image: string) => engine.find(image) as never,
+      heldImage: async (image: string) => heldIn(engine, image),
       ensureImage: async (image: string, { pull }: { readonly pull?: string | undefined }) => {
         if (engine.find(image) !== undefined && pull !== 'always') return undefined;
         this.pulls.push(image);
@@ -97,6 +109,8 @@ export async function imageWorld() {
       const pair = socketPair({ maxQueued: 1 });
       const cell = cells[cellId as Name];
       if (request.kind === 'pruneImages') void sendData(pair.right, await cell.exchange.prune(request.ids));
+      else if (request.kind === 'image')
+        void sendData(pair.right, { held: heldIn(cell.engine, request.image) });
       else if (request.kind === 'imageCopy')
         cell.exchange.serve(pair.right, request, server.signal).catch(() => undefined);
       else throw new Error(`a cell was asked for ${request.kind}`);
@@ -107,7 +121,8 @@ export async function imageWorld() {
       };
     },
   };
-  const server = await startApiServer({ dispatcher });
+  const isBuiltOnHosts = (image: string): boolean => secondCopies.isBuiltOnHosts(image);
+  const server = await startApiServer({ dispatcher, monitor: { problems: () => [], isBuiltOnHosts } });
   const cellOf = (name: Name) => new ImageCell(name, server, dispatcher);
   const cells = { a: cellOf('a'), b: cellOf('b'), c: cellOf('c') };
   const files = mkdtempSync(join(tmpdir(), 'skep-archives-'));
@@ -118,10 +133,7 @@ export async function imageWorld() {
   });
   const puts = Object.keys(cells).map((name) => ({
     key: presenceKey(name as CellId),
-    value: encode(
-      'presence',
-      buildCell(name, { knows: [newFields], alsoKnows: [capabilities.imagePrune.cells], arch: 'x64' }),
-    ),
+    value: encode('presence', buildCell(name, { ...cellWords(wordsOf('cells')), arch: 'x64' })),
   }));
   await server.seed({ puts });
   async function assign(cellId: Name, image: string): Promise<void> {
@@ -130,12 +142,19 @@ export async function imageWorld() {
   }
   let skippedMs = 0;
   const skipping = { ...clock, monotonic: () => clock.monotonic() + skippedMs };
+  const secondCopies = new SecondCopies({
+    ...server.context,
+    server: 'host-a',
+    dispatcher,
+    clock: skipping,
+    log,
+  });
   return {
     ...cells,
     server,
     assign,
     census: new ImageCensus({ ...server, server: 'host-a', dispatcher, clock, log }),
-    secondCopies: new SecondCopies({ ...server.context, server: 'host-a', dispatcher, clock: skipping, log }),
+    secondCopies,
     /** Advances the clock of `secondCopies`. */
     skipTime: (ms: number) => void (skippedMs += ms),
     async load(archive: Buffer, ...flags: string[]) {

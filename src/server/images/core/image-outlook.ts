@@ -63,7 +63,7 @@ const namedCells = 5;
 
 function differing({ after, held }: OutlookFacts): string | undefined {
   const having = [...held].flatMap(([cellId, image]) =>
-    image === undefined ? [] : [{ cellId, id: image.id, fingerprint: image.fingerprint }],
+    image === undefined || image.isCopy ? [] : [{ cellId, id: image.id, fingerprint: image.fingerprint }],
   );
   // Different image stores give the same image different IDs.
   const fingerprints = new Map(

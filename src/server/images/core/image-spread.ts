@@ -12,6 +12,8 @@ export interface ImageSpread {
   readonly holders: readonly CellId[];
   /** The hosts that reported not having it. */
   readonly lacking: readonly CellId[];
+  /** Those of `lacking` that have a copy from before a rebuild. */
+  readonly outdated: readonly CellId[];
   readonly services: readonly string[];
   readonly instances: number;
   /** Why the last attempt to copy it failed. */
@@ -22,23 +24,31 @@ type Zones = ReadonlyMap<CellId, string>;
 
 const zonesOf = (hosts: readonly CellId[], zones: Zones) => new Set(hosts.map((host) => zones.get(host)));
 
-/** Hosts fetch an image from each other only by its ID, so one that is known only by a tag must be on all of them. */
-export function isSpread({ image, holders }: Pick<ImageSpread, 'image' | 'holders'>, zones: Zones): boolean {
-  if (!isExact(image)) return holders.length >= zones.size;
-  return holders.length >= 2 && zonesOf(holders, zones).size >= Math.min(2, new Set(zones.values()).size);
+export function isSpread({ holders, outdated }: ImageSpread, zones: Zones): boolean {
+  return (
+    outdated.length === 0 &&
+    holders.length >= 2 &&
+    zonesOf(holders, zones).size >= Math.min(2, new Set(zones.values()).size)
+  );
 }
 
-/** The hosts that could take another copy, best first. A tag is never copied, since a rebuild would leave it outdated. */
-export function copyTargets({ image, holders, lacking }: ImageSpread, hosts: readonly PushCell[]): CellId[] {
+/** The hosts that could take another copy, best first. */
+export function copyTargets(
+  { holders, lacking, outdated }: ImageSpread,
+  hosts: readonly PushCell[],
+): CellId[] {
   const having = hosts.filter(({ cellId }) => holders.includes(cellId));
-  if (!isExact(image) || having[0] === undefined) return [];
+  if (having[0] === undefined) return [];
 
   const platform = platformText(having[0]);
   const fit = hosts.filter(
     (host) => host.isWell && lacking.includes(host.cellId) && platformText(host) === platform,
   );
   const inNewZone = fit.filter(({ zone }) => having.every((host) => host.zone !== zone));
-  return [...new Set([...inNewZone, ...(holders.length < 2 ? fit : [])])].map(({ cellId }) => cellId);
+  const toRenew = fit.filter(({ cellId }) => outdated.includes(cellId));
+  return [...new Set([...toRenew, ...inNewZone, ...(holders.length < 2 ? fit : [])])].map(
+    ({ cellId }) => cellId,
+  );
 }
 
 /**
@@ -54,8 +64,8 @@ export function withImageRisks(survives: Survives, atRisk: readonly ImageSpread[
 
     if (host !== undefined && isOnOneHost)
       result = { ...result, cell: false, worstCells: withLoss(result.worstCells, host, spread) };
-    else if (!isExact(spread.image) && spread.lacking.length > 0 && host !== undefined)
-      result = { ...result, unchecked: `${spread.lacking[0]} cannot get image ${image}; ${pushHint(image)}` };
+    else if (spread.outdated.length > 0)
+      result = { ...result, unchecked: `${spread.outdated[0]} has an outdated copy of image ${image}` };
     else if (spread.holders.length < 2)
       result = { ...result, unchecked: `copies of image ${image} have not been checked` };
 
@@ -66,8 +76,6 @@ export function withImageRisks(survives: Survives, atRisk: readonly ImageSpread[
   return result;
 }
 
-const pushHint = (image: string): string => `to distribute it: skep image push ${image}`;
-
 const lossesMax = 10;
 const namedServicesMax = 3;
 
@@ -75,11 +83,10 @@ function withLoss(losses: Survives['worstCells'], name: string, spread: ImageSpr
   if (losses.some((loss) => loss.name === name)) return losses;
 
   const image = withoutDigest(spread.image);
-  const next = isExact(spread.image) ? spread.failure : pushHint(image);
   const loss = {
     name,
     unplaced: spread.instances,
-    reason: `no other host has image ${image}${next === undefined ? '' : `; ${next}`}`,
+    reason: `no other host has image ${image}${spread.failure === undefined ? '' : `; ${spread.failure}`}`,
     stops: spread.services.slice(0, namedServicesMax),
     stopCount: spread.services.length,
   };
