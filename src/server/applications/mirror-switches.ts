@@ -46,7 +46,8 @@ export async function planSwitches(
     if (ofServices !== undefined)
       return mirror ? [[name, { kind: 'copies', reason: ofServices, setting }]] : [];
     if (fallback === undefined && (mirror === undefined || mirror.mayFallBack)) return [];
-    if (fallback && whyOneInstant(state, setting, otherProtectedVolumes(state, target, name))) return [];
+    const others = otherProtectedVolumes(state, target, name);
+    if (fallback && (await whyOneInstant(context, volume, setting, others, signal))) return [];
 
     const status = await inspectDatabase(context, volume, signal).catch(() => undefined);
     if (fallback !== undefined)

@@ -24,6 +24,7 @@ import { clipReason } from '../../model/workload.ts';
 import { backupMagic } from '../../store/core/backup-format.ts';
 import { volumeOf } from '../../store/core/volumes.ts';
 import type { ApiContext, Call } from '../context.ts';
+import { askAboutBackups } from '../volumes/backup-asks.ts';
 import { rowOf } from './core/manifest.ts';
 import { changeFaults, knownFaults, recordDamage } from './faults.ts';
 import { syncLock, unconfirmedLock } from './passphrase.ts';
@@ -38,7 +39,7 @@ import {
   withRepository,
 } from './target.ts';
 import { readerFor } from './volumes/points.ts';
-import { askAboutBackups, listing } from './volumes/repository.ts';
+import { listing } from './volumes/repository.ts';
 
 /** Lists the volume and image repositories. Outside the store repository, it relies only on the manifests. */
 export async function readContents(

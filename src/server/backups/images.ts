@@ -25,8 +25,8 @@ import { scheduledPushes } from '../images/named.ts';
 import { isProvenInRegistry } from '../images/origin.ts';
 import { readPushed } from '../images/pushed.ts';
 import { readRevision } from '../records/applications.ts';
+import { askAboutBackups } from '../volumes/backup-asks.ts';
 import { repositoryIn, snapshotsAt, type Target } from './target.ts';
-import { askAboutBackups } from './volumes/repository.ts';
 
 const answerDeadlineMs = 15_000;
 

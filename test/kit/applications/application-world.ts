@@ -13,6 +13,7 @@ import { type RouteInput, type RouteName, type RouteOutput, routes } from '../..
 import type { HeldImage, ImageNews } from '../../../src/api/images/image-shapes.ts';
 import type { MirrorAsk } from '../../../src/api/mirror/protocol.ts';
 import type { KeptData } from '../../../src/api/volumes/kept-data.ts';
+import type { VolumeFile } from '../../../src/api/volumes/restore-points.ts';
 import type { InstanceActivity } from '../../../src/api/workloads/instance-activity.ts';
 import { seededRng } from '../../../src/base/core/rng.ts';
 import { silentLog } from '../../../src/base/log.ts';
@@ -138,6 +139,8 @@ export class ApplicationWorld {
   answerAboutMirror: (cellId: CellId, ask: MirrorAsk) => unknown = () => ({ state: 'absent' });
   /** Returns the size that hosts measure for each volume. If unset, they cannot measure volumes. */
   measureVolume: (() => number | Promise<number>) | undefined;
+  /** The files that hosts report as changed in every volume. */
+  changedFiles: readonly VolumeFile[] = [];
   readonly git = new FakeGit();
   readonly #seen = new Set<string>();
   readonly #context: ApiContext;
@@ -170,6 +173,8 @@ export class ApplicationWorld {
                   taken: [],
                   hostname: cellId,
                   volumes: cellId === 'a' ? this.dockerVolumes : [],
+                  rows: this.changedFiles,
+                  isTruncated: false,
                 };
         const ofMirror =
           request.kind === 'volume' && request.ask.action === 'mirror'
@@ -186,6 +191,8 @@ export class ApplicationWorld {
             ),
           ),
         );
+        if (request.kind === 'volume' && request.ask.action === 'backup')
+          await right.send(packFrame('control', Buffer.from('{"kind":"exit","code":0}')));
         return left;
       },
       acceptStream: () => undefined,

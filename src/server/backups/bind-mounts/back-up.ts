@@ -11,11 +11,11 @@ import { isWithin } from '../../../model/host-mounts.ts';
 import type { CellId } from '../../../model/ids.ts';
 import { backupSchema } from '../../../model/volume-backup.ts';
 import type { ApiContext } from '../../context.ts';
+import { askAboutBackups } from '../../volumes/backup-asks.ts';
 import { wantedBindMounts, writersOfPaths } from '../core/bind-mounts.ts';
 import { pauseLimitsOf } from '../core/coverage.ts';
 import { ensureRepository, hasCode, repositoryIn, type Target, withRepository } from '../target.ts';
 import { holdingChecks } from '../volumes/check-holds.ts';
-import { askAboutBackups } from '../volumes/repository.ts';
 import { type FoundDirectory, findDirectories } from './find.ts';
 
 /** The manifest waits for the directories, so a huge one must not hold up the rest of the backup for days. */

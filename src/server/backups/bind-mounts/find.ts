@@ -12,6 +12,7 @@ import type { DataUser } from '../../../model/data-places.ts';
 import type { CellId } from '../../../model/ids.ts';
 import type { ClusterState } from '../../../store/core/state.ts';
 import type { ApiContext, Call } from '../../context.ts';
+import { askAboutBackups } from '../../volumes/backup-asks.ts';
 import {
   type BindMount,
   bindMountGap,
@@ -20,7 +21,6 @@ import {
   hostsOfWriters,
   whySkipped,
 } from '../core/bind-mounts.ts';
-import { askAboutBackups } from '../volumes/repository.ts';
 
 const inspectDeadlineMs = 30_000;
 /** How long a plan waits for a directory's size. */

@@ -17,9 +17,9 @@ import type { CellId } from '../../../model/ids.ts';
 import { clipReason } from '../../../model/workload.ts';
 import { refuseOlderHosts } from '../../../store/core/older-hosts.ts';
 import { type ApiContext, type Call, currentState, type Handler } from '../../context.ts';
+import { askAboutBackups } from '../../volumes/backup-asks.ts';
 import { putEvent, write } from '../../write.ts';
 import { manifestsOf, openTarget, type Target } from '../target.ts';
-import { askAboutBackups } from '../volumes/repository.ts';
 import { inspectOn } from './find.ts';
 
 export interface DirectoryRestore {

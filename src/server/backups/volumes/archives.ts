@@ -19,12 +19,13 @@ import { admitProjectAccess } from '../../access/compose-projects.ts';
 import { askCells } from '../../ask-cell.ts';
 import { connectSockets } from '../../connect-sockets.ts';
 import { type ApiContext, currentState } from '../../context.ts';
+import { openAsk } from '../../volumes/backup-asks.ts';
 import { refuseLinkedBinds } from '../../volumes/linked-binds.ts';
 import { existingVolume } from '../../volumes/lookup.ts';
 import { refuseOutsideWriters } from '../../volumes/outside-writers.ts';
 import { refuseHostImport } from '../../volumes/replaced-binds.ts';
 import { putEvent, write } from '../../write.ts';
-import { homeWithData, openAsk } from './repository.ts';
+import { homeWithData } from './repository.ts';
 import {
   beginNewData,
   receivingCell,

@@ -20,11 +20,11 @@ import { refuseOlderHosts } from '../../../store/core/older-hosts.ts';
 import type { ClusterState } from '../../../store/core/state.ts';
 import { type ApiContext, type Call, currentState, type Handler } from '../../context.ts';
 import { formerMirrorText, foundSets } from '../../mounts/found.ts';
+import { askAboutBackups } from '../../volumes/backup-asks.ts';
 import { compareCopy } from '../../volumes/compare-copy.ts';
 import { existingVolume } from '../../volumes/lookup.ts';
 import { copyPoint } from './points.ts';
 import { recordAccess } from './record-access.ts';
-import { askAboutBackups } from './repository.ts';
 
 const examplesMax = 5;
 

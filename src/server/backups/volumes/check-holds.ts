@@ -6,7 +6,7 @@
 import { z } from 'zod';
 import { longPauseText } from '../../../api/volumes/backup-asks.ts';
 import { capabilities, cellKnows } from '../../../model/capabilities.ts';
-import { type Asker, askAboutBackups } from './repository.ts';
+import { type Asker, askAboutBackups } from '../../volumes/backup-asks.ts';
 
 /** Runs `backUp`, and holds the liveness checks whenever its host reports a long pause. */
 export async function holdingChecks<T>(job: Asker, backUp: (asker: Asker) => Promise<T>): Promise<T> {

@@ -9,7 +9,7 @@ import type { ProcessGuid } from '../../../model/ids.ts';
 import type { Volume } from '../../../model/volume.ts';
 import { containersMounting, usersOf } from '../../../store/core/volumes.ts';
 import type { ApiContext, Call } from '../../context.ts';
-import { askAboutBackups } from './repository.ts';
+import { askAboutBackups } from '../../volumes/backup-asks.ts';
 
 const lookDeadlineMs = 10_000;
 

@@ -7,11 +7,11 @@ import { validate } from '../../../api/validation.ts';
 import { downloadQuerySchema, fileListSchema } from '../../../api/volumes/restore-points.ts';
 import { connectSockets } from '../../connect-sockets.ts';
 import type { ApiContext, Handler } from '../../context.ts';
+import { askAboutBackups, openAsk } from '../../volumes/backup-asks.ts';
 import { serving } from './archives.ts';
 import { findChanges, listChangedFiles } from './changed-files.ts';
 import { findPoint } from './points.ts';
 import { recordAccess } from './record-access.ts';
-import { askAboutBackups, openAsk } from './repository.ts';
 
 export const listVolumeFiles: Handler<'listVolumeFiles'> = async (context, { params, body }, call) => {
   const { path, changed } = body;

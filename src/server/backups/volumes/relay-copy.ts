@@ -7,8 +7,8 @@ import { dataOf, silenceMaxMs } from '../../../api/volumes/backup-asks.ts';
 import { incoming } from '../../../base/incoming.ts';
 import type { CellId } from '../../../model/ids.ts';
 import type { JobOf } from '../../../model/volume-job.ts';
-import type { Asker } from './repository.ts';
-import { openAsk } from './repository.ts';
+import type { Asker } from '../../volumes/backup-asks.ts';
+import { openAsk } from '../../volumes/backup-asks.ts';
 
 export async function relayCopy(
   { context, signal }: Asker,

@@ -29,6 +29,7 @@ import type { ClusterState } from '../../../store/core/state.ts';
 import { containersMounting, usersOf, volumeOf } from '../../../store/core/volumes.ts';
 import type { ApiContext, Call } from '../../context.ts';
 import { openSealed } from '../../records/sealed.ts';
+import { askAboutBackups } from '../../volumes/backup-asks.ts';
 import { repositoryIn, storedTarget } from '../target.ts';
 
 /**
@@ -49,51 +50,6 @@ export async function storedRepository(
   throw new SkepError('Unavailable', `server ${context.server} cannot decrypt the backup password`, {
     hint: `run 'skep doctor' for details, or set the password again: skep volume backup-config ${volumeText(volume)} --to TARGET --password-stdin`,
   });
-}
-
-export async function openAsk(
-  { dispatcher }: ApiContext,
-  cellId: CellId,
-  backup: BackupAsk,
-  signal: AbortSignal,
-): Promise<Socket> {
-  const socket = await dispatcher.openStream(
-    cellId,
-    { kind: 'volume', ask: { action: 'backup', backup } },
-    { signal },
-  );
-  const stop = (): void => socket.close(1000, 'the request was cancelled');
-  if (signal.aborted) stop();
-  signal.addEventListener('abort', stop, { once: true });
-  void socket.closed.then(() => signal.removeEventListener('abort', stop));
-  return socket;
-}
-
-export interface Asker {
-  readonly context: ApiContext;
-  readonly signal: AbortSignal;
-  progress?(text: string): void;
-}
-
-/** Waits for as long as the cell reports progress. The cell enforces the operation's deadlines. */
-export async function askAboutBackups<T>(
-  asker: Asker,
-  cellId: CellId,
-  ask: BackupAsk,
-  answer: z.ZodType<T>,
-): Promise<T> {
-  const { context, signal } = asker;
-  const socket = await openAsk(context, cellId, ask, signal);
-  try {
-    const from = incoming(socket, `host ${cellId}`, context.clock, silenceMaxMs);
-    return answer.parse(await json(dataOf(from, (text) => asker.progress?.(`${cellId} ${text}`))));
-  } catch (error) {
-    signal.throwIfAborted();
-    const isOlderHost = !cellKnows(context.replica.state.cells.get(cellId)?.value, capabilities.backupChecks);
-    throw isOlderHost && describesDamage(messageOf(error)) ? damageError(messageOf(error)) : error;
-  } finally {
-    socket.close(1000, 'the stream has ended');
-  }
 }
 
 const listDeadlineMs = 60_000;

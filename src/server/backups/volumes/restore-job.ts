@@ -26,6 +26,7 @@ import { linkedVolumes, volumeOf } from '../../../store/core/volumes.ts';
 import type { ApiContext, Call } from '../../context.ts';
 import { noSuchCell } from '../../lookup.ts';
 import { joinedDirectories } from '../../mounts/image-data.ts';
+import { askAboutBackups } from '../../volumes/backup-asks.ts';
 import { discardGivenUp } from '../../volumes/change.ts';
 import type { JobKind } from '../../volumes/jobs.ts';
 import { takeLease } from '../../volumes/lease.ts';
@@ -33,7 +34,7 @@ import type { RunningJob } from '../../volumes/running-job.ts';
 import { decodeRecord, put, putEvent, write } from '../../write.ts';
 import { recordReadFailure } from '../faults.ts';
 import { relayCopy } from './relay-copy.ts';
-import { askAboutBackups, refuseDriver, storedRepository } from './repository.ts';
+import { refuseDriver, storedRepository } from './repository.ts';
 
 type Kind = 'restore' | 'import';
 type Running = RunningJob<'restore'> | RunningJob<'import'>;

@@ -170,7 +170,7 @@ export async function planDatabase(
   const earlier = isQualified(status) ? undefined : volume?.fallback?.reason;
   const lasting =
     reason ??
-    whyOneInstant(context.replica.state, setting, volume?.mirror ? [] : others) ??
+    (await whyOneInstant(context, id, setting, volume?.mirror ? [] : others, signal)) ??
     (earlier?.startsWith(otherDataText) ? undefined : earlier);
   if (lasting !== undefined && canFallBack(context.replica.state, setting))
     return { kind: 'copies', reason: lasting };

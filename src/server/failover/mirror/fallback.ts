@@ -45,10 +45,11 @@ export class FallbackMonitor {
       clock,
     } = this.#context;
     const { failover, mirror } = volume;
+    const others = mirror ? [] : otherVolumesOf(state, volume);
     const reason =
       failover && canFallBack(state, failover)
         ? (whyDisqualified(volume, lrpsMounting(state, [volume]), primary) ??
-          (mirror ? undefined : whyOneInstant(state, failover, otherVolumesOf(state, volume))))
+          (await whyOneInstant(this.#context, volume, failover, others, this.#call.signal)))
         : undefined;
     const lastedMs = this.#conditions.track(
       `disqualified ${volume.id}`,

@@ -67,6 +67,26 @@ test.each([
   expect(protectionOf(world.volume).kind).toBe(kind);
 });
 
+test.each([
+  ['mirror', []],
+  ['copies', [{ name: 'a.pdf', type: 'file', bytes: 1, mode: 0o644, uid: 0, gid: 0, modifiedAt: 1 }]],
+] as const)('chooses %s next to an earlier upload with the changes %j', async (kind, changed) => {
+  const world = await MirrorWorld.begin();
+  const withUpload = (failover: string) => {
+    const plain = shop('image: "web:1", volumes: ["files:/etc/web"]', failover);
+    const fill = { folder: 'files', digest: 'abc' };
+    return { ...plain, volumes: plain.volumes.map((one) => (one.name === 'files' ? { ...one, fill } : one)) };
+  };
+  const ended = { import: { id: 'upload', at: 1, outcome: 'done', text: '' } } as const;
+  await world.store({ ...buildVolume('shop/files', world.volume.home), ended });
+  await world.app.up({ spec: withUpload('off'), refill: ['files'] });
+
+  world.app.changedFiles = changed;
+  const { warnings } = await world.app.plan(withUpload('15m'));
+  expect(warnings.join().includes('volume shop/data uses periodic copies')).toBe(kind === 'copies');
+  expect(await protectionAfter(world, withUpload('15m'))).toBe(kind);
+});
+
 test('an existing mirror stays when the application gains other data', async () => {
   const world = await MirrorWorld.begin();
   expect(await protectionAfter(world, shop('image: "web:1"'))).toBe('mirror');

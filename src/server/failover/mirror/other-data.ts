@@ -4,6 +4,9 @@
  */
 
 import { otherDataText } from '../../../api/mirror/text.ts';
+import { fileListSchema } from '../../../api/volumes/restore-points.ts';
+import { withDeadline } from '../../../base/clock.ts';
+import { SkepError } from '../../../base/core/errors.ts';
 import { someOf } from '../../../base/core/text.ts';
 import { exactSpan } from '../../../base/core/words.ts';
 import { emptyDigest } from '../../../model/application.ts';
@@ -11,17 +14,23 @@ import { capabilities } from '../../../model/capabilities.ts';
 import type { DesiredLrpSpec } from '../../../model/desired-lrp.ts';
 import type { Volume } from '../../../model/volume.ts';
 import { type FailoverSetting, isLossless } from '../../../model/volume-failover.ts';
-import { volumeMounts } from '../../../model/volume-use.ts';
+import { type VolumeId, volumeMounts } from '../../../model/volume-use.ts';
 import { hasOlderHost } from '../../../store/core/older-hosts.ts';
 import type { ClusterState } from '../../../store/core/state.ts';
-import { lrpsMounting } from '../../../store/core/volumes.ts';
+import { lrpsMounting, volumeOf } from '../../../store/core/volumes.ts';
+import type { ApiContext } from '../../context.ts';
+import { askAboutBackups } from '../../volumes/backup-asks.ts';
+
+const scanDeadlineMs = 10_000;
+/** Hosts round change times towards "changed". No container starts this soon after an upload. */
+const uploadMarginMs = 100;
 
 /** A volume with failover. */
 export interface ProtectedVolume {
   readonly name: string;
   readonly users: readonly DesiredLrpSpec[];
   readonly isNew?: boolean | undefined;
-  /** Whether the current deployment populates it from a project directory. Skep cannot vouch for older uploads. */
+  /** Whether the current deployment populates it from a project directory. */
   readonly isFreshUpload: boolean;
 }
 
@@ -46,16 +55,43 @@ function holdsData({ name, users, isNew, isFreshUpload }: ProtectedVolume): bool
     );
 }
 
+/** Whether the host finds no file that changed after the upload. A move resets change times, so it counts as a change. */
+async function isUnchangedUpload(context: ApiContext, id: VolumeId, signal: AbortSignal): Promise<boolean> {
+  const { state } = context.replica;
+  const volume = volumeOf(state, id);
+  const upload = volume?.ended?.['import'];
+  const home = volume?.home;
+  if (!volume || !home || upload?.outcome !== 'done' || !isUploaded(state, id)) return false;
+
+  const source = { volumeId: volume.id, setId: volume.data };
+  const late = () => new SkepError('Timeout', `host ${home} did not list the changed files in time`);
+  return await withDeadline(context.clock, scanDeadlineMs, signal, late, async (within) => {
+    const ask = { action: 'listFiles', source, path: '/', changedSince: upload.at + uploadMarginMs } as const;
+    return (await askAboutBackups({ context, signal: within }, home, ask, fileListSchema)).rows.length === 0;
+  }).catch(() => false);
+}
+
+const isUploaded = ({ applications }: ClusterState, { domain, name }: VolumeId): boolean =>
+  (applications.get(domain)?.value.filled[name] || emptyDigest) !== emptyDigest;
+
 /** Why a database without a mirror should not get one. An older leader would mirror it regardless. */
-export function whyOneInstant(
-  state: ClusterState,
+export async function whyOneInstant(
+  context: ApiContext,
+  { domain }: VolumeId,
   setting: FailoverSetting,
   others: readonly ProtectedVolume[],
-): string | undefined {
+  signal: AbortSignal,
+): Promise<string | undefined> {
+  const { state } = context.replica;
   if (setting.mirror === true || isLossless(setting) || hasOlderHost(state, capabilities.format7))
     return undefined;
 
-  const names = others.filter(holdsData).map(({ name }) => name);
+  const names: string[] = [];
+  for (const other of others.filter(holdsData)) {
+    const { name } = other;
+    const isOnlyIfChanged = !holdsData({ ...other, isFreshUpload: true });
+    if (!isOnlyIfChanged || !(await isUnchangedUpload(context, { domain, name }, signal))) names.push(name);
+  }
   if (names.length === 0) return undefined;
   const line = `failover: {maxLoss: ${exactSpan(setting.maxLossMs)}, mirror: true}`;
   return `${otherDataText} ${someOf(names.toSorted(), 3)}. To keep every commit with a mirror, even if the other data goes back in time, set "${line}" in x-skep`;
@@ -69,8 +105,7 @@ export function otherVolumesOf(state: ClusterState, { domain, id }: Volume): Pro
   const previousDeployAt = application.history[1]?.at ?? 0;
   return [...state.volumes.all.values()].flatMap(({ value: other }) => {
     if (other.domain !== domain || other.id === id || other.failover === undefined) return [];
-    const isUploaded = (application.filled[other.name] || emptyDigest) !== emptyDigest;
-    const isFreshUpload = isUploaded && other.createdAt > previousDeployAt;
+    const isFreshUpload = isUploaded(state, other) && other.createdAt > previousDeployAt;
     return { name: other.name, users: lrpsMounting(state, [other]), isNew: other.isNew, isFreshUpload };
   });
 }

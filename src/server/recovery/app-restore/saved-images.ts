@@ -16,12 +16,12 @@ import { pushedImageKey } from '../../../store/core/keys.ts';
 import type { ClusterState } from '../../../store/core/state.ts';
 import { shortName } from '../../backups/images.ts';
 import { repositoryIn } from '../../backups/target.ts';
-import { askAboutBackups } from '../../backups/volumes/repository.ts';
 import type { RestoreItem } from '../../backups/volumes/restore.ts';
 import type { ApiContext, Call } from '../../context.ts';
 import { askForCopies, batchesOf, silentAmong } from '../../images/holders.ts';
 import { pushedSchema } from '../../images/pushed.ts';
 import { possibleCells } from '../../mounts/data-places.ts';
+import { askAboutBackups } from '../../volumes/backup-asks.ts';
 import { write } from '../../write.ts';
 import type { RestoredDefinition, SavedApplication } from './saved-application.ts';
 
