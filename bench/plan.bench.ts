@@ -13,9 +13,7 @@ import { silentLog } from '../src/base/log.ts';
 import { systemClock as clock } from '../src/base/node/system-clock.ts';
 import { claim, newActualLrp, start } from '../src/model/actual-lrp.ts';
 import type { ApplicationSpec } from '../src/model/application.ts';
-import { newFields, serviceAddresses } from '../src/model/cell.ts';
 import type { CellId, InstanceGuid } from '../src/model/ids.ts';
-import { volumeRecords } from '../src/model/volume.ts';
 import { createPlanner } from '../src/scheduler/planner.ts';
 import { createSurvivalWatch } from '../src/scheduler/survival-watch.ts';
 import { applier } from '../src/server/applications/applier.ts';
@@ -105,7 +103,7 @@ async function measureReading(samples: number, { say }: BenchOptions) {
 /** A server with an in-memory store. No cells are connected, so there are no image or port queries. */
 async function serverOf(units: number, signal: AbortSignal): Promise<ApiContext> {
   const bbs = memoryBbs({ clock });
-  const knows = [newFields, serviceAddresses, volumeRecords];
+  const knows = ['services', 'volumes'];
   const cells = mixCells(units).map((cell) => ({
     key: presenceKey(cell.cellId),
     value: encode('presence', { ...cell, knows }),

@@ -24,7 +24,7 @@ import { runningCluster } from './running-mix.ts';
 export const ratioOf = { figure: 'cluster_s', better: 'less' } as const;
 
 const deadlineMs = 600_000;
-const origin = { clusterId: 'skep-bench', server: 'bench', version: '0.0.0', at: 1_700_000_000_000 };
+const origin = { clusterId: 'skep-bench', server: 'bench', version: '0.6.0', at: 1_700_000_000_000 };
 
 export async function measure(options: BenchOptions): Promise<Measured> {
   const store = await measureStore(options);

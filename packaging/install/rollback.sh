@@ -15,6 +15,12 @@ rollback_skep() {
     fail "cannot roll back${now:+ from $now}: no previous release is installed" \
       "install one: ${SUDO}$AGAIN --from-file FILE. Installed here: $(cd "$RELEASES" 2>/dev/null && echo *)"
   fi
+  case "$now $RELEASE" in
+    0.6.*' 0.'[1-4].*)
+      fail "cannot roll back from $now to $RELEASE: a rollback cannot skip a release" \
+        "install 0.5 instead: ${SUDO}$AGAIN --from-file FILE"
+      ;;
+  esac
   RELEASE_PATH=$RELEASES/$RELEASE
   release_works "$RELEASE_PATH" || fail "$RELEASE failed to run" "install another one: ${SUDO}$AGAIN --from-file FILE" "$WORK/step.log"
   refuse_release_without_mesh
@@ -34,26 +40,17 @@ rollback_skep() {
   drop_bindings
   drop_fence_filters
   forget_release "$now"
+  # These releases cannot read the records that 0.6 has written, so a second rollback must not reach them.
+  case $now in 0.6.*) drop_lines "$HISTORY" -E '^0\.[1-4]\.' ;; esac
   echo "Rolled back to $RELEASE. $now is kept in $RELEASES until the next upgrade."
 }
 
 # Only servers read records. An unresponsive server does not block the rollback, since it may be the reason for it.
 refuse_newer_records() {
-  case "$now $RELEASE" in
-    *' 0.1.'*) set -- ;;
-    0.2.*) return 0 ;;
-    *' 0.2.'*) set -- --before 0.3.0 ;;
-    0.3.*) return 0 ;;
-    *' 0.3.'*) set -- --before 0.4.0 ;;
-    0.4.*) return 0 ;;
-    *' 0.4.'*) set -- --before 0.5.0 ;;
-    0.5.*) return 0 ;;
-    *' 0.5.'*) set -- --before 0.6.0 ;;
-    *) return 0 ;;
-  esac
+  case "$now $RELEASE" in 0.6.*' 0.5.'*) ;; *) return 0 ;; esac
   # A cell may have become a server since it was installed.
   case $ROLE in cli | cell) has_api || return 0 ;; esac
-  if ! skep debug newer "$@" >"$WORK/step.log" 2>/dev/null </dev/null; then
+  if ! skep debug newer >"$WORK/step.log" 2>/dev/null </dev/null; then
     note "could not check for records that $RELEASE cannot read. After the rollback, check: skep status, skep routes"
   elif [ -s "$WORK/step.log" ]; then
     while IFS= read -r line; do note "$line"; done <"$WORK/step.log"

@@ -1,9 +1,7 @@
 /** Builds the presence record that a cell advertises. */
 
-import { capabilities, cellWords, wordsOf } from '../model/capabilities.ts';
-import { type CellPresence, serviceAddresses } from '../model/cell.ts';
-import { rootlessTag } from '../model/rootless.ts';
-import { volumeRecords } from '../model/volume.ts';
+import { type CellPresence } from '../model/cell.ts';
+import { featureFields, type HostFeature } from '../model/host-features.ts';
 import type { CellContext } from './cell-context.ts';
 import type { CellOptions } from './cell-parts.ts';
 import { capacityOf } from './core/capacity.ts';
@@ -51,15 +49,7 @@ export function presenceOf(
     arch: facts.arch,
     engine: { ok, name, ...(reason === undefined ? {} : { reason }) },
     ...(cell.engine.downAt !== undefined && { engineDownAt: cell.engine.downAt }),
-    ...cellWords(
-      wordsOf('cells').filter(
-        (word) =>
-          (word !== capabilities.stepTools.cells || cell.steps.isUsable) &&
-          (word !== serviceAddresses || router?.isOn) &&
-          (word !== volumeRecords || options.volumeDirectories) &&
-          (word !== capabilities.logSearch.cells || options.logFiles),
-      ),
-    ),
+    ...featureFields(lackingFeatures(options, cell)),
     ...ofMounts,
     ...(failover && { failover }),
     ...isolationOf(options, cell, ofMounts),
@@ -76,6 +66,19 @@ export function presenceOf(
   };
 }
 
+function lackingFeatures(
+  { router, volumeDirectories, logFiles }: CellOptions,
+  cell: CellContext,
+): HostFeature[] {
+  const features: Record<HostFeature, unknown> = {
+    serviceNetworking: router?.isOn,
+    volumes: volumeDirectories,
+    stepTools: cell.steps.isUsable,
+    logFiles,
+  };
+  return (Object.keys(features) as HostFeature[]).filter((feature) => !features[feature]);
+}
+
 function isolationOf(
   { config }: CellOptions,
   { engine: { status } }: CellContext,
@@ -86,7 +89,6 @@ function isolationOf(
   const problem = "the host's agent is not running as root, so Skep cannot preserve file ownership";
   return {
     rootless,
-    requiredTags: [...(config.requiredTags ?? []), rootlessTag],
     // The disk may not have been inspected yet, so provide defaults.
     volumeDisk: { folder: '', canSnapshot: false, ...volumeDisk, problem },
   };

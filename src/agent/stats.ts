@@ -135,7 +135,7 @@ export class Stats implements StreamService<StatsRequest> {
     if (looks.some(({ instanceGuid }) => instanceGuid === undefined)) return running;
     const guids = new Set(looks.map(({ instanceGuid }) => instanceGuid));
     const own = running.filter(({ identity }) => guids.has(identity.instanceGuid));
-    // Put the main container first, because older clients read only the first entry.
+    // Put the main container first, for clients that read only the first entry.
     return own.sort(
       (a, b) => Number(a.identity.sidecar !== undefined) - Number(b.identity.sidecar !== undefined),
     );

@@ -220,7 +220,7 @@ export const routes = {
   getDrain: { ...paths.getDrain, params: cellParams, response: drainViewSchema },
   /** Returns a host's file systems, their free space and what uses them. */
   getHostDisks: { ...paths.getHostDisks, params: cellParams, response: hostDisksSchema },
-  /** Lists the Docker Compose projects on a host that Skep does not manage. Hosts before 0.5.0 report none. */
+  /** Lists the Docker Compose projects on a host that Skep does not manage. */
   listComposeProjects: {
     ...paths.listComposeProjects,
     params: cellParams,

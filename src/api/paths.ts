@@ -340,8 +340,7 @@ export const paths = {
   restoreDirectory: { method: 'POST', path: '/v1/backup-target/directory-restores', right: 'admin' },
   removeBackup: { method: 'DELETE', path: '/v1/backups/:name', right: 'admin' },
   joinServer: { method: 'POST', path: '/v1/servers', right: 'server', isInternal: true },
-  listNewerRecords: { method: 'GET', path: '/v1/debug/newer', right: 'read', isInternal: true },
-  listRecordsAfter: { method: 'GET', path: '/v1/debug/newer-than', right: 'read', isInternal: true },
+  listNewerRecords: { method: 'GET', path: '/v1/debug/newer-than', right: 'read', isInternal: true },
   listServers: { method: 'GET', path: '/v1/servers', right: 'read' },
   addServer: { method: 'POST', path: '/v1/servers/:server/add', right: 'admin' },
   removeServer: { method: 'POST', path: '/v1/servers/:server/remove', right: 'admin' },
@@ -406,6 +405,8 @@ export const serversHeader = 'skep-servers';
 
 /** Header with the request ID. Optional in requests, and present in every response. */
 export const requestIdHeader = 'skep-request-id';
+/** The client's release, such as `0.6`. Optional. */
+export const releaseHeader = 'skep-release';
 
 /** Header with the ticket that authenticates a user on the local socket. */
 export const ticketHeader = 'skep-ticket';

@@ -16,7 +16,7 @@ const silenceMs = 3_600_000;
 const size = z.number().min(0);
 /** Older releases neither send nor relay a proof, in which case only fingerprints are compared. */
 const proof = z.string().max(100).optional();
-/** Hashes of some files, so that a failed comparison can name one. Older releases omit them. */
+/** Hashes of some files, so that a failed comparison can name one. */
 const samples = z.array(z.object({ path: z.string(), hash: z.number() }));
 const listening = z.object({ port: z.number().int().min(1).max(65_535), key: z.string().max(128) });
 const each = <T extends z.ZodType>(one: T) => z.array(one).max(1_000);

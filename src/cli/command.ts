@@ -4,21 +4,10 @@ import { Command as BaseCommand, Option as BaseOption, type HelpContext } from '
 export class Option extends BaseOption {
   /** Spellings that are accepted but left out of the help. */
   readonly aliases: string[] = [];
-  formerFlag: string | undefined;
 
   alias(flag: string): this {
     this.aliases.push(flag);
     return this;
-  }
-
-  /** Declares a renamed flag. The old spelling still works, and remains the key that the action reads. */
-  formerly(flag: string): this {
-    this.formerFlag = flag;
-    return this.alias(flag);
-  }
-
-  override name(): string {
-    return this.formerFlag?.replace(/^--/, '') ?? super.name();
   }
 
   /** Commander calls this to match a flag on the command line. */

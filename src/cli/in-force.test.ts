@@ -11,6 +11,7 @@ import type { Clock } from '../base/clock.ts';
 import { systemClock } from '../base/node/system-clock.ts';
 import { wordsOf } from '../model/capabilities.ts';
 import type { CellPresence } from '../model/cell.ts';
+import { featureFields } from '../model/host-features.ts';
 import type { CellId, ProcessGuid } from '../model/ids.ts';
 import type { Dispatcher } from '../server/context.ts';
 import type { EdgeReport } from '../server/routes/feed.ts';
@@ -63,7 +64,7 @@ async function skep(line: string, input = ''): Promise<string> {
 const seed = (records: ClusterRecords) =>
   api.seed({ puts: clusterRecords(records).map(([key, value]) => ({ key, value })) });
 const cell = (id: CellId, more: Partial<CellPresence> = {}) =>
-  buildCell(id, { knows: wordsOf('cells'), address: `10.0.0.${id.at(-1)}`, ...more });
+  buildCell(id, { ...featureFields(), address: `10.0.0.${id.at(-1)}`, ...more });
 const edge = (...hosts: string[]) => ({ key: edgeSettingsKey, value: JSON.stringify({ v: 1, hosts }) });
 
 beforeEach(async () => {

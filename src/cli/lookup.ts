@@ -97,7 +97,6 @@ export function ifAllowed<T>(answer: Promise<T>): Promise<T | undefined> {
   });
 }
 
-/** Returns an empty list for older servers, which do not report strays. */
 export async function straysOf({ client, signal }: Cli, guid: string): Promise<readonly Stray[]> {
   const { strays = [] } = (await ifAllowed(client.call('status', {}, { signal }))) ?? {};
   return strays.filter((stray) => stray.guid === guid && stray.index !== undefined);

@@ -16,7 +16,7 @@ export interface Verb {
   readonly aliases?: readonly string[];
   /** Short for `NAME ls`. */
   readonly plural?: string;
-  /** Internal or kept for older scripts, and left out of the help. */
+  /** Left out of the help, because it is internal or is Diego's name for another command. */
   readonly isHidden?: true;
   /** The names of its subcommands. */
   readonly commands?: readonly string[];
@@ -294,7 +294,7 @@ export const clusterVerbs: readonly Verb[] = [
     name: 'plan',
     summary: 'simulate a host failure',
     group: cluster,
-    commands: ['scale', 'drain', 'lose', 'rebalance'],
+    commands: ['lose'],
     reads: true,
     load: async () => (await import('./cells/plan.ts')).planCommand,
   },
@@ -334,7 +334,7 @@ export const clusterVerbs: readonly Verb[] = [
     name: 'brain',
     summary: 'reschedule instances after many hosts fail at once',
     group: cluster,
-    commands: ['settings', 'confirm-loss'],
+    commands: ['confirm-loss'],
     load: async () => (await import('./cells/brain.ts')).brainCommand,
   },
   {

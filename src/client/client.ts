@@ -55,7 +55,7 @@ export interface Client {
   events(query: EventQuery, options: { readonly signal: AbortSignal }): AsyncIterable<EventRow>;
   /** Opens a stream of frames for logs, exec, attach, stats or consoles. Resolves once the cell has opened it. */
   openStream(query: StreamOptions, options: { readonly signal: AbortSignal }): Promise<Socket>;
-  /** Searches the logs stored on cells. Older servers throw `ResourceNotFound`. */
+  /** Searches the logs stored on cells. */
   openLogs(query: LogSearch, options: { readonly signal: AbortSignal }): Promise<Socket>;
   /** Sends an image to cells, with the messages of base/image-wire.ts. */
   openPush(query: PushQuery, options: { readonly signal: AbortSignal }): Promise<Socket>;

@@ -25,7 +25,7 @@ export async function openDataStream(
   query: StreamOptions,
   { signal, onNotice }: { readonly signal: AbortSignal; onNotice(notice: Notice): void },
 ): Promise<DataStream> {
-  const socket = await client.openStream(query, { signal }).catch(explainOlderServer);
+  const socket = await client.openStream(query, { signal });
   const close = (): void => {
     signal.removeEventListener('abort', close);
     socket.close(1000, 'the stream has ended');
@@ -79,11 +79,4 @@ export async function openDataStream(
     close();
     throw error;
   }
-}
-
-function explainOlderServer(error: unknown): never {
-  if (!(error instanceof SkepError) || error.field !== 'kind') throw error;
-  const message =
-    "the server is running an older Skep version that does not support 'skep cp' or 'skep forward'";
-  throw new SkepError('InvalidStateTransition', message, { hint: 'upgrade the server first: skep upgrade' });
 }

@@ -4,23 +4,12 @@ import { SkepError } from '../base/core/errors.ts';
 import type { LogReader } from './log-source.ts';
 import { parseJson } from './stream.ts';
 
-/** The message for an older server, which none of the per-cell reasons covers. */
-export const olderServerText =
-  'this server is running an older Skep version that cannot search the logs of previous containers';
-
-/**
- * Yields the response messages, or nothing for an older server. Ends on abort, and throws `Unavailable` if the response
- * is cut off.
- */
+/** Yields the response messages. Ends on abort, and throws `Unavailable` if the response is cut off. */
 export async function* searchLogs(
   { client, signal }: Pick<LogReader, 'client' | 'signal'>,
   query: LogSearch,
 ): AsyncGenerator<LogMessage> {
-  const socket = await client.openLogs(query, { signal }).catch((error: unknown) => {
-    if (error instanceof SkepError && error.code === 'ResourceNotFound') return undefined;
-    throw error;
-  });
-  if (socket === undefined) return;
+  const socket = await client.openLogs(query, { signal });
   const close = (): void => socket.close();
   if (signal.aborted) close();
   signal.addEventListener('abort', close, { once: true });

@@ -68,7 +68,7 @@ export async function readLog(
     try {
       const end = await readOnce(reader, query, listener, seen, join);
       if (end === 'again') continue;
-      // When an older agent stops, it ends a running container's log without a status.
+      // A log that ends without a status was cut off.
       const isCut = query.follow && !query.task && end.code === undefined && end.at === undefined;
       if (!isCut || reader.signal.aborted || !isCurrent()) return end;
     } catch (error) {

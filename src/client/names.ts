@@ -55,10 +55,8 @@ const lists: Readonly<Record<NameKind, List>> = {
   },
 };
 
-/** Older servers lack some list endpoints and respond with `ResourceNotFound`. */
-function noneIfUnknown(error: unknown): undefined {
-  if (error instanceof SkepError && error.code === 'ResourceNotFound') return undefined;
-  throw error;
+function ignoreNotFound(error: unknown): undefined {
+  if (!(error instanceof SkepError) || error.code !== 'ResourceNotFound') throw error;
 }
 
 export async function listNames(
@@ -67,7 +65,7 @@ export async function listNames(
   limits: CallLimits,
 ): Promise<Named[]> {
   const ofKind = async (kind: NameKind): Promise<Named[]> =>
-    (await lists[kind](client, limits).catch(noneIfUnknown))?.map((one) => ({ kind, ...one })) ?? [];
+    (await lists[kind](client, limits)).map((one) => ({ kind, ...one }));
   return (await Promise.all(kinds.map(ofKind))).flat();
 }
 
@@ -83,7 +81,7 @@ export async function resolveName(
   const isLrp =
     kinds[0] === 'lrp' &&
     /^[\w-]{1,128}$/.test(lrp) &&
-    (await client.call('getLrp', { params: { guid: lrp as ProcessGuid } }, limits).catch(noneIfUnknown));
+    (await client.call('getLrp', { params: { guid: lrp as ProcessGuid } }, limits).catch(ignoreNotFound));
   return meaningOf(
     typed,
     isLrp ? [{ kind: 'lrp', name: lrp }] : await listNames(client, kinds, limits),

@@ -5,10 +5,18 @@
 import type { ClientRequest, RequestOptions } from 'node:http';
 import { connect } from 'node:net';
 import type { Readable } from 'node:stream';
-import { requestIdHeader, serversHeader, staleHeader, ticketHeader, trustHeader } from '../api/paths.ts';
+import {
+  releaseHeader,
+  requestIdHeader,
+  serversHeader,
+  staleHeader,
+  ticketHeader,
+  trustHeader,
+} from '../api/paths.ts';
 import type { TlsSource } from '../base/certificates.ts';
 import { connectionError } from '../base/connection-error.ts';
 import { errorFromBody, SkepError } from '../base/core/errors.ts';
+import { currentRelease } from '../model/release.ts';
 import type { Tunnel } from './options.ts';
 import type { RequestLine } from './urls.ts';
 
@@ -22,11 +30,11 @@ export interface Endpoint {
   readonly tunnel?: Tunnel | undefined;
 }
 
-/** The authentication and request ID headers. */
 export const headersOf = (
   ticket: string | undefined,
   requestId: string | undefined,
 ): Record<string, string> => ({
+  [releaseHeader]: currentRelease,
   ...(ticket !== undefined && { [ticketHeader]: ticket }),
   ...(requestId !== undefined && { [requestIdHeader]: requestId }),
 });

@@ -55,7 +55,7 @@ function textOf(value: unknown): string {
 /** Servers accept 16 KiB of headers in total, and the other headers are small. */
 const urlMaxChars = 15_000;
 
-/** Short arguments go into the URL, which every server accepts. Long arguments of exec follow as the first message. */
+/** Short arguments go into the URL. Long arguments of exec follow as the first message. */
 export async function openWithArguments(
   { process, ...query }: StreamOptions,
   open: (query: object) => Promise<Socket>,
@@ -64,38 +64,18 @@ export async function openWithArguments(
   if (process !== undefined) return await openWithProcess(rest, { ...process, args: arg }, open);
   const length = queryString({ arg }).length;
   if (query.kind !== 'exec' || length <= urlMaxChars) return await open(query);
-  const socket = await open({ ...rest, argsFollow: true }).catch((error: unknown) => {
-    if (!(error instanceof SkepError) || error.field !== 'argsFollow') throw error;
-    const message = `the arguments are too long for this server: the URL is ${length} bytes, and the limit is ${urlMaxChars}`;
-    throw new SkepError('TooLarge', message, {
-      hint: 'the server is running an older Skep version. Upgrade it, or pass a script on standard input: skep exec -i NAME -- sh < FILE',
-      cause: error,
-    });
-  });
+  const socket = await open({ ...rest, argsFollow: true });
   await socket.send(JSON.stringify(arg));
   return socket;
 }
 
-/**
- * Sends the process as the first message, to keep variable values out of the URL. An older server sees no command and
- * rejects the request.
- */
+/** Sends the process as the first message, to keep variable values out of the URL. */
 async function openWithProcess(
   query: object,
   process: ExecProcess,
   open: (query: object) => Promise<Socket>,
 ) {
-  const socket = await open({ ...query, processFollows: true }).catch((error: unknown) => {
-    if (!(error instanceof SkepError) || error.field !== 'arg') throw error;
-    throw new SkepError(
-      'InvalidStateTransition',
-      'the server is running an older Skep version that does not support -e and -w',
-      {
-        hint: "upgrade the cluster with 'skep upgrade'. Until then, set variables with: skep exec NAME -- env NAME=VALUE COMMAND",
-        cause: error,
-      },
-    );
-  });
+  const socket = await open({ ...query, processFollows: true });
   await socket.send(JSON.stringify(process));
   return socket;
 }

@@ -42,6 +42,7 @@ import { untilRemounted } from './remount.ts';
 import { type RestartNotice, restartNotice } from './restart-notice.ts';
 import { hostRole, type StartServer } from './role.ts';
 import { repairServing, withClusterOverrides } from './serving-file.ts';
+import { untilClusterIsTooOld } from './version-gate.ts';
 
 /** Stopping etcd can take 20 s, and systemd kills the agent after 60 s. */
 const stopDeadlineMs = 40_000;
@@ -194,7 +195,12 @@ async function run(
 
   try {
     const remounted = untilRemounted({ ...context, dataDir: config.dataDir, signal: until });
-    await Promise.race([cell, server.failed, remounted.then(() => restart.announce())]);
+    await Promise.race([
+      cell,
+      server.failed,
+      untilClusterIsTooOld(context, until),
+      remounted.then(() => restart.announce()),
+    ]);
   } finally {
     // Bound the shutdown after a failure too, because systemd cannot restart the agent until it exits.
     exitWithin(stopDeadlineMs, 1, log);

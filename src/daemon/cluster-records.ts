@@ -4,8 +4,8 @@ import { backoffMs } from '../base/core/backoff.ts';
 import { messageOf, SkepError } from '../base/core/errors.ts';
 import { randomName } from '../base/core/rng.ts';
 import { withPort } from '../model/address.ts';
-import { wordsOf } from '../model/capabilities.ts';
 import type { ClusterEvent } from '../model/event.ts';
+import { serverWords } from '../model/host-features.ts';
 import type { Bbs } from '../store/bbs.ts';
 import { decode, encode } from '../store/core/codec.ts';
 import { root, serverKey } from '../store/core/keys.ts';
@@ -50,7 +50,6 @@ export function announceServer(
   return persist(context, signal, async () => {
     const now = clock.now();
     const apiAddress = withPort(config.address, config.ports.api);
-    const knows = wordsOf('servers');
     const [stored] = (await bbs.read([key], { signal })).records;
     const before = stored && decode('server', stored.value);
     const record = {
@@ -60,7 +59,7 @@ export function announceServer(
       memberId,
       version,
       startedAt: now,
-      knows,
+      knows: serverWords,
       recipient: before?.ok ? before.value.recipient : undefined,
     } as const;
     const revision = stored?.revision ?? 0;

@@ -16,6 +16,7 @@ import { isShortage } from '../base/core/errno.ts';
 import { messageOf, SkepError } from '../base/core/errors.ts';
 import { writeDurablySync } from '../base/durable.ts';
 import type { Log } from '../base/log.ts';
+import { currentRelease } from '../model/release.ts';
 
 /** Creates the directory and its parents for the owner only, and checks that it can be written. */
 export function prepareDataDirectory(path: string): void {
@@ -94,7 +95,9 @@ function holder(path: string): string {
   }
 }
 
-function readClusterFile(path: string): { clusterId?: unknown; isRestored?: unknown } | undefined {
+function readClusterFile(
+  path: string,
+): { clusterId?: unknown; isRestored?: unknown; release?: unknown } | undefined {
   try {
     return JSON.parse(readFileSync(join(path, 'cluster.json'), 'utf8')) as object;
   } catch {
@@ -111,8 +114,14 @@ export function readClusterId(path: string): string | undefined {
 /** Whether a restore assigned the cluster ID. */
 export const hasRestoredClusterId = (path: string): boolean => readClusterFile(path)?.isRestored === true;
 
-/** Writes the ID only if it changed. */
+/** Whether a server of this release has used the directory, and so has passed the version gate. */
+export const hasRunThisRelease = (path: string): boolean => readClusterFile(path)?.release === currentRelease;
+
+/** Writes the file only if it changes. */
 export function writeClusterId(path: string, clusterId: string, origin?: { isRestored: true }): void {
-  if (readClusterId(path) === clusterId) return;
-  writeDurablySync(join(path, 'cluster.json'), `${JSON.stringify({ clusterId, ...origin })}\n`);
+  const isSame = readClusterId(path) === clusterId;
+  if (isSame && hasRunThisRelease(path)) return;
+
+  const file = { ...(isSame ? readClusterFile(path) : origin), clusterId, release: currentRelease };
+  writeDurablySync(join(path, 'cluster.json'), `${JSON.stringify(file)}\n`);
 }

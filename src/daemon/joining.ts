@@ -24,6 +24,7 @@ import type { BaseContext } from './context.ts';
 import { type HostCertificates, hostAddresses } from './host-certificates.ts';
 import { joinedMesh, meshJoinRequest, outerApis } from './mesh/enter.ts';
 import { type HostPki, PkiDirectory } from './pki-files.ts';
+import { refuseOldCluster } from './version-gate.ts';
 
 /** Tries the servers in turn until one responds. Throws only non-retryable errors. */
 export async function joinCluster(
@@ -89,7 +90,7 @@ async function newKeys(name: string): Promise<JoiningKeys> {
 }
 
 async function askToJoin(
-  { config, clock }: BaseContext,
+  { config, clock, version }: BaseContext,
   address: string,
   token: TokenText,
   keys: JoiningKeys,
@@ -100,6 +101,8 @@ async function askToJoin(
   const serverName = caName(token.pin);
   const tls = { current: () => ({ ca, serverName }) };
   const client = createClient({ servers: [address], tls, dial: wsDial, clock });
+  await refuseOldCluster(client, version, signal);
+
   const request = await x509Maker.requestFor(name, keys.key);
   const storeRequest = server ? await x509Maker.requestFor(name, keys.storeKey) : undefined;
   const role = server ? 'server' : 'cell';

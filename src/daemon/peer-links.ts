@@ -45,7 +45,7 @@ export function peerLinks(members: Members, { config, certificates, clock, log }
       const probing =
         server === config.name ? probe(peers, signal) : probeRemotely(apiAddress, peers, signal);
       const unreachable = await probing.catch((error: unknown) => {
-        // Releases before 0.4.0 lack the route, and an agent that is down has its own problem code.
+        // An agent that is down has its own problem code.
         log.debug('server.peers_not_probed', { server, reason: messageOf(error) });
         return undefined;
       });

@@ -53,7 +53,7 @@ import { startBackups } from './backups.ts';
 import { renewServer, settleTrust } from './certificates.ts';
 import { agreeClusterId, announceServer, persist } from './cluster-records.ts';
 import type { AgentContext } from './context.ts';
-import { readClusterId, writeClusterId } from './data-directory.ts';
+import { hasRunThisRelease, readClusterId, writeClusterId } from './data-directory.ts';
 import type { StoreAccess } from './etcd-member.ts';
 import { type OwnMember, startMember } from './etcd-member.ts';
 import type { HostCertificates } from './host-certificates.ts';
@@ -67,6 +67,7 @@ import { rememberServers } from './serving-file.ts';
 import { keepTrust } from './trust-keeper.ts';
 import { ServerVault } from './vault.ts';
 import { keepVault } from './vault-keeper.ts';
+import { refuseSkippingServer } from './version-gate.ts';
 
 interface ServerContext extends AgentContext {
   /** Receives the decisions of the brain. */
@@ -147,8 +148,11 @@ class Server implements RunningServer {
     void this.#quorum.removed(this.#signal).then(this.#beRemoved, () => undefined);
     const store = this.#quorum.store;
     const known = readClusterId(config.dataDir);
-    if (known !== undefined) await this.#serve(store, known);
+    const isAdmitted = hasRunThisRelease(config.dataDir);
+    if (known !== undefined && isAdmitted) await this.#serve(store, known);
     await this.#quorum.ready(this.#signal);
+    if (!isAdmitted)
+      await this.#persist(() => refuseSkippingServer(store.bbs, this.#context.version, this.#signal));
     const { certificates } = this.#context;
     const clusterId = await agreeClusterId(store.bbs, this.#context, this.#signal, certificates?.clusterId);
     if (certificates !== undefined) {

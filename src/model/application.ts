@@ -188,14 +188,6 @@ export function withNeeded(
   return services.filter(({ name }) => needed.has(name));
 }
 
-export const withoutDependencyRestarts = (spec: ApplicationSpec): ApplicationSpec => ({
-  ...spec,
-  services: spec.services.map((service) => ({
-    ...service,
-    dependsOn: service.dependsOn.map(({ restart: _restart, ...dependency }) => dependency),
-  })),
-});
-
 export const withoutFailureActions = (spec: ApplicationSpec): ApplicationSpec => ({
   ...spec,
   services: spec.services.map(({ update: { onFailure: _onFailure, ...update }, ...service }) => ({

@@ -47,17 +47,14 @@ export interface AuctionCell {
   readonly volumeDrivers: readonly string[];
   readonly runtimes: readonly string[];
   readonly rootless?: Rootless | undefined;
-  /** Not reported by older agents. */
   readonly allowed?: Allowed | undefined;
   readonly hasServiceAddresses?: boolean;
-  /** Unset if the cell's release does not support sidecars. */
-  readonly runsSidecars?: boolean;
-  /** Whether the cell's release supports steps and its host has the required tools. */
+  /** Whether the host has the tools that steps need. */
   readonly runsSteps?: boolean;
   readonly devices?: CellPresence['devices'];
   /** Devices used by all claims on the cell. */
   readonly usedDevices?: DeviceCounts | undefined;
-  /** Storage available for mounts. Not reported by older agents. */
+  /** Storage available for mounts. */
   readonly storage?: CellStorage | undefined;
   /** Keys of volumes that would be placed here. Only set in plans. */
   readonly newVolumes?: readonly string[] | undefined;

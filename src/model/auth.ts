@@ -91,7 +91,7 @@ export const certificateSchema = z.object({
   serial: z.string(),
   name: cellIdSchema,
   roles: z.array(roleSchema),
-  /** Set for application-scoped users. `roles` is then empty, so that older releases can read the record. */
+  /** Set for application-scoped users. `roles` is then empty. */
   limit: z.object({ role: roleSchema, application: z.string() }).optional(),
   notAfter: z.number(),
   issuedAt: z.number(),

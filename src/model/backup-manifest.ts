@@ -9,7 +9,7 @@
  */
 import { z } from 'zod';
 import { backupTargetSchema } from './backup-target.ts';
-import { newestFormat } from './capabilities.ts';
+import { currentFormat } from './release.ts';
 import { type BackupKeys, backupKeysSchema, backupSchema, type Repository } from './volume-backup.ts';
 
 export const storePath = 'store';
@@ -131,7 +131,7 @@ export const manifestSchema = z.object({
 export type Manifest = Readonly<z.infer<typeof manifestSchema>>;
 
 export const manifestText = (manifest: Omit<Manifest, 'format' | 'storeFormat'>): string =>
-  `${JSON.stringify({ format: manifestFormat, storeFormat: newestFormat, ...manifest }, undefined, 2)}\n`;
+  `${JSON.stringify({ format: manifestFormat, storeFormat: currentFormat, ...manifest }, undefined, 2)}\n`;
 
 export const repositoryOfVolume = (
   target: string,

@@ -45,7 +45,7 @@ export const backupTargetSchema = z
   .string()
   .max(1_024)
   .overwrite((text) => text.replace(/(?<=.)\/$/, ''))
-  // Normalize `./backups` to `backups`, which older cells can also parse.
+  // Normalize `./backups` to `backups`.
   .overwrite((text) => text.replace(/^(sftp:\/\/[^/]+\/|sftp:[^/]+:)\.\/(?!\/)/, '$1'))
   .refine(
     (text) => parseTarget(text) !== undefined,

@@ -25,12 +25,6 @@ export const resourcesSchema = z.object({
 
 export const defaultZone = 'default';
 
-/** Capability: the cell runs each instance from its own definition, with the pinned image and entrypoint. */
-export const newFields = 'definitions';
-
-/** Capability: the cell provides service names and addresses on its host. */
-export const serviceAddresses = 'services';
-
 const names = z.array(z.string()).readonly().optional();
 
 export const stepsMax = 64;
@@ -40,7 +34,7 @@ export const cellPresenceSchema = z.object({
   cellId: cellIdSchema,
   /** Random ID generated each time the agent starts. */
   bootId: z.string().min(1),
-  /** Changes each time the host boots. Not reported by older agents. */
+  /** Changes each time the host boots. */
   hostBoot: z.string().max(64).optional(),
   zone: z.string().min(1).max(128).default(defaultZone),
   /** Resources available to workloads: the host's total minus its reserve. */
@@ -65,7 +59,7 @@ export const cellPresenceSchema = z.object({
   rootless: z.object({ unlimited: z.array(z.string()).max(16) }).optional(),
   /** With Docker's `userns-remap`, the host UID and GID of a container's root user, such as `300000:300000`. */
   remappedTo: z.string().max(32).optional(),
-  /** Extra privileges that the host allows. Not reported by older agents. */
+  /** Extra privileges that the host allows. */
   allowed: z
     .object({
       allowPrivileged: z.boolean(),
@@ -76,7 +70,7 @@ export const cellPresenceSchema = z.object({
       allowDockerRights: z.boolean().optional(),
     })
     .optional(),
-  /** Host directories that containers can bind mount. Not reported by older agents. */
+  /** Host directories that containers can bind mount. */
   hostMounts: hostMountsSchema.optional(),
   /** Omitted if the host does not store volumes. */
   volumeDisk: volumeDiskSchema.optional(),
@@ -101,9 +95,9 @@ export const cellPresenceSchema = z.object({
   version: z.string(),
   /** If `ok` is false, the container engine is not responding and nothing new is scheduled here. */
   engine: z.object({ ok: z.boolean(), name: z.string(), reason: z.string().optional() }),
-  /** When the agent first found the container engine unresponsive. Not reported by older agents. */
+  /** When the agent first found the container engine unresponsive. */
   engineDownAt: z.number().optional(),
-  /** Whether this host can be a server, why not (`reason`), and whether it is one. Not reported by older agents. */
+  /** Whether this host can be a server, why not (`reason`), and whether it is one. */
   serving: z
     .object({
       can: z.boolean(),
@@ -118,7 +112,7 @@ export const cellPresenceSchema = z.object({
   /** Whether containers with their own network are prevented from spoofing addresses, even with `NET_RAW`. */
   bindsAddresses: z.boolean().optional(),
   failover: failoverPresenceSchema.optional(),
-  /** Current host problems, if any. Not reported by older agents. */
+  /** Current host problems, if any. */
   troubles: z.array(hostProblemSchema).max(32).optional(),
   /** The public addresses that it holds or could hold. */
   addresses: z.array(addressReportSchema).max(publicAddressesMax).readonly().optional(),
@@ -158,16 +152,14 @@ export const cellPresenceSchema = z.object({
     .array(z.object({ instanceGuid: z.string(), step: z.string().max(200) }))
     .max(stepsMax)
     .optional(),
-  /** Capabilities added up to 0.1.0. Not reported by older releases. */
+  /** These three list the host's features, along with the words that 0.5.0 expects from its peers. */
   knows: z.array(z.string()).optional(),
-  /** Capabilities added in 0.2.0. */
   alsoKnows: z.array(z.string()).optional(),
-  /** Capabilities added after 0.2.0. */
   capabilities: z.record(z.string(), z.boolean()).optional(),
   registeredAt: z.number(),
-  /** Set to 3 if the server that wrote this record supports format 3. Otherwise, fields may have been dropped. */
+  /** Always 3. Only 0.5.0 reads it. */
   writtenIn: z.number().int().optional(),
-  /** Like `writtenIn`, for each later format. */
+  /** The formats that the server that wrote this record supports. It drops the fields of later ones. */
   writerFormats: z.record(z.string(), z.boolean()).optional(),
   /** The lease attached to this record. It is the only lease that the host can renew. */
   leaseId: z.string().optional(),
@@ -225,7 +217,7 @@ export const serverSchema = z.object({
   memberId: z.string(),
   version: z.string(),
   startedAt: z.number(),
-  /** The server's capabilities. Not reported by older releases. */
+  /** The words that 0.5.0 expects from its peers. */
   knows: z.array(z.string()).optional(),
   /** Used by other servers to wrap secret encryption keys for this server. */
   recipient: recipientSchema.optional(),

@@ -75,15 +75,3 @@ export const healthcheckSchema = z.strictObject({
 export type Healthcheck = Readonly<z.infer<typeof healthcheckSchema>>;
 
 export type Check = Readonly<z.infer<typeof checkSchema>>;
-
-interface Checked {
-  readonly checks?: readonly Check[] | null | undefined;
-  readonly readinessChecks?: readonly Check[] | null | undefined;
-  readonly sidecars?: readonly Checked[] | null | undefined;
-}
-
-/** Whether any HTTP check sets a `Host` header or status codes, which older agents would ignore. */
-export const hasHttpOptions = ({ checks, readinessChecks, sidecars }: Checked = {}): boolean =>
-  [...(checks ?? []), ...(readinessChecks ?? [])].some(
-    (check) => check.kind === 'http' && (check.host ?? check.statuses),
-  ) || (sidecars ?? []).some(hasHttpOptions);

@@ -214,10 +214,6 @@ export const updatedOptionsShape = Object.fromEntries(
   [Name in keyof Shape]: z.ZodNullable<Shape[Name]>;
 };
 
-/** The first release supports none of these fields. */
-export const hasOptionsOrDevices = (work: z.infer<z.ZodObject<Shape>>): boolean =>
-  fields.some((name) => work[name] !== undefined);
-
 /** Picks the container options of an LRP or task, excluding devices. */
 export const optionsOf = (work: ContainerOptions): ContainerOptions =>
   Object.fromEntries(Object.entries(work).filter(([name]) => Object.hasOwn(containerOptionsShape, name)));

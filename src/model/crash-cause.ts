@@ -64,7 +64,7 @@ export const crashCauseSchema = z.object({
   said: z.string().optional(),
   /** Whether it exited while the agent was not watching the engine. */
   isUnseen: z.boolean().optional(),
-  /** The output line that explains the exit, if any. Not reported by older agents. */
+  /** The output line that explains the exit, if any. */
   line: z.string().max(400).optional(),
 });
 
@@ -107,7 +107,7 @@ export const wentDownWithHost = ({
 }: Pick<CrashCause, 'status' | 'isUnseen'> = {}): boolean =>
   isUnseen === true && (status === undefined || shutdownStatuses.includes(status));
 
-/** Returns the `crashCause` field to store, truncated to the reason limit. Older cells send no cause. */
+/** Returns the `crashCause` field to store, truncated to the reason limit. */
 export function recordedCause(cause: CrashCause | undefined): { readonly crashCause?: CrashCause } {
   if (cause === undefined) return {};
   const { endedAt: _, isEarlier: _earlier, ...kept } = cause;

@@ -1,4 +1,4 @@
-/** Compose service fields that older releases do not support. */
+/** The Compose service fields that services deployed by early releases lack. */
 import type { ApplicationSpec } from './application.ts';
 import type { Defined } from './definition.ts';
 
@@ -8,7 +8,7 @@ export const asksDockerDefaults = ({ dockerDefaults, noRestart }: Asking = {}): 
   (dockerDefaults ?? noRestart ?? undefined) !== undefined;
 
 /**
- * Strips the fields that older releases do not support, so that `skep up` works during an upgrade.
+ * Strips those fields, so that a service that lacks them stays unchanged.
  * @param keeps whether the LRP already has these fields
  */
 export function withoutDockerDefaults<Spec extends Pick<ApplicationSpec, 'services'>>(
@@ -24,7 +24,3 @@ export function withoutDockerDefaults<Spec extends Pick<ApplicationSpec, 'servic
   });
   return { ...spec, services };
 }
-
-/** @param host such as `cell host-b` */
-export const heldBackText = (host: string): string =>
-  `${host} is running an older Skep version, so services run with restricted capabilities, an open stdin and no swap. They are also restarted even with restart: "no". To fix this, run 'skep upgrade', then 'skep up'`;

@@ -59,7 +59,7 @@ export const hostProblemSchema = z.object({
   reason: z.string().max(256).optional(),
   /** The measured value, rounded so that small changes do not rewrite the record. */
   figure: z.number().min(0).optional(),
-  /** Whether the engine stores containers on this disk. Not reported by older agents. */
+  /** Whether the engine stores containers on this disk. */
   ofEngine: z.boolean().optional(),
 });
 export type HostProblem = Readonly<z.infer<typeof hostProblemSchema>>;

@@ -8,7 +8,7 @@ import { cellIdSchema } from './ids.ts';
 /**
  * `viewer` is read-only. `operator` also manages workloads and hosts. `admin` also manages users, tokens and servers.
  * `console` is separate, because a container shell can read secrets that the API never shows. `server` and `cell` are
- * host roles. `deployer` and `observer` are the application-scoped operator and viewer, which older releases reject.
+ * host roles. `deployer` and `observer` are the application-scoped operator and viewer.
  */
 export const roles = [
   'viewer',

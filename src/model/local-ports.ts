@@ -16,7 +16,7 @@ function mapPorts(
   return { ...spec, services };
 }
 
-/** `ingress` is the default without `localPorts`, and older releases do not know the field. */
+/** `ingress` is the default without `localPorts`, and 0.5.0 does not know the field. */
 export const withoutIngressMode = (spec: ApplicationSpec): ApplicationSpec =>
   mapPorts(spec, ({ mode, ...port }) => (mode === 'local' ? { ...port, mode } : port));
 

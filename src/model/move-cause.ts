@@ -1,6 +1,6 @@
 /**
  * Why the brain or an operator stops, moves or starts something. Records and events store both the machine-readable
- * cause and the `moveText` phrase, which is for users and older releases.
+ * cause and the `moveText` phrase, which is for users.
  */
 import { z } from 'zod';
 import type { CellId } from './ids.ts';

@@ -100,7 +100,7 @@ export const isHeldBack = (cause: { readonly code: string } | undefined): boolea
 const startLimit = 'waiting to start instance: reached in-flight start limit';
 const noCell = 'found no compatible cell';
 
-/** Uses Diego's wording where it exists. Older releases parse these messages, so they must not change. */
+/** Uses Diego's wording where it exists. */
 export function refusalText(cause: RefusalCause): string {
   const { code, lacking = [], wanted = [], cellId, count, said } = cause;
   if (isOfMounts(code)) return mountsText(code, cause);

@@ -32,7 +32,7 @@ const slackMs = 5 * 60_000;
  * Whether a container without a record may have started after the restored state was written. If so it keeps running,
  * because stopping a needed container is worse than running an unneeded one.
  *
- * @param startedAt by the cell's clock. Not reported by older cells
+ * @param startedAt by the cell's clock
  */
 function mayBeUnknown(restored: Restored | undefined, startedAt: number | undefined, now: number): boolean {
   if (restored === undefined || now >= restored.keepUntil) return false;

@@ -14,9 +14,6 @@ export const rolloutAtOnceMax = 50;
 /** Keeps the record well below the store's write size limit. */
 export const rolloutIndexesMax = 1_000;
 
-/** The capability that servers advertise for rollouts. An older leader would undo each replacement. */
-export const rolloutRecords = 'rollout';
-
 const indexSchema = z.number().int().min(0);
 
 export const rolloutProblemSchema = z.object({
@@ -41,7 +38,6 @@ export type RolloutProblemCode =
   | 'unprepared'
   | 'stopped'
   | 'earlier'
-  | 'older-server'
   | 'restored'
   | 'aborted'
   | 'before'

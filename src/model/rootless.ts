@@ -9,11 +9,11 @@ export type Controller = (typeof controllers)[number];
 
 export type Rootless = NonNullable<CellPresence['rootless']>;
 
-/** Rootless cells require this tag, which is too long to request, so an older leader schedules nothing on them. */
-export const rootlessTag =
+/** Rootless hosts of 0.5.0 and earlier report this as a required tag. */
+const rootlessTag =
   'none: this cell runs without root, and an older release does not know what it cannot do, so it gets no work until all servers are upgraded';
 
-/** Returns the tags that the operator requires. If an older server drops `rootless`, the cell stays unschedulable. */
+/** Returns the tags that the operator requires. */
 export const requiredTagsOf = (cell: {
   readonly requiredTags: readonly string[];
   readonly rootless?: Rootless | undefined;

@@ -11,6 +11,8 @@ const memberSchema = z.object({
   zone: z.string(),
   /** Its placement tags, retained in case the cell is lost. Omitted if there are none, and by older releases. */
   tags: z.array(z.string()).optional(),
+  /** Its Skep version. A leader of 0.5.0 drops this. */
+  version: z.string().optional(),
   /** When the brain first saw that the cell was lost. Omitted while it is online. */
   lostAt: z.number().optional(),
   /**

@@ -133,12 +133,6 @@ export const routeShape = {
 export const routeSpecSchema = z.object(routeShape);
 export type RouteSpec = Readonly<z.infer<typeof routeSpecSchema>>;
 
-/** Release 0.1.0 does not support these fields, and would serve the route without them. */
-export const laterRouteFields = ['http2', 'trustedProxies', 'rewrite', 'forwardAuth'] as const;
-
-export const hasLaterFields = (route: RouteSpec): boolean =>
-  laterRouteFields.some((field) => route[field] !== undefined);
-
 /** Whether the route restricts access. */
 export const isGuarded = ({
   users,

@@ -207,9 +207,6 @@ export function failTask(task: Task, reason: string, now: Millis, cause?: MoveCa
   return completed(task, { failed: true, failureReason: reason, cause }, now);
 }
 
-/** Capability: the server lets a new task reuse the name of a retained failed task. Older servers reject the name. */
-export const keptFailures = 'kept-failures';
-
 /** Whether the task or its callback failed permanently. Such tasks are retained for inspection. */
 export const isKeptFailure = (task: Task): boolean =>
   task.state === 'COMPLETED' &&

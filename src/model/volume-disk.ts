@@ -61,7 +61,7 @@ export const volumeDiskSchema = z.object({
   /** IDs of copies that are recorded on this host but missing from its disk. */
   missing: z.array(drawnIdSchema).max(volumeNotesMax).optional(),
   found: z.array(foundSetSchema).max(volumeNotesMax).optional(),
-  /** The rest of `found`. Older servers refuse a longer list there. */
+  /** The rest of `found`. 0.5.0 servers refuse a longer list there. */
   moreFound: z.array(foundSetSchema).max(foundSetsMax).optional(),
 });
 export type VolumeDisk = Readonly<z.infer<typeof volumeDiskSchema>>;

@@ -13,11 +13,6 @@ import { jobEndSchema, volumeJobSchema } from './volume-job.ts';
 import { fallbackSchema, mirrorSchema, pairedFollower, withoutFollowers } from './volume-mirror.ts';
 import { baselineSchema, spareSchema, standbySchema } from './volume-standby.ts';
 
-/**
- * The capability that servers and cells advertise for volumes. An older host would start an instance without its data.
- */
-export const volumeRecords = 'volumes';
-
 /** Follows Docker's naming rules. Used in store keys. */
 export const volumeNameSchema = z
   .string()

@@ -51,7 +51,7 @@ export function startRouter(options: RouterOptions): Router {
   return new HostRouter(options);
 }
 
-/** Older servers never send a service list. */
+/** How long a start waits for the first service list. */
 const listDeadlineMs = 3_000;
 const rulesDeadlineMs = 30_000;
 /** How long an address stays reserved for a container that the cell has not reported yet. */

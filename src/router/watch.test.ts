@@ -8,7 +8,6 @@ import { Links } from '../agent/links/links.ts';
 import { seededRng } from '../base/core/rng.ts';
 import { silentLog } from '../base/log.ts';
 import type { Socket } from '../base/socket.ts';
-import { serviceAddresses } from '../model/cell.ts';
 import type { CellId, ProcessGuid } from '../model/ids.ts';
 import { createDispatcher } from '../server/dispatcher/dispatcher.ts';
 import { actualKey, desiredKey, serviceKey } from '../store/core/keys.ts';
@@ -171,7 +170,7 @@ function wire(socket: Socket, ...ends: readonly string[]): Socket {
 function startServer(server: string) {
   const db = 'db' as ProcessGuid;
   const replica = stateReplica({
-    cells: hosts.map((host) => buildCell(host, { address: host, knows: [serviceAddresses] })),
+    cells: hosts.map((host) => buildCell(host, { address: host, knows: ['services'] })),
   });
   const netInfo = { address: '10.0.0.1', instanceAddress: '198.19.128.2', ports: [] };
   const instances = hosts.flatMap((cellId, index) => {

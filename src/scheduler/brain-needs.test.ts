@@ -13,7 +13,6 @@ import { LrpPlay } from '../../test/kit/cli/lrp-play.ts';
 import { brainBench, ordinary, soonMs } from '../../test/kit/scheduler/brain-bench.ts';
 import { finish, problem } from '../../test/kit/updates/update-play.ts';
 import { playUpdate, updated } from '../../test/kit/updates/update-world.ts';
-import { serviceAddresses } from '../model/cell.ts';
 import { brainSettingsSchema } from '../model/cell-spec.ts';
 import { type DesiredLrp, wantedIndexes } from '../model/desired-lrp.ts';
 import { auction } from './core/auction/auction.ts';
@@ -56,7 +55,7 @@ test.each([
   [where('node.labels.Disk == ssd', 'node.labels.x != 1'), { labels: { Disk: 'SSD' } }, 'Disk == ssd and'],
   [where('node.platform.arch == aarch64', 'node.hostname != a'), { arch: 'arm64' }, 'aarch64'],
   [{ setup: { kind: 'run' as const } }, { alsoKnows: ['step-tools'] }, 'a statically linked busybox'],
-  [{ service: { egress: [] } }, { knows: [serviceAddresses] }, 'service networking'],
+  [{ service: { egress: [] } }, { knows: ['services'] }, 'service networking'],
 ])('%j waits with a reason until a cell offers it', async (asked, offered, said) => {
   const cells = ['a', 'b'].map((id) =>
     buildCell(id, allows({ allowCapabilities: ['NET_RAW'], allowSysctls: ['net.ipv6.*'] })),

@@ -2,13 +2,11 @@
 
 import type { Clock } from '../base/clock.ts';
 import type { Rng } from '../base/core/rng.ts';
-import { capabilities } from '../model/capabilities.ts';
 import { defaultDomain, defaults } from '../model/defaults.ts';
 import type { ClusterEvent, EventType } from '../model/event.ts';
 import type { Bbs } from '../store/bbs.ts';
 import { encode } from '../store/core/codec.ts';
 import { domainKey, eventPrefix, strayPrefix } from '../store/core/keys.ts';
-import { hasOlderHost } from '../store/core/older-hosts.ts';
 import type { Fence, Mutation, Put } from '../store/core/records.ts';
 import { keepsStrays } from '../store/core/restore-plan.ts';
 import type { ClusterState } from '../store/core/state.ts';
@@ -143,7 +141,6 @@ export class TermWriter {
     if (oldest !== undefined && size >= defaults.eventsMax)
       await bbs.deleteRange(eventPrefix, eventPrefix + oldest, { fence, signal });
     if (size < defaults.eventsCrowded || this.#searched === `${size} ${oldest}`) return;
-    if (hasOlderHost(state, capabilities.droppedEvents)) return;
 
     this.#searched = `${size} ${oldest}`;
     const thinnings = thinEvents(state.events, clock.now());

@@ -1,6 +1,6 @@
 /** Connects two sockets, so that a stream can pass through the server. */
 import { type ExecProcess, execProcessSchema } from '../api/cells/exec-process.ts';
-import { channels, controlSchema, packFrame } from '../api/cells/stream-frames.ts';
+import { packFrame } from '../api/cells/stream-frames.ts';
 import type { StreamQuery } from '../api/endpoints.ts';
 import { validate } from '../api/validation.ts';
 import { free } from '../base/buffers.ts';
@@ -9,7 +9,6 @@ import { errorBodyOf, messageOf, SkepError } from '../base/core/errors.ts';
 import type { Log } from '../base/log.ts';
 import type { Socket } from '../base/socket.ts';
 import { defaults } from '../model/defaults.ts';
-import { withoutQuotedOptions } from '../model/quoted-options.ts';
 import type { ApiContext, Call } from './context.ts';
 import { RecentForwards } from './copy-forward.ts';
 import { putEvent, write } from './write.ts';
@@ -19,29 +18,13 @@ import { putEvent, write } from './write.ts';
  * message only after the last one was accepted, so a slow end only slows its own stream.
  */
 export async function connectSockets(client: Socket, cell: Socket, log: Log): Promise<void> {
-  await Promise.all([pass(client, cell, log), pass(cell, client, log, withoutOptions)]);
+  await Promise.all([pass(client, cell, log), pass(cell, client, log)]);
 }
 
-type Message = string | Uint8Array;
-
-/** The error of an older cell may quote the options of a log driver, and viewers read logs. */
-function withoutOptions(message: Message): Message {
-  if (typeof message === 'string' || message[0] !== channels.control) return message;
-  const control = controlSchema.safeParse(parseJson(new TextDecoder().decode(message.subarray(1)))).data;
-  if (control?.kind !== 'error') return message;
-  const shown = JSON.stringify({ ...control, message: withoutQuotedOptions(control.message) });
-  return packFrame('control', new TextEncoder().encode(shown));
-}
-
-async function pass(
-  from: Socket,
-  to: Socket,
-  log: Log,
-  change = (message: Message) => message,
-): Promise<void> {
+async function pass(from: Socket, to: Socket, log: Log): Promise<void> {
   try {
     for await (const message of from.messages) {
-      await to.send(change(message));
+      await to.send(message);
       if (typeof message !== 'string') free(message);
     }
     const { code, reason } = await from.closed;

@@ -43,7 +43,9 @@ import type { ViewHub } from './views/hub.ts';
 
 export interface Dispatcher {
   /** Serves the connection of one cell until it ends. A newer connection of the same cell ends the older one. */
-  serve(cellId: CellId, socket: Socket): Promise<void>;
+  serve(cellId: CellId, socket: Socket, options?: { readonly hasUnknownRelease: boolean }): Promise<void>;
+  /** The versions of the connected hosts that are refused as too old. */
+  refusedHosts?(): ReadonlyMap<CellId, string>;
   isConnected(cellId: CellId): boolean;
   /**
    * Asks the cell to open a stream, and resolves with its connection. Throws `Unavailable` when the cell is not
@@ -264,6 +266,8 @@ export interface Call {
   readonly requestId?: string | undefined;
   /** The authenticated caller. Absent for the server's own calls. */
   readonly caller?: Caller | undefined;
+  /** The client sent no version. */
+  readonly hasUnknownRelease?: boolean;
   /** `write` changes nothing when one of these records has changed. */
   readonly guards?: readonly Comparison[];
   /** The call ends before its first change. See `endDryRun`. */

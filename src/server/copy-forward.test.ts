@@ -12,7 +12,8 @@ import { streamRights } from '../api/access.ts';
 import { withoutExecArguments } from '../api/workloads/hidden-values.ts';
 import type { StreamOptions } from '../client/urls.ts';
 import type { ActualLrp } from '../model/actual-lrp.ts';
-import { cellWords, wordsOf } from '../model/capabilities.ts';
+import { cellWords } from '../model/capabilities.ts';
+import { featureFields } from '../model/host-features.ts';
 import type { ProcessGuid } from '../model/ids.ts';
 import { indexToForwardTo, RecentForwards } from './copy-forward.ts';
 
@@ -48,7 +49,7 @@ async function started() {
   const server = await startApiServer();
   onTestFinished(() => server.close());
   const records = {
-    cells: [buildCell('new', cellWords(wordsOf('cells'))), buildCell('old', cellWords([]))],
+    cells: [buildCell('new', featureFields()), buildCell('old', cellWords([]))],
     desired: [buildDesired({ guid: 'web' })],
     actual: [running(0, 'new'), running(1, 'old')],
   };

@@ -2,8 +2,7 @@
 import type { CopyForwardRequest } from '../api/cells/copy-forward.ts';
 import type { StreamQuery } from '../api/endpoints.ts';
 import { SkepError } from '../base/core/errors.ts';
-import { capabilities, cellKnows } from '../model/capabilities.ts';
-import type { CellId, ProcessGuid } from '../model/ids.ts';
+import type { ProcessGuid } from '../model/ids.ts';
 import type { ClusterState } from '../store/core/state.ts';
 import { noSuchLrp, stoppedLrp } from './lookup.ts';
 
@@ -25,16 +24,6 @@ export function copyForwardRequest(
   return kind === 'copyIn'
     ? { kind, instanceGuid, sidecar, path }
     : { kind, instanceGuid, sidecar, path, followLink };
-}
-
-/** The oldest releases disconnect on an unknown stream kind. */
-export function refuseOlderCell(state: ClusterState, cellId: CellId): void {
-  const presence = state.cells.get(cellId)?.value;
-  if (presence === undefined)
-    throw new SkepError('Unavailable', `host ${cellId} is not responding`, { hint: 'see: skep hosts' });
-  if (cellKnows(presence, capabilities.copyForward)) return;
-  const message = `host ${cellId} is running an older Skep version that does not support ${capabilities.copyForward.what}`;
-  throw new SkepError('InvalidStateTransition', message, { hint: 'upgrade the host first: skep upgrade' });
 }
 
 /**

@@ -7,10 +7,12 @@ import { messageOf, SkepError } from '../base/core/errors.ts';
 import { defaults } from '../model/defaults.ts';
 import type { EventType } from '../model/event.ts';
 import type { EventFacts } from '../model/event-facts.ts';
+import { currentFormat } from '../model/release.ts';
 import type { Mutation, Put, StoredRecord } from '../store/bbs.ts';
 import { decode, encodeAt, type RecordValue } from '../store/core/codec.ts';
-import { type Key, leaderKey, turnKey } from '../store/core/keys.ts';
+import { type Key, leaderKey, parseKey, turnKey } from '../store/core/keys.ts';
 import type { ClusterState } from '../store/core/state.ts';
+import { outdatedMember, outdatedServer, refuseOutdated } from '../store/core/version-gate.ts';
 import { newEventKey } from '../store/new-event-key.ts';
 import type { ApiContext, Call } from './context.ts';
 import { commitPatiently, readPatiently } from './patient-store.ts';
@@ -81,6 +83,7 @@ async function tryWrite<T>(
     const lastTurn = Math.max(0, ...taken.map((record) => record?.revision ?? 0));
     if (lastTurn > 0) await catchUp(context, lastTurn, signal);
     const { puts = [], deletes = [], result } = decide(records.slice(0, own.length));
+    refuseNewFormat(context.replica.state, puts, records);
     endDryRun(call);
     if (puts.length === 0 && deletes.length === 0) return { revision, result };
     const compare = keys.map((key, i) => ({ key, revision: records[i]?.revision ?? 0 }));
@@ -100,6 +103,25 @@ async function tryWrite<T>(
       hint: 'try again',
     },
   );
+}
+
+const isInNewFormat = ({ key, value }: Put): boolean =>
+  parseKey(key) !== undefined && (JSON.parse(value) as { v?: number }).v === currentFormat;
+
+/** The version gate. A record that already has the new format stays writable, in case a host was rolled back. */
+function refuseNewFormat(
+  state: ClusterState,
+  puts: readonly Put[],
+  before: readonly (StoredRecord | undefined)[],
+): void {
+  const member = outdatedMember(state);
+  if (member === undefined) return;
+
+  for (const { key } of puts.filter(isInNewFormat)) {
+    if (before.some((record) => record?.key === key && isInNewFormat(record))) continue;
+    // Only servers read a host's settings, and it must be possible to drain an outdated host.
+    refuseOutdated(parseKey(key)?.kind === 'cellSpec' ? outdatedServer(state) : member);
+  }
 }
 
 /** Reads a record that a change depends on. Without quorum, it fails as fast as the write would. */

@@ -31,7 +31,7 @@ export interface ConsoleLinkOptions {
   /** Awaited before reading more, to apply backpressure. */
   onOutput(bytes: Uint8Array): Promise<void>;
   /** The stream has opened. If `resumed`, a full repaint follows, drawn for `size`. */
-  onOpen(resumed: boolean, size: Size | undefined, acksInput: boolean): void;
+  onOpen(resumed: boolean, size: Size | undefined): void;
   /** The cell has received the input up to this offset. */
   onInputAck(offset: number): void;
   /** Another client set the session's terminal size. */
@@ -173,7 +173,7 @@ export class ConsoleLink implements PaneLink {
       case 'opened':
         this.#socket = socket;
         this.#session = control.session ?? this.#session;
-        onOpen(control.resumed === true, control.size, control.acksInput === true);
+        onOpen(control.resumed === true, control.size);
         return undefined;
       case 'inputAck':
         onInputAck(control.offset);

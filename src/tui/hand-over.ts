@@ -92,11 +92,11 @@ function join(
       isRepaintDue = false;
     },
     onInputAck: (offset) => input.acknowledge(offset),
-    onOpen(resumed, _size, acksInput) {
+    onOpen(resumed) {
       if (!wasOpen) say(`${placeText(request, link.cell)}; ${prefix} d to detach`);
       wasOpen = true;
       isRepaintDue = resumed;
-      if (!isReadOnly) input.connect(acksInput);
+      if (!isReadOnly) input.connect();
       tellSize();
     },
     onSize: () => undefined,

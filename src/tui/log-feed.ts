@@ -288,7 +288,7 @@ class LogFeed {
     const { id, name, cell } = source;
     this.#sources.set(id, source);
     this.#merge.add(id, clock.monotonic());
-    // Older cells do not report when the container exited, so the last line's time is the fallback.
+    // If the container's exit time is unknown, the last line's time is the fallback.
     let lastAt: Millis | undefined;
     // Merge the note like any other line, so it follows this source's last line.
     const close = (text: string, at = clock.now()): void => {

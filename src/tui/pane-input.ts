@@ -49,11 +49,6 @@ const waitingMaxBytes = 16 * 1024 * 1024;
 /** Chunk size for sending, which limits how much a stalled reader holds up. */
 const pieceBytes = 8 * 1024;
 
-const pauseReasons = {
-  unacknowledged: 'keystrokes may have been lost, because this host runs an older Skep version',
-  overflow: 'the 16 MiB input buffer is full, so further input was discarded',
-};
-
 interface PaneInputOptions {
   readonly rng: Rng;
   /** Resolves when the connection has taken the bytes; rejects when it is lost. */
@@ -64,7 +59,6 @@ interface PaneInputOptions {
 }
 
 interface Connection {
-  readonly acksInput: boolean;
   hasSentOffset: boolean;
   isSending: boolean;
 }
@@ -78,7 +72,7 @@ export class PaneInput {
   #offset = 0;
   #waitingBytes = 0;
   #connection: Connection | undefined;
-  #pausedBy: keyof typeof pauseReasons | undefined;
+  #isPaused = false;
 
   constructor(options: PaneInputOptions) {
     this.#options = options;
@@ -92,13 +86,15 @@ export class PaneInput {
 
   /** Set while new input is discarded, until `resume`. */
   get warning(): string | undefined {
-    return this.#pausedBy && `input paused: ${pauseReasons[this.#pausedBy]}`;
+    return this.#isPaused
+      ? 'input paused: the 16 MiB input buffer is full, so further input was discarded'
+      : undefined;
   }
 
   /** Returns false if the bytes were discarded; `warning` says why. */
   push(bytes: Uint8Array): boolean {
-    if (this.#waitingBytes + bytes.length > waitingMaxBytes) this.#pausedBy ??= 'overflow';
-    if (this.#pausedBy !== undefined) return false;
+    if (this.#waitingBytes + bytes.length > waitingMaxBytes) this.#isPaused = true;
+    if (this.#isPaused) return false;
 
     for (let at = 0; at < bytes.length; at += pieceBytes)
       this.#unsent.push(bytes.subarray(at, at + pieceBytes));
@@ -109,20 +105,16 @@ export class PaneInput {
 
   /** The user has confirmed the warning. */
   resume(): void {
-    this.#pausedBy = undefined;
+    this.#isPaused = false;
   }
 
-  connect(acksInput: boolean): void {
-    this.#connection = { acksInput, hasSentOffset: false, isSending: false };
+  connect(): void {
+    this.#connection = { hasSentOffset: false, isSending: false };
     this.#flush();
   }
 
-  /** Requeues unacknowledged input. Without acknowledgements there is no safe point to resend from, so input pauses. */
+  /** Requeues unacknowledged input. */
   disconnect(): void {
-    if (this.#connection?.acksInput === false) {
-      this.reset();
-      this.#pausedBy = 'unacknowledged';
-    }
     this.#connection = undefined;
     this.#unsent = [...this.#unacknowledged.splice(0), ...this.#unsent];
   }
@@ -147,7 +139,7 @@ export class PaneInput {
     this.#unacknowledged = [];
     this.#offset = 0;
     this.#waitingBytes = 0;
-    this.#pausedBy = undefined;
+    this.#isPaused = false;
   }
 
   #flush(): void {
@@ -159,7 +151,7 @@ export class PaneInput {
   }
 
   async #sendAll(connection: Connection): Promise<void> {
-    if (connection.acksInput && !connection.hasSentOffset) {
+    if (!connection.hasSentOffset) {
       connection.hasSentOffset = true;
       await this.#options.control({ kind: 'inputFrom', writer: this.#writer, offset: this.#offset });
     }
@@ -169,8 +161,6 @@ export class PaneInput {
       if (piece === undefined) break;
       this.#unacknowledged.push(piece);
       await this.#options.send(piece);
-      if (!connection.acksInput && this.#connection === connection)
-        this.acknowledge(this.#offset + piece.length);
     }
     connection.isSending = false;
   }

@@ -256,8 +256,7 @@ export class PaneSession implements PaneScreen {
       request,
       size: () => this.#room,
       onOutput: (bytes: Uint8Array) => this.#emulator.write(bytes),
-      onOpen: (resumed: boolean, size: Size | undefined, acksInput: boolean) =>
-        this.#opened(resumed, size, acksInput),
+      onOpen: (resumed: boolean, size: Size | undefined) => this.#opened(resumed, size),
       onInputAck: (offset: number) => this.#input.acknowledge(offset),
       onSize: (size: Size) => {
         this.#leads = false;
@@ -288,14 +287,14 @@ export class PaneSession implements PaneScreen {
     this.#changed();
   }
 
-  #opened(resumed: boolean, size: Size | undefined, acksInput: boolean): void {
+  #opened(resumed: boolean, size: Size | undefined): void {
     this.state = 'open';
     if (resumed) this.#emulator.reset();
     this.#leads = !this.#isReadOnly;
     // The repaint is for the session's size, so apply that first, then the pane's own.
     if (size !== undefined) this.#emulator.resize(size);
     this.#applySize();
-    if (!this.#isReadOnly) this.#input.connect(acksInput);
+    if (!this.#isReadOnly) this.#input.connect();
     this.#changed();
   }
 

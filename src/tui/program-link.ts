@@ -43,7 +43,7 @@ export class ProgramLink implements PaneLink {
     try {
       const program = await runProgram(request.args ?? [], { size: size(), signal: ends });
       this.#program = program;
-      onOpen(false, undefined, false);
+      onOpen(false, undefined);
       for await (const { data } of program.output) await onOutput(data);
       const code = await program.exitCode;
       return signal.aborted ? undefined : { code, isLeft: false, message: endText(code) };

@@ -4,7 +4,7 @@ import { isMark, logName } from '../api/logs/log-filter.ts';
 import type { FoundLine, FoundLog, MissingLogs } from '../api/logs/log-search.ts';
 import { messageOf } from '../base/core/errors.ts';
 import type { Client } from '../client/client.ts';
-import { olderServerText, searchLogs } from '../client/log-search.ts';
+import { searchLogs } from '../client/log-search.ts';
 import type { LogLine } from './core/logs/log-buffer.ts';
 import type { StoredAnswer, StoredAsk } from './core/logs/stored-part.ts';
 
@@ -19,10 +19,9 @@ export async function storedPage(
 ): Promise<StoredAnswer> {
   const logs = new Map<number, FoundLog>();
   const [lines, missing]: [LogLine[], MissingLogs[]] = [[], []];
-  let [hasBegun, isCut, found, chars] = [false, false, 0, 0];
+  let [isCut, found, chars] = [false, 0, 0];
   try {
     for await (const message of searchLogs({ client, signal }, query)) {
-      hasBegun = true;
       if (message.type === 'logs') for (const log of message.logs) logs.set(log.id, log);
       if (message.type === 'missing') missing.push(message.missing);
       if (message.type !== 'lines') continue;
@@ -38,8 +37,7 @@ export async function storedPage(
   } catch (error) {
     return { lines: [], missing: [], isWhole: false, problem: messageOf(error) };
   }
-  const isWhole = !isCut && found < count;
-  return { lines, missing, isWhole, ...(!hasBegun && { problem: olderServerText }) };
+  return { lines, missing, isWhole: !isCut && found < count };
 }
 
 function lineOf(line: FoundLine, log: FoundLog | undefined): LogLine {

@@ -94,7 +94,7 @@ export function buildCell(
     os: 'linux',
     arch: 'x64',
     address: '127.0.0.1',
-    version: '0.0.0',
+    version: '0.6.0',
     engine: { ok: true, name: 'docker' },
     registeredAt: builtAt,
     ...rest,

@@ -1,15 +1,13 @@
 /**
- * Lists the fields and enum values of every stored record as paths, with the format each requires. Regenerate only
- * after a release: `sh scripts/node.sh test/repo/stored-fields.ts >test/repo/released-fields.txt`.
+ * Lists the fields and enum values of every stored record and host request as paths. Regenerate only after a release:
+ * `sh scripts/node.sh test/repo/stored-fields.ts >test/repo/released-fields.txt`.
  */
 import { z } from 'zod';
 import * as auth from '../../src/model/auth.ts';
 import { keyringSchema } from '../../src/model/keyring.ts';
 import { registrySchema } from '../../src/model/registry.ts';
-import { defaultServiceRange } from '../../src/model/service.ts';
 import { pushedSchema } from '../../src/server/images/pushed.ts';
-import { formatOf } from '../../src/store/core/codec.ts';
-import { type Kind, kindRows } from '../../src/store/core/kinds.ts';
+import { kindRows } from '../../src/store/core/kinds.ts';
 
 const schemas = Object.fromEntries(Object.entries(kindRows).map(([kind, { schema }]) => [kind, schema]));
 
@@ -54,25 +52,4 @@ export const storedFields = (
     [...new Set(pathsOf(schema, ''))].sort().map((path) => `${kind} ${path}`),
   );
 
-/** The fields that the format 2 rules read in every record. */
-const blankRecord = { serviceRange: defaultServiceRange, placement: {}, labels: {} };
-/** Fields whose value matters to those rules. All others only need to be present and non-empty. */
-const sampleValues: Readonly<Record<string, unknown>> = { generation: 2, everyCell: true };
-
-/** Returns the format needed to read a record with this field, by passing a synthetic record to the codec. */
-export function formatOfField(field: string, format = formatOf): number {
-  const [kind = '', path = '', value = sampleValues[path] ?? [{}]] = field.split(/[ =]/);
-  if (kind in plainRecords) return 1;
-  const [first = '', ...rest] = path.split('.');
-  // A path does not show which levels are lists, so make each level both a list and an object.
-  const inner = rest.reduceRight<unknown>(
-    (one, name) => Object.assign([{ [name]: one }], { [name]: one }),
-    value,
-  );
-  return Math.max(
-    kindRows[kind as Kind].since ?? 1,
-    format(kind as Kind, { ...blankRecord, [first]: inner }),
-  );
-}
-
-if (import.meta.main) for (const field of storedFields()) console.log(`${formatOfField(field)} ${field}`);
+if (import.meta.main) console.log(storedFields().join('\n'));

@@ -6,8 +6,8 @@
 import type { Clock } from '../../src/base/clock.ts';
 import type { Rng } from '../../src/base/core/rng.ts';
 import { intBetween, seededRng } from '../../src/base/core/rng.ts';
-import { wordsOf } from '../../src/model/capabilities.ts';
 import type { CellPresence } from '../../src/model/cell.ts';
+import { serverWords } from '../../src/model/host-features.ts';
 import type { Move } from '../../src/model/recovery.ts';
 import type { Resources } from '../../src/model/resources.ts';
 import type { Git } from '../../src/server/gitops/git.ts';
@@ -175,9 +175,9 @@ export class Cluster {
       server: name,
       apiAddress: `${name}:7400`,
       memberId: name,
-      version: '0.0.0',
+      version: '0.6.0',
       startedAt: 0,
-      knows: wordsOf('servers'),
+      knows: serverWords,
     };
     this.store.commit(
       [{ compare: [], puts: [{ key: serverKey(name), value: encode('server', { v: 1, ...record }) }] }],

@@ -120,7 +120,7 @@ export class SimHost {
         optionalTags: real?.presence.optionalTags,
         overheadMemoryMb: this.overheadMemoryMb,
         servers: servers.map((server) => `${server}:7400`),
-        version: '0.0.0',
+        version: '0.6.0',
         capacity,
         allowReboot: true,
         allowPrivileged: real !== undefined,

@@ -146,7 +146,7 @@ export class SimServer {
       dispatcher,
       planner: createPlanner(),
       explainer: createExplainer(),
-      version: '0.0.0',
+      version: '0.6.0',
       ...world.target.serverParts(),
       git: this.#options.git ?? siteRepository(clock),
       alertSender: this.#options.senderOf(process),

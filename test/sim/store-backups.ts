@@ -23,7 +23,7 @@ async function* pagesOf(store: MemoryStore): AsyncGenerator<RecordPage> {
 }
 
 export const saveStore = (store: MemoryStore, at: number): Promise<Uint8Array> =>
-  buffer(backupBytes(pagesOf(store), { clusterId, server, version: '0.0.0', at }));
+  buffer(backupBytes(pagesOf(store), { clusterId, server, version: '0.6.0', at }));
 
 export async function restoreStore(backup: Uint8Array, clock: Clock, move?: Move): Promise<MemoryStore> {
   const directory = await mkdtemp(join(tmpdir(), 'skep-sim-'));

@@ -6,7 +6,6 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, test } from 'vitest';
-import { newFields } from '../../src/model/cell.ts';
 import type { ProcessGuid } from '../../src/model/ids.ts';
 import { endRollout, type Rollout } from '../../src/model/rollout.ts';
 import { encodeAt, type RecordValue } from '../../src/store/core/codec.ts';
@@ -32,7 +31,7 @@ beforeEach(async () => {
   const records = clusterRecords({
     desired: [buildDesired({ instances: 2, image: 'web:1' })],
     actual: [buildActual(running), buildActual({ ...running, index: 1 })],
-    cells: [buildCell('a', { knows: [newFields] })],
+    cells: [buildCell('a')],
   });
   await server.seed({ puts: records.map(([key, value]) => ({ key, value })) });
   const env = { SKEP_SERVER: server.listening.address, HOME: home, LANG: 'C.UTF-8' };

@@ -267,7 +267,6 @@ function saysSo(actual: ActualLrp, params: CellRequestParams<'started'>): boolea
 function sameNetInfo(a: NetInfo | undefined, b: NetInfo): boolean {
   if (a?.address !== b.address || a.instanceAddress !== b.instanceAddress) return false;
   if (a.outerAddress !== b.outerAddress) return false;
-  // Older servers drop the exposed ports, which must then be reported again.
   const listed = ({ ports, exposed = [] }: NetInfo): string =>
     [
       ...ports,

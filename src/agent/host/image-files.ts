@@ -35,7 +35,6 @@ export function imageFiles(dataDir: string, clock: Clock, log: Log): ImageFiles 
     },
     writeNotes: (volumes) => writeDurably(notes, `${JSON.stringify({ v: 1, volumes })}\n`),
     markOf: async (root, below) => new Map(Object.entries(await readMarks(root))).get(below),
-    hasMarks: async (root) => Object.keys(await readMarks(root)).length > 0,
     async lackedBy(other, root, joined) {
       const marks = await readMarks(other).catch(() => ({}));
       // Damaged old data must not stop a restore.

@@ -35,7 +35,7 @@ export interface PullState {
   readonly progress: PullProgress | undefined;
 }
 
-type SourceLinks = Pick<Links, 'request' | 'hasOlderServer'>;
+type SourceLinks = Pick<Links, 'request'>;
 
 interface Pull {
   readonly image: string;
@@ -64,7 +64,6 @@ async function askSources(
   image: string,
   signal: AbortSignal,
 ): Promise<readonly Source[]> {
-  if (links.hasOlderServer) return [];
   const params = { host: registryHostOf(image), repository: repositoryOf(image) };
   return (await links.request('sources', params, { signal })).sources ?? [];
 }

@@ -20,13 +20,11 @@ export interface Link {
   /** When the cell last sent a ping after a timeout. */
   pingedAt: number;
   takesFigures: boolean;
-  knowsRequests: boolean;
-  knowsSinks: boolean;
   /** True while a metrics message is being sent. */
   isTelling: boolean;
   /** The containers whose names have been sent on this connection. */
   named: string | undefined;
-  /** Sends a one-way message. Undefined for an older server, which would disconnect. */
+  /** Sends a one-way message. Undefined until the link is live. */
   tell: ((text: string, kind: string) => void) | undefined;
 }
 
@@ -41,18 +39,10 @@ export function newLink(address: string): Link {
     penalty: 0,
     pingedAt: 0,
     takesFigures: false,
-    knowsRequests: false,
-    knowsSinks: false,
     isTelling: false,
     named: undefined,
     tell: undefined,
   };
-}
-
-/** Whether the server supports a request or message type. Older servers disconnect on unknown types. */
-export function knows(link: Link, word: string): boolean {
-  if (word === 'sink' || word === 'sinks') return link.knowsSinks;
-  return word !== 'openRequests' || link.knowsRequests;
 }
 
 /**

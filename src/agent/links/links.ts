@@ -25,9 +25,10 @@ import type { Rng } from '../../base/core/rng.ts';
 import type { Log } from '../../base/log.ts';
 import type { Dial } from '../../base/socket.ts';
 import { defaults } from '../../model/defaults.ts';
+import { currentRelease } from '../../model/release.ts';
 import { type Connection, openConnection, type UnaskedMessage } from './connection.ts';
 import { inTurn } from './in-turn.ts';
-import { dialDeadlineMs, dialTooLate, failed, knows, type Link, newLink, noServer } from './link.ts';
+import { dialDeadlineMs, dialTooLate, failed, type Link, newLink, noServer } from './link.ts';
 import { newestOnly } from './newest-only.ts';
 
 /** Much shorter than the presence lease: cells must reconnect before a newly started server declares them lost. */
@@ -124,11 +125,6 @@ export class Links {
     return this.#clusterId;
   }
 
-  /** An older server disconnects a cell that sends a request it does not support. */
-  get hasOlderServer(): boolean {
-    return [...this.#links.values()].some(({ live, takesFigures }) => live && !takesFigures);
-  }
-
   get status(): LinkStatus[] {
     return [...this.#links.values()].map(({ address, live, reason }) => ({ address, live, reason }));
   }
@@ -144,7 +140,7 @@ export class Links {
     { signal, deadlineMs = deadlineOf(method) }: RequestHow,
   ): Promise<CellRequestResult<N>> {
     const all = [...this.#links.values()];
-    const live = all.filter((link) => link.live && knows(link, method)).sort((a, b) => a.penalty - b.penalty);
+    const live = all.filter((link) => link.live).sort((a, b) => a.penalty - b.penalty);
     const [first, ...others] = live.flatMap((link) => {
       const { connection } = link;
       if (connection === undefined) return [];
@@ -163,7 +159,7 @@ export class Links {
     for (const address of servers) this.#add(address);
   }
 
-  /** Sends metrics to the servers, except older ones, which would disconnect. A slow server misses some samples. */
+  /** Sends metrics to the servers that want them. A slow server misses some samples. */
   tellFigures(message: NamedMetrics): void {
     const { of, ...figures } = message;
     const names = message.isAll ? of.join(' ') : undefined;
@@ -200,7 +196,7 @@ export class Links {
 
   #tell(type: string, text: string): void {
     this.#told.set(type, text);
-    for (const link of this.#links.values()) if (knows(link, type)) link.tell?.(text, type);
+    for (const link of this.#links.values()) link.tell?.(text, type);
   }
 
   async #ask<R>(link: Link, answer: Promise<R>, signal: AbortSignal): Promise<R> {
@@ -258,7 +254,7 @@ export class Links {
   async #serve(link: Link, signal: AbortSignal): Promise<boolean> {
     const { address } = link;
     const { cellId, clock, dial } = this.#options;
-    const url = `ws://${address}${cellLinkPath}?cell=${encodeURIComponent(cellId)}&protocol=${cellProtocolVersion}`;
+    const url = `ws://${address}${cellLinkPath}?cell=${encodeURIComponent(cellId)}&protocol=${cellProtocolVersion}&release=${currentRelease}`;
     try {
       const socket = await withDeadline(
         clock,
@@ -326,9 +322,7 @@ export class Links {
     this.#clusterId = clusterId;
     if (!link.live) this.#options.log.info('link.up', { server: link.address });
     Object.assign(link, { server, live: true, reason: undefined, penalty: 0, takesFigures });
-    link.knowsRequests = welcome.openRequests === true;
-    link.knowsSinks = welcome.sinks !== undefined;
-    if (welcome.services === true) this.#startRouting(link);
+    this.#startRouting(link);
     this.#dropAliases(link, servers);
     this.#listed = new Set(servers);
     for (const address of servers) this.#add(address);
@@ -343,7 +337,7 @@ export class Links {
     const { connection } = link;
     if (connection === undefined || link.tell !== undefined) return;
     link.tell = newestOnly((text) => connection.tell(text));
-    for (const [type, text] of this.#told) if (knows(link, type)) link.tell(text, type);
+    for (const [type, text] of this.#told) link.tell(text, type);
   }
 
   /** False for a server that has left the cluster, so the cell does not reconnect to it. */

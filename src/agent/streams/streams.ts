@@ -258,7 +258,7 @@ async function serveLogs(
       `the agent or the container engine on ${options.cellId} is restarting`,
     );
   const end = ended.state === 'exited' ? endOf(options, ended) : undefined;
-  // Older clients understand only the exit code, and only for a followed log.
+  // The code of a followed log is also the command's exit status.
   const code = follow ? end?.code : undefined;
   await sendControl(socket, { kind: 'exit', ...(code !== undefined && { code }), ...(end && { end }) });
 }

@@ -13,7 +13,7 @@ import { Rereads } from './rereads.ts';
 
 type Cell = Pick<Copying, 'volumes' | 'images' | 'clock' | 'rng' | 'signal'> & { readonly log: Log };
 
-interface Tools extends Pick<Copying, 'imageFiles'> {
+interface Tools {
   readonly copier?: Copier | undefined;
   readonly directSockets?: DirectSockets | undefined;
 }
@@ -38,12 +38,12 @@ export class CellCopies {
 
   async serve(socket: Socket, ask: SendAsk | ReceiveAsk, signal: AbortSignal): Promise<void> {
     const { volumes, images, clock, rng } = this.#cell;
-    const { copier, imageFiles } = this.#tools;
+    const { copier } = this.#tools;
     const wire = new CopyWire(socket, clock);
     await wire.use(async () => {
       if (copier === undefined)
         throw new SkepError('InvalidConfig', 'this host does not support copying volumes');
-      const tools = { copier, imageFiles, direct: this.#direct, rereads: this.#rereads };
+      const tools = { copier, direct: this.#direct, rereads: this.#rereads };
       const copying = { volumes, images, clock, rng, ...tools, wire, signal };
       await (ask.action === 'send' ? sendVolumes(copying, ask) : this.#receive(copying, ask));
     });

@@ -5,7 +5,6 @@
 
 import type { SendAsk } from '../../api/volumes/copy-asks.ts';
 import type { CopyMessageOf, CopyWire } from '../../base/copy-wire.ts';
-import { SkepError } from '../../base/core/errors.ts';
 import { randomName } from '../../base/core/rng.ts';
 import type { CellContext } from '../cell-context.ts';
 import type { Copier, Listed } from './copier.ts';
@@ -13,7 +12,6 @@ import { CopySource } from './copy-source.ts';
 import { afterPasses, type CopyRun, isWorthAnotherPass, type LivePass } from './core/copy-runs.ts';
 import { totalsOf } from './core/listing.ts';
 import type { DirectLines, SendingLine } from './direct-line.ts';
-import type { ImageFiles } from './image-files.ts';
 import { beside, inAll } from './nesting.ts';
 import { PauseTooLong, pidsOf } from './pauses.ts';
 import type { Rereads } from './rereads.ts';
@@ -22,7 +20,6 @@ export interface Copying extends Pick<CellContext, 'volumes' | 'clock' | 'rng'> 
   readonly images: Pick<CellContext['images'], 'ensure'>;
   readonly copier: Copier;
   readonly rereads: Rereads;
-  readonly imageFiles?: Pick<ImageFiles, 'hasMarks'> | undefined;
   /** If unset, all data is relayed through the server. */
   readonly direct?: DirectLines | undefined;
   readonly wire: CopyWire;
@@ -153,7 +150,6 @@ class Sender {
   #lastWhileStopped(): Promise<CopyMessageOf<'sent'>> {
     const { volumes, clock, signal } = this.#copying;
     const work = async () => {
-      if (this.#ask.isHomeChecked !== true) await this.#refuseJoined();
       const at = clock.now();
       await this.#sendRest([], signal);
       return await this.#prove({ at, pausedMs: 0 });
@@ -256,19 +252,6 @@ class Sender {
   async #prove({ at, pausedMs, isUnchanged }: Moment): Promise<CopyMessageOf<'sent'>> {
     const sets = await this.#each((source) => source.prove(this.#copying.signal));
     return { kind: 'sent', at, pausedMs, isUnchanged, sets };
-  }
-
-  /**
-   * Rejects a volume that contains a nested image `VOLUME`, because an older cell would start without that data.
-   * Checked late, since the data may move in when the container stops.
-   */
-  async #refuseJoined(): Promise<void> {
-    const marked = await this.#each(async ({ path }) => await this.#copying.imageFiles?.hasMarks(path));
-    if (!marked.includes(true)) return;
-    throw new SkepError(
-      'InvalidStateTransition',
-      "the volume contains data from a nested image VOLUME. The leader runs an older Skep version and might move the volume to a host that cannot mount that data. Finish 'skep upgrade' first",
-    );
   }
 
   /** Pauses all volumes together, because an application may need them to be from the same point in time. */

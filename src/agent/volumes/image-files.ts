@@ -17,7 +17,6 @@ export interface ImageFiles {
    * @param below a path relative to `root`
    */
   markOf(root: string, below: string): Promise<JoinMark | undefined>;
-  hasMarks(root: string): Promise<boolean>;
   /** Returns the directories marked in `root` or listed in `joined` for which `other` has neither a mark nor files. */
   lackedBy(other: string, root: string | undefined, joined: readonly string[]): Promise<string[]>;
   mark(root: string, below: string, mark: JoinMark): Promise<void>;

@@ -34,19 +34,15 @@ export const applicationRowSchema = z.object({
   by: z.string(),
   /** The image of each service. */
   versions: z.array(z.object({ service: z.string(), image: z.string() })),
-  /**
-   * Each service with its full name, the hosts of its first 100 instances, and its sidecars. Omitted by older servers.
-   */
-  members: z
-    .array(
-      z.object({
-        service: z.string(),
-        guid: z.string(),
-        cells: z.array(z.string()),
-        sidecars: z.array(z.string()),
-      }),
-    )
-    .optional(),
+  /** Each service with its full name, the hosts of its first 100 instances, and its sidecars. */
+  members: z.array(
+    z.object({
+      service: z.string(),
+      guid: z.string(),
+      cells: z.array(z.string()),
+      sidecars: z.array(z.string()),
+    }),
+  ),
   /** The names of its routes, and its published ports such as `:8080`. */
   addresses: z.array(z.string()),
   /** Requests and errors per second across all its routes. Omitted if it has no routes or no data is available. */

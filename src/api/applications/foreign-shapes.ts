@@ -71,7 +71,7 @@ export const engineSurveySchema = z.object({
   /** Omitted if the host is not in a Swarm. */
   nodeId: z.string().optional(),
   volumes: z.array(dockerVolumeSchema),
-  /** The containers of the requested Compose project. Hosts before 0.5.0 omit this. */
+  /** The containers of the requested Compose project. */
   containers: z.array(composeContainerSchema).optional(),
 });
 export type EngineSurvey = z.infer<typeof engineSurveySchema>;

@@ -3,6 +3,7 @@
 import { z } from 'zod';
 import { cellIdSchema } from '../../model/ids.ts';
 import { quorumChangeSchema } from '../../model/quorum.ts';
+import { previousFormat } from '../../model/release.ts';
 import { paths } from '../paths.ts';
 import { autoServersSchema, defragmentedSchema, newerRecordsSchema, serversSchema } from './server-shapes.ts';
 
@@ -43,14 +44,12 @@ export const serverRoutes = {
     body: autoServersSchema,
     response: z.object({ revision: z.number(), auto: serversSchema.shape.auto }),
   },
-  /** Lists the records that releases before 0.2.0 cannot read. */
-  listNewerRecords: { ...paths.listNewerRecords, response: newerRecordsSchema },
-  /** Lists the records that require a storage format newer than `format`. */
-  listRecordsAfter: {
-    ...paths.listRecordsAfter,
+  /** Lists the records that the previous release cannot read. */
+  listNewerRecords: {
+    ...paths.listNewerRecords,
     query: z.object({
-      /** The newest format that the release reads. */
-      format: z.coerce.number().int().min(2).default(3),
+      /** The newest format that the previous release reads. */
+      format: z.coerce.number().int().min(previousFormat).max(previousFormat).default(previousFormat),
     }),
     response: newerRecordsSchema,
   },

@@ -39,20 +39,10 @@ export type UpgradeReport = z.infer<typeof upgradeReportSchema>;
 
 const names = z.array(z.string());
 export const newerRecordsSchema = z.object({
-  routes: names,
   lrps: names,
-  tasks: names,
   volumes: names,
-  settings: names,
-  https: names,
-  /** Alert channels. */
-  alerts: names,
-  sinks: names,
-  schedules: names.default([]),
-  /** Applications deployed from a Git repository. */
-  follows: names.default([]),
   /** The keys of records of any other kind. */
-  others: names.default([]),
+  others: names,
 });
 export type NewerRecords = z.infer<typeof newerRecordsSchema>;
 

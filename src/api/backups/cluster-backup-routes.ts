@@ -51,7 +51,7 @@ const planSchema = z.object({
   images: z.array(z.string()),
   gaps: z.array(gapSchema),
   warnings: z.array(z.string()),
-  /** The retention that would apply. `keep` is absent while the target is locked. Older servers omit the field. */
+  /** The retention that would apply. `keep` is absent while the target is locked. */
   retention: z.object({ keep: keep.optional(), hasExplicitKeep }).optional(),
   /** The schedule's time zone, if the cluster or the target already has one. */
   timeZone: z.string().optional(),

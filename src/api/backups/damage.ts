@@ -18,7 +18,7 @@ export function asDamage(error: unknown): unknown {
   return damageError(`the repository is damaged: ${messageOf(error)}`);
 }
 
-/** Classifies text that comes without an error code: the output of restic, or an error from a host before 0.5.0. */
+/** Classifies the output of restic, which comes without an error code. */
 export const describesDamage = (text: string): boolean =>
   /is damaged: |repository contains errors|ciphertext verification failed/.test(text);
 

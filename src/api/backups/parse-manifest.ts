@@ -2,7 +2,7 @@
 import { z } from 'zod';
 import { SkepError } from '../../base/core/errors.ts';
 import { type Manifest, manifestFormat, manifestSchema } from '../../model/backup-manifest.ts';
-import { newestFormat } from '../../model/capabilities.ts';
+import { currentFormat } from '../../model/release.ts';
 
 const headSchema = manifestSchema.pick({ release: true, storeFormat: true }).extend({ format: z.number() });
 
@@ -10,7 +10,7 @@ const headSchema = manifestSchema.pick({ release: true, storeFormat: true }).ext
 export function parseManifest(text: string): Manifest {
   const json = jsonOrNothing(text);
   const head = headSchema.safeParse(json).data;
-  if (head !== undefined && (head.format > manifestFormat || head.storeFormat > newestFormat))
+  if (head !== undefined && (head.format > manifestFormat || head.storeFormat > currentFormat))
     throw new SkepError(
       'InvalidRequest',
       `this backup was created by a newer Skep version: ${head.release}`,

@@ -36,9 +36,10 @@ import { execProcessSchema } from './exec-process.ts';
 import { prepareRequest } from './preparation.ts';
 import { usageRowsMax } from './usage-shapes.ts';
 
+/** 0.5.0 servers require this parameter. The version gate uses `release` instead. */
 export const cellProtocolVersion = 1;
 
-/** The path where cells connect: `GET /v1/cell/session?cell=ID&protocol=1`, upgraded to a WebSocket. */
+/** The path where cells connect: `GET /v1/cell/session?cell=ID&protocol=1&release=0.6`, upgraded to a WebSocket. */
 export const cellLinkPath = '/v1/cell/session';
 
 /** WebSocket close codes. `goingAway` signals a deliberate close, so the peer need not wait for a timeout. */
@@ -52,19 +53,19 @@ const instanceRef = {
   instanceGuid: instanceGuidSchema,
 };
 
-/** The container's start time by the cell's clock. Omitted by older cells. */
+/** The container's start time by the cell's clock. */
 const startedAt = z.number().optional();
 /** The LRP's `definitionOf` value when the container was created. */
 const definition = z.string().max(256).optional();
 
-/** The machine-readable reason. Older releases ignore it. */
+/** The machine-readable reason. */
 const crashCause = reportedCauseSchema.optional();
 
 /** The parameters and result of each cell request. */
 export const cellRequests = {
   /**
    * Writes the presence under a new lease, or under the given one if it is still valid. `ttlMs` asks for a longer
-   * lease, because the agent is about to restart. Older servers ignore it.
+   * lease, because the agent is about to restart.
    */
   register: {
     params: z.object({
@@ -150,9 +151,8 @@ export const cellRequests = {
   /**
    * Asks which containers to keep, using a quorum read. The cell stops and removes any that the response omits. After a
    * restore, unknown containers are kept too.
-   * `epoch`: the time of the last restore. Omitted if the list may be incomplete, and by older cells.
-   * `kept`: crashed containers retained for their logs. The response lists those whose LRP exists; older servers omit
-   * it.
+   * `epoch`: the time of the last restore. Omitted if the list may be incomplete.
+   * `kept`: crashed containers retained for their logs. The response lists those whose LRP exists.
    * `images`: images that the cell would remove to free disk space. The response lists those still needed, or omits the
    * field if the server cannot tell.
    */
@@ -165,7 +165,7 @@ export const cellRequests = {
             guid: taskGuidSchema,
             attempt: z.string(),
             startedAt,
-            /** Only the task's log remains. Omitted by older cells. */
+            /** Only the task's log remains. */
             hasEnded: z.boolean().optional(),
           }),
         )
@@ -275,14 +275,13 @@ export const streamRequestSchema = z.discriminatedUnion('kind', [
   z.object({ kind: z.literal('attach'), instanceGuid: z.string(), stdin: z.boolean() }),
   /**
    * Streams metrics until the client disconnects. Without `instanceGuid`, covers the host and all its containers. With
-   * `kept`, sends one frame with the last few minutes for the containers in `of`, or else the busiest ones. `kept` is
-   * not a separate kind because old cells disconnect on unknown kinds. They ignore it and send a regular frame.
+   * `kept`, sends one frame with the last few minutes for the containers in `of`, or else the busiest ones.
    */
   z.object({
     kind: z.literal('stats'),
     instanceGuid: z.string().optional(),
     kept: z.object({ of: z.array(z.string()).max(usageRowsMax).optional() }).optional(),
-    /** One frame with the metrics of a period. Older cells ignore this too. */
+    /** One frame with the metrics of a period. */
     history: historyAskSchema.optional(),
   }),
   /** Starts a console. With `session`, attaches to an existing one and ignores most other fields. */
@@ -305,8 +304,7 @@ export const streamRequestSchema = z.discriminatedUnion('kind', [
   }),
   /**
    * One frame with an instance's consoles, or the whole cell's without `instanceGuid`. With `doing`, reports the cell's
-   * current activity for the instance, identified by `instance` if it has no container. `doing` is not a separate kind
-   * because old cells disconnect on unknown kinds. They respond with their consoles instead.
+   * current activity for the instance, identified by `instance` if it has no container.
    */
   z.object({
     kind: z.literal('consoles'),
@@ -382,13 +380,11 @@ export const serverMessageSchema = z.discriminatedUnion('type', [
     servers: z.array(z.string()),
     /** The cluster's trust epoch, 0 by default. A cell with an older certificate renews it. */
     trust: z.number().int().optional(),
-    /** True if the server accepts `figures` messages. Omitted by older servers. */
+    /** True if the server wants `figures` messages. */
     figures: z.boolean().optional(),
-    /** True if the server sends the service list to cells that send `routing`. Omitted by older servers. */
+    /** Always true. A 0.5.0 host does not use these features otherwise. */
     services: z.boolean().optional(),
-    /** True if the server supports `openRequests`. Older servers omit this and would disconnect on that method. */
     openRequests: z.boolean().optional(),
-    /** Older servers omit this and would disconnect on any message about sinks. */
     sinks: sinkListSchema.optional(),
   }),
   z.object({
@@ -413,7 +409,7 @@ export const serverMessageSchema = z.discriminatedUnion('type', [
     gone: z.array(z.string()),
     /** If omitted, volumes are unchanged or, with `full`, empty. */
     volumes: assignedVolumesSchema.optional(),
-    /** The requests that have changed these LRPs and tasks lately. Older cells ignore it. */
+    /** The requests that have changed these LRPs and tasks lately. */
     requests: z
       .array(z.object({ kind: z.enum(['lrp', 'task']), name: z.string(), id: z.string() }))
       .optional(),
@@ -436,4 +432,4 @@ export type ServerMessage = z.infer<typeof serverMessageSchema>;
 export type Assignments = Extract<ServerMessage, { type: 'assignments' }>;
 
 /** Identifies the connecting cell. */
-export const cellLinkQuerySchema = z.object({ cell: cellIdSchema, protocol: z.coerce.number().int() });
+export const cellLinkQuerySchema = z.object({ cell: cellIdSchema, release: z.string().max(32).optional() });

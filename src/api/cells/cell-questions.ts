@@ -1,6 +1,5 @@
 /**
- * Queries from servers to cells: the request that opens a stream, and the schema of its single response frame. Some
- * queries reuse another kind, because cells on early releases disconnect on unknown kinds.
+ * Queries from servers to cells: the request that opens a stream, and the schema of its single response frame.
  */
 
 import { z } from 'zod';
@@ -44,10 +43,8 @@ import { type FilesAsk, instanceFilesSchema } from '../workloads/container-files
 import { instanceActivitySchema } from '../workloads/instance-activity.ts';
 import { callbackAnswerSchema } from './callback-shapes.ts';
 import type { StreamRequest } from './cell-protocol.ts';
-import { consoleListSchema } from './console-shapes.ts';
 import { hostDisksSchema, hostProcessesSchema } from './host-inspection.ts';
 import { preparedSchema } from './preparation.ts';
-import { statsSampleSchema } from './stats-shapes.ts';
 import { keptUsageSchema } from './usage-shapes.ts';
 
 export interface Question<Params> {
@@ -74,20 +71,20 @@ const aboutMirror =
     aboutVolume({ action: 'mirror', mirror: { action, ...fields } as unknown as MirrorAsk });
 
 export const cellQuestions = {
-  /** The cell's current activity for an instance. Older cells respond with their consoles. */
+  /** The cell's current activity for an instance. */
   doing: {
     request: (about: Omit<Fields<'consoles'>, 'doing'>) => ({ kind: 'consoles', ...about, doing: true }),
-    answer: z.union([instanceActivitySchema, consoleListSchema]),
+    answer: instanceActivitySchema,
   },
-  /** Container usage over the last few minutes. Older cells keep no history and respond with a current sample. */
+  /** Container usage over the last few minutes. */
   usage: {
     request: (kept: NonNullable<Fields<'stats'>['kept']>) => ({ kind: 'stats', kept }),
-    answer: z.union([keptUsageSchema, statsSampleSchema]),
+    answer: keptUsageSchema,
   },
-  /** The metrics for a period. Older cells respond as they do to `usage`. */
+  /** The metrics for a period. */
   metrics: {
     request: (history: HistoryAsk) => ({ kind: 'stats', kept: { of: [] }, history }),
-    answer: z.union([cellHistorySchema, keptUsageSchema, statsSampleSchema]),
+    answer: cellHistorySchema,
   },
 
   disks: { request: ownKind('disks'), answer: hostDisksSchema },

@@ -65,7 +65,7 @@ export type DrainRow = z.infer<typeof drainRowSchema>;
 export const drainViewSchema = z.object({
   cellId: cellIdSchema,
   present: z.boolean(),
-  /** When the host went offline. Omitted if it is online, and by older servers. */
+  /** When the host went offline. Omitted if it is online. */
   away: lostCellSchema.optional(),
   /** Omitted if the host is neither cordoned nor drained. */
   spec: cellSpecSchema.optional(),

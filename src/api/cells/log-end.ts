@@ -7,7 +7,7 @@ import type { Millis } from '../../model/ids.ts';
 import { lastCrash } from '../../model/old-reason.ts';
 import { nextStartOf } from '../../model/restart-policy.ts';
 
-/** All times use the host's clock. Older hosts send at most the exit status. */
+/** All times use the host's clock. */
 export const logEndSchema = z.object({
   cellId: z.string().optional(),
   /** When the container exited. */

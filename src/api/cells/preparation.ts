@@ -27,9 +27,9 @@ export const prepareRequest = z.object({
   /** `isMade`: the path is created on start if it is missing. */
   hostPaths: z.array(z.object({ source: z.string(), readOnly: z.boolean(), isMade: z.boolean() })),
   grants: directoryGrantsSchema.optional(),
-  /** IDs of the volumes that the start will snapshot. Ignored by older cells. */
+  /** IDs of the volumes that the start will snapshot. */
   snapshots: z.array(z.string()).optional(),
-  /** The network to create, if the host does not have it yet. Ignored by older cells. */
+  /** The network to create, if the host does not have it yet. */
   network: networkChoiceSchema.optional(),
 });
 export type PrepareRequest = z.infer<typeof prepareRequest>;

@@ -24,12 +24,12 @@ export const controlSchema = z.discriminatedUnion('kind', [
     kind: z.literal('opened'),
     session: z.string().optional(),
     resumed: z.boolean().optional(),
-    /** For a console: the cell accepts `inputFrom`. Older cells do not. */
+    /** Always true for a console. A 0.5.0 client does not resend input otherwise. */
     acksInput: z.boolean().optional(),
     /** For `attach`: the main process has a terminal. */
     tty: z.boolean().optional(),
     size: sizeSchema.optional(),
-    /** For logs: when the container started. Omitted by older hosts. */
+    /** For logs: when the container started. */
     startedAt: z.number().optional(),
     /** For a copy, what the host found at the path. */
     found: foundPathSchema.optional(),
@@ -46,7 +46,7 @@ export const controlSchema = z.discriminatedUnion('kind', [
    * keeps its writer ID across reconnects, so the cell can skip the bytes it already has.
    */
   z.object({ kind: z.literal('inputFrom'), writer: z.string().max(64), offset: z.number().int().min(0) }),
-  /** From the cell: it has the writer's input up to this offset. Sent only after `inputFrom`, as older clients reject it. */
+  /** From the cell: it has the writer's input up to this offset. Sent only after `inputFrom`. */
   z.object({ kind: z.literal('inputAck'), offset: z.number().int().min(0) }),
   /** From the client: ends the console. Closing the connection only detaches. */
   z.object({ kind: z.literal('close') }),

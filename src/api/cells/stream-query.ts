@@ -25,7 +25,7 @@ export const streamQuerySchema = z.object({
   ...copyForwardQuery,
   target: z.string().default(''),
   /**
-   * For logs: the instance GUID, which distinguishes an old instance from its replacement. Ignored by older servers.
+   * For logs: the instance GUID, which distinguishes an old instance from its replacement.
    */
   instanceGuid: z.string().max(256).optional(),
   /** For logs, exec and copies: this sidecar of the instance. */

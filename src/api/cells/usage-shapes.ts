@@ -75,7 +75,7 @@ export const hostMetricsSchema = z.object({
   memoryPercent: share,
   /** Usage of the fullest file system that stores containers, volumes or Skep's data. */
   diskPercent: share,
-  /** The fullest file system. Omitted by older agents, which measure only the one with containers and images. */
+  /** The fullest file system. */
   fullestDisk: z.object({ mountPoint: z.string(), hasImages: z.boolean() }).optional(),
 });
 export type HostMetrics = Readonly<z.infer<typeof hostMetricsSchema>>;

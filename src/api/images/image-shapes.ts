@@ -14,21 +14,21 @@ const textSchema = z.string().max(4_096);
 export const heldImageSchema = z.object({
   /** The engine's content-derived image ID. */
   id: textSchema,
-  /** Identifies the image across engines. Omitted by older hosts, or if the engine cannot provide it. */
+  /** Identifies the image across engines. Omitted if the engine cannot provide it. */
   fingerprint: textSchema.optional(),
   /** False if the image was built or loaded locally, so no registry has information about it. */
   isFromRegistry: z.boolean(),
   /** True if the host lacks the tag, and has a copy from another host instead. */
   isCopy: z.boolean().optional(),
-  /** Its digest in the named repository, according to the engine. Older agents omit it. */
+  /** Its digest in the named repository, according to the engine. */
   repoDigest: textSchema.optional(),
   platform: platformSchema,
   /** Directories that the image declares as a `VOLUME`. */
   volumes: z.array(textSchema).max(listMax),
   entrypoint: z.array(textSchema).max(listMax),
-  /** True if the image exposes a port. Older hosts omit it. */
+  /** True if the image exposes a port. */
   hasPorts: z.boolean().optional(),
-  /** True if the image has a `HEALTHCHECK`. Older hosts omit it. */
+  /** True if the image has a `HEALTHCHECK`. */
   hasHealthcheck: z.boolean().optional(),
 });
 export type HeldImage = Readonly<z.infer<typeof heldImageSchema>>;

@@ -15,7 +15,7 @@ const sinkCellSchema = sinkProgressSchema.partial().extend({
    * `older`: the host's release does not support sinks. `unknown`: the host is down or has not reported to this server
    * yet.
    */
-  state: z.enum(['ok', 'behind', 'failing', 'older', 'unknown']),
+  state: z.enum(['ok', 'behind', 'failing', 'unknown']),
 });
 export type SinkCell = z.infer<typeof sinkCellSchema>;
 

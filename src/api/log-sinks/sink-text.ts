@@ -11,9 +11,6 @@ export const cellsText = (cells: readonly Pick<SinkCell, 'cellId'>[]): string =>
 export const linesText = (applications: readonly string[]): string =>
   applications.length === 0 ? 'all logs' : `logs from ${applications.join(', ')}`;
 
-export const olderText = (cells: readonly Pick<SinkCell, 'cellId'>[]): string =>
-  `${cellsText(cells)} ${cells.length === 1 ? 'is running' : 'are running'} an older Skep version that cannot forward logs`;
-
 /** Describes permanently lost logs from these cells. `at` is the time of the latest loss. */
 export function lossesOf(cells: readonly SinkCell[]): { readonly text: string; readonly at: number }[] {
   return (['refused', 'deleted'] as const).flatMap((field) => {

@@ -109,7 +109,7 @@ const missingLogsSchema = z.object({
    * deleted. `late`: they are not stored yet. `unsaved`: they could not be written to disk. `damaged`: a log's owner is
    * unknown. `clock`: the lines exist, but their timestamps are wrong.
    */
-  reason: z.enum(['away', 'removed', 'older', 'failed', 'limit', 'late', 'unsaved', 'damaged', 'clock']),
+  reason: z.enum(['away', 'removed', 'failed', 'limit', 'late', 'unsaved', 'damaged', 'clock']),
   cellId: z.string(),
   /** `web/2` or a task name. Omitted if all of the host's logs are affected. */
   name: z.string().optional(),
@@ -130,7 +130,7 @@ export const logMessageSchema = z.discriminatedUnion('type', [
     type: z.literal('begun'),
     present: z.array(presentLogSchema),
     cells: z.array(z.string()).optional(),
-    /** True if `before` and `after` are supported. Older servers and hosts ignore them. */
+    /** Always true. A 0.5.0 client warns otherwise. */
     hasContext: z.boolean().optional(),
   }),
   z.object({ type: z.literal('logs'), logs: z.array(foundLogSchema) }),

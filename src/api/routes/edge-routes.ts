@@ -110,7 +110,7 @@ export type EdgeView = Readonly<z.infer<typeof edgeViewSchema>>;
 const listSchema = z.object({
   rows: z.array(routeViewSchema),
   edge: edgeViewSchema,
-  /** The state revision of this response. Omitted by older servers, which do not support `since`. */
+  /** The state revision of this response. */
   revision: z.number().optional(),
 });
 export type RouteList = Readonly<z.infer<typeof listSchema>>;

@@ -3,32 +3,13 @@
 import { z } from 'zod';
 import { networkRangeSchema } from '../../model/ip.ts';
 import { addressDutySchema } from '../../model/public-address.ts';
-import {
-  frontSchema,
-  hasLaterFields,
-  type RouteSpec,
-  routeHostSchema,
-  routeSpecSchema,
-} from '../../model/route.ts';
+import { frontSchema, type RouteSpec, routeHostSchema, routeSpecSchema } from '../../model/route.ts';
 
 const listedRouteSchema = routeSpecSchema.extend({
-  /** The actual target weights. See `closedForOlder`. */
+  /** A 0.5.0 server sends the target weights here for some routes, and zeroes in `targets`. */
   weights: z.array(z.number().int().min(0).max(256)).optional(),
 });
 type ListedRoute = Readonly<z.infer<typeof listedRouteSchema>>;
-
-/**
- * Makes a route fail closed on older hosts, which drop unknown fields such as forward auth. They also drop `weights`,
- * so they see only zero weights and close the route, whichever release the server thinks they run.
- */
-export const closedForOlder = (route: RouteSpec): ListedRoute =>
-  hasLaterFields(route)
-    ? {
-        ...route,
-        targets: route.targets.map((one) => ({ ...one, weight: 0 })),
-        weights: route.targets.map(({ weight }) => weight),
-      }
-    : route;
 
 export const reopened = ({ weights, ...route }: ListedRoute): RouteSpec => ({
   ...route,
@@ -46,7 +27,7 @@ export const edgeListSchema = z.object({
     .string()
     .regex(/^[\w-]{43}$/)
     .optional(),
-  /** Hostnames whose certificates Skep orders through ACME. Omitted by older servers. */
+  /** Hostnames whose certificates Skep orders through ACME. */
   acmeHosts: z.array(routeHostSchema).optional(),
   /** Load balancers in front of the edge hosts. Their connections begin with the PROXY protocol. */
   proxyFrom: z.array(networkRangeSchema),
@@ -122,7 +103,7 @@ export const trafficMessageSchema = z.object({
   rows: edgeTrafficSchema,
   /** Why the proxy does not work. */
   problem: z.string().max(500).optional(),
-  /** Gaps in the list being served. Omitted by 0.1.0 hosts. */
+  /** Gaps in the list being served. */
   gaps: z.array(edgeGapSchema).max(edgeGapsMax).optional(),
 });
 export type TrafficMessage = Readonly<z.infer<typeof trafficMessageSchema>>;

@@ -19,7 +19,7 @@ const otherWords = new Map([
   ['@annually', '0 0 1 1 *'],
 ]);
 
-/** Normalizes a schedule to syntax that every release understands, so that an older leader can run it. */
+/** Normalizes a schedule to the syntax that is stored. */
 export function inUsualWords({ schedule, timeZone }: Calendar): Calendar {
   const [, zone = timeZone, rest = schedule] = /^\s*(?:CRON_)?TZ=(\S+)\s+(.+)$/.exec(schedule) ?? [];
   const text = rest

@@ -22,7 +22,7 @@ export function eventText({
   });
 }
 
-/** Summarizes a message that has no structured cause, as sent by older servers. */
+/** Summarizes a message that has no structured cause. */
 export const briefly = (message: string): string =>
   message
     .replace(lastOutput, (_all, said: string) => `: ${lastWords(said.split(' | '))}`)

@@ -1,10 +1,9 @@
 /** Renders the headline of `skep status` and the terminal UI from the problem list. Detects no problems itself. */
 
-import { plural } from '../../base/core/text.ts';
 import { countOf, type FoundProblem, lineOf } from './problem.ts';
 import { kindOfCode } from './problem-codes.ts';
 import { causeTitle, effectsByCause, problemKey, rankOf, withOutages } from './problem-groups.ts';
-import type { Headline, Problem, Status } from './status-shapes.ts';
+import type { Headline, Problem } from './status-shapes.ts';
 
 type Item = Headline['items'][number];
 
@@ -118,10 +117,3 @@ const levelOf = (items: readonly Item[]): Headline['level'] =>
     : items.some(({ level }) => level === 'warn')
       ? 'warn'
       : 'ok';
-
-/** Returns a response's headline, correcting older servers that send a healthy one alongside problems. */
-export function sentLine({ verdict, problems }: Pick<Status, 'verdict' | 'problems'>): Headline | undefined {
-  if (verdict?.level !== 'ok' || problems.length === 0) return verdict;
-  const text = `${plural(problems.length, 'problem')}: skep status`;
-  return { ...verdict, level: 'warn', items: [{ level: 'warn', text }] };
-}

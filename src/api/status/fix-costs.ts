@@ -1,5 +1,5 @@
-/** What each suggested fix costs. Clients look this up, so it also covers fixes from older servers. */
-import type { Way } from '../../base/core/advice.ts';
+/** What each suggested fix costs. */
+import { currentSpelling, type Way } from '../../base/core/advice.ts';
 
 const replacesInstances = 'replaces its instances; some services have downtime';
 const pausesContainers = 'may pause its containers';
@@ -22,8 +22,10 @@ const costs: readonly (readonly [command: string, cost: string, flag?: string])[
   ['sink test', 'sends a test log line'],
   ['update', replacesInstances],
   ['upgrade', 'restarts the agents; containers keep running'],
-  ['volume backup', 'may change the backup schedule', '--schedule'],
-  ['volume backup', 'uses disk space for a test restore', '--drill'],
+  ['volume backup-config', 'may change the backup schedule', '--schedule'],
+  ['volume backup-config', 'may delete old backups', '--keep'],
+  ['volume drill', 'may change the drill schedule', '--schedule'],
+  ['volume drill', 'uses disk space for a test restore'],
   ['volume backup', pausesContainers],
   ['volume move', 'downtime during the final sync'],
   ['volume restore', 'loses data written since the backup'],
@@ -38,7 +40,7 @@ export function fixCost({ command, loses, onlyReads }: Way): string | undefined 
   if (loses !== undefined) return `loses ${loses}`;
   if (onlyReads === true) return 'none';
 
-  const line = `${command?.join(' ')} `;
+  const line = `${currentSpelling(command ?? []).join(' ')} `;
   return costs.find(
     ([start, , flag]) => line.startsWith(`${start} `) && (!flag || command?.includes(flag)),
   )?.[1];

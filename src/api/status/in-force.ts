@@ -52,12 +52,10 @@ export function closes({ route: name, port }: EdgeGap, route: Served): boolean {
 export function edgeLacks({ hosts, problem }: EdgeView, change: EdgeChange): Lack[] {
   const { routes = [], certificates = [], revokes = false } = change;
   if (problem !== undefined && routes.length > 0) return [{ text: problem, isUnderWay: false }];
-  return hosts.flatMap(({ cellId, address, state, gaps = [], problem: why }) => {
+  return hosts.flatMap(({ cellId, state, gaps = [], problem: why }) => {
     const lack = (text: string | undefined, isUnderWay = false): Lack[] => [
       { text: `edge host ${cellId}: ${text}`, isUnderWay },
     ];
-    // A 0.1.0 server does not distinguish a slow host from a failed one.
-    if (state === undefined) return address !== undefined && why !== undefined ? lack(why, true) : [];
     if (state === 'behind' || state === 'failed') return lack(why, state === 'behind');
     if (state === 'unable') return routes.length > 0 ? lack(why) : [];
     if (state === 'away') {

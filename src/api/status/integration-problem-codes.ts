@@ -7,11 +7,6 @@ export const integrationKinds = {
     means:
       'the channel failed to deliver its first message, its latest test message, or three messages in a row. Also reported if the channel URL cannot be read',
   },
-  'alert.server': {
-    subject: 'server',
-    warning: 'servers cannot send alerts',
-    means: 'the server is running an older Skep version, so no alerts are sent while it is the leader',
-  },
   'follow.failed': {
     subject: 'application',
     warning: 'commits were rejected or failed',
@@ -44,10 +39,5 @@ export const integrationKinds = {
     subject: 'sink',
     warning: 'log sinks are missing lines',
     means: 'in the last hour, Loki rejected log lines, or a host deleted log lines before forwarding them',
-  },
-  'sink.older': {
-    subject: 'sink',
-    warning: 'log sinks get no logs from some hosts',
-    means: 'a host is running an older Skep version that cannot forward logs',
   },
 } as const;

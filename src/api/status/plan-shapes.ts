@@ -157,7 +157,7 @@ const lossSchema = z.object({
   /** Number of instances that could not be rescheduled. */
   unplaced: z.number().int(),
   reason: z.string(),
-  /** Some of the services that would stop entirely, with the total in `stopCount`. Omitted by older servers. */
+  /** Some of the services that would stop entirely, with the total in `stopCount`. */
   stops: z.array(z.string()).optional(),
   stopCount: z.number().int().optional(),
 });

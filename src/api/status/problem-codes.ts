@@ -82,6 +82,12 @@ const kinds = {
     warning: 'services are nearly out of memory',
     means: 'an instance is close to its memory limit',
   },
+  'cell.unsupported': {
+    subject: 'host',
+    error: 'hosts are too old',
+    means:
+      'the host missed more than one upgrade. The cluster refuses it, and leaves its containers and data untouched',
+  },
   'cell.lost': {
     subject: 'host',
     list: 'cells',

@@ -72,7 +72,7 @@ export function causeTitle({ code, subject, short, outage }: Problem, effects: r
   return title === cause ? short : title;
 }
 
-/** Returns groups in headline order. Older servers report no causes, so each of their problems is its own group. */
+/** Returns groups in headline order. */
 export function problemGroups(problems: readonly Problem[]): ProblemGroup[] {
   const namesLrps = problems.some(({ code }) => code === 'lrp.unhealthy');
   // `volume.takeover` repeats `volume.home` for the first line.

@@ -107,7 +107,7 @@ export const statusSchema = z.object({
   cells: z.object({
     present: z.number().int(),
     engineDown: z.number().int(),
-    /** Offline hosts, excluding drained and forgotten ones. Omitted by older servers. */
+    /** Offline hosts, excluding drained and forgotten ones. */
     lost: z.number().int().optional(),
   }),
   lrps: z.object({
@@ -121,7 +121,7 @@ export const statusSchema = z.object({
     suspect: z.number().int(),
   }),
   tasks: z.object({ pending: z.number().int(), running: z.number().int(), completed: z.number().int() }),
-  /** Number of applications. Omitted if there are none, and by older servers. */
+  /** Number of applications. Omitted if there are none. */
   applications: z.number().int().optional(),
   /** Records that cannot be read, and why. */
   corrupt: z.array(z.object({ key: z.string(), reason: z.string() })),
@@ -137,17 +137,17 @@ export const statusSchema = z.object({
   failover: z.array(z.string()).readonly().optional(),
   /** A description of what would be lost if all hosts failed now. Omitted if the cluster runs nothing. */
   totalLoss: z.string().optional(),
-  /** The status headline. Omitted by older servers. */
-  verdict: headlineSchema.optional(),
-  /** Operations in progress, oldest first. Omitted by older servers. */
+  /** The status headline. */
+  verdict: headlineSchema,
+  /** Operations in progress, oldest first. */
   changes: z.array(runningChangeSchema).optional(),
   /** Current problems as text, most urgent first. */
   problems: z.array(z.string()),
-  /** The structured list behind `verdict` and `problems`. Omitted by older servers. */
-  problemList: z.array(problemSchema).optional(),
-  /** The lines of `problems` that are neither a cause nor an effect of another problem. Omitted by older servers. */
+  /** The structured list behind `verdict` and `problems`. */
+  problemList: z.array(problemSchema),
+  /** The lines of `problems` that are neither a cause nor an effect of another problem. */
   singleProblems: z.array(z.string()).optional(),
-  /** Informational notes that need no action. Omitted by older servers. */
+  /** Informational notes that need no action. */
   notes: z.array(z.string()).optional(),
   /** Running containers that are missing from the restored state, if any. */
   strays: z.array(strayViewSchema).optional(),

@@ -30,7 +30,7 @@ export const whySchema = z.object({
   task: z.object({ task: taskSchema, summary: z.string(), hint: z.string().optional() }).optional(),
   /** Why the instance was placed on its host. Only for single-instance queries. */
   standing: placementScoresSchema.optional(),
-  /** For an unschedulable instance or task, what each host lacks and what would help. Omitted by older servers. */
+  /** For an unschedulable instance or task, what each host lacks and what would help. */
   shortfall: shortfallSchema.optional(),
   events: z.array(clusterEventSchema),
 });

@@ -29,7 +29,7 @@ export const rolloutViewSchema = z.object({
   turns: z.array(z.number().int()),
   /**
    * `preparing` (running the pre-update command), `replacing`, `canary` (awaiting approval), `watching` (monitoring the
-   * new instances), `paused`, `returning` (rolling back) or `ended`. Omitted by older servers.
+   * new instances), `paused`, `returning` (rolling back) or `ended`.
    */
   phase: z.string().optional(),
   /** The version to roll back to if the update fails. Omitted for a restart. */

@@ -5,8 +5,6 @@ import { SkepError } from '../../base/core/errors.ts';
 import { roughSpan } from '../../base/core/words.ts';
 import { isDefaultKeep, type KeepSetting } from '../../model/backup-limits.ts';
 import { parseTarget } from '../../model/backup-target.ts';
-import { capabilities, cellKnows } from '../../model/capabilities.ts';
-import type { CellPresence } from '../../model/cell.ts';
 import { recentKeptHours } from '../../model/retention.ts';
 import type { Volume } from '../../model/volume.ts';
 import type { Backup, BackupSettings, Retention, Writer } from '../../model/volume-backup.ts';
@@ -198,25 +196,6 @@ export function restoreBehindCrash(volume: Volume, lrp: string, writers: readonl
       : []),
   ];
   return { text: `Its volume ${text} ${what} ${atText(at)}.${other ? ` ${imagesText(other)}` : ''}`, ways };
-}
-
-/**
- * Older cells restore an adopted Docker volume's backup as empty. A backup from a different volume may be of that kind
- * too.
- */
-export function refuseOlderCell(
-  { cellId: to, ...words }: Pick<CellPresence, 'cellId' | 'knows' | 'alsoKnows'>,
-  volume: Volume | undefined,
-  backup: { readonly at: number },
-  isForeign: boolean,
-): void {
-  const isOwn = volume !== undefined && !isForeign && backup.at >= volume.createdAt;
-  if (cellKnows(words, capabilities.provedCopies) || (isOwn && volume.adopted === undefined)) return;
-  const message = `host ${to} is running an older Skep version that may restore this backup as an empty volume`;
-  throw new SkepError('InvalidStateTransition', message, {
-    field: 'cell',
-    hint: "upgrade that host first with 'skep upgrade', or choose another host with --host HOST",
-  });
 }
 
 export const proposalCommand = (

@@ -10,12 +10,9 @@ export const sendAskSchema = z.object({
   volumes: z.array(z.object({ id: drawnIdSchema, data: drawnIdSchema, epoch: z.number() })).min(1),
   /** Allows the cell to clone changed files during the pause and send them afterwards. */
   maySnapshot: z.boolean(),
-  /** Allows the cell to skip the pause if no volume has changed since its last sync. Older cells always pause. */
+  /** Allows the cell to skip the pause if no volume has changed since its last sync. */
   maySkipPause: z.boolean().optional(),
-  /**
-   * True if the leader ensures that merged `VOLUME` directories never move to an older cell. Older leaders do not check
-   * this.
-   */
+  /** Always true. A 0.5.0 host refuses some copies otherwise. */
   isHomeChecked: z.boolean().optional(),
 });
 export type SendAsk = z.infer<typeof sendAskSchema>;
@@ -48,7 +45,7 @@ export const receiveAskSchema = z.object({
    * end.
    */
   isStandby: z.boolean().optional(),
-  /** A local address on which the cell may listen for the sender. Ignored by older cells. */
+  /** A local address on which the cell may listen for the sender. */
   listenAt: z.string().optional(),
 });
 export type ReceiveAsk = z.infer<typeof receiveAskSchema>;

@@ -66,7 +66,7 @@ export interface DownloadHeader {
    * those that the archive contains as empty files.
    */
   readonly skipped?: readonly string[];
-  /** The totals of all other entries, according to the backup's listing. Absent for a copy, and from older hosts. */
+  /** The totals of all other entries, according to the backup's listing. Absent for a copy. */
   readonly expected?: { readonly entries: number; readonly bytes: number };
 }
 

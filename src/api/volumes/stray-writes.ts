@@ -12,6 +12,6 @@ export const strayWritesError = (service: string, actual: string, expected: stri
     },
   );
 
-/** Goes by the text, because older servers would reject a new error code. */
+/** Goes by the text, because 0.5.0 servers would reject a new error code. */
 export const isStrayWrites = (error: unknown): boolean =>
   error instanceof SkepError && error.message.includes(consequence);

@@ -47,7 +47,7 @@ function sizeLines({ bytes, homeBytes, damage }: Takeover['copies'][number], hom
 export const lostPeriodText = ({ from, until }: { readonly from: Millis; readonly until: Millis }): string =>
   `between the last sync ${atText(from)} and the failover ${atText(until)}`;
 
-/** The request that confirms a preview. Older servers reject `acceptDamage`, so it is sent only when needed. */
+/** The request that confirms a preview. */
 export const takeoverRequest = ({ copies }: Takeover) => ({
   copies: copies.map(({ id }) => id),
   ...(copies.some(({ damage }) => damage !== undefined) && { acceptDamage: true }),

@@ -95,8 +95,6 @@ export function refusalShort(refusal: Refusal, need: Need | undefined, lostWith:
       return `needs ${wanted.join(' and ')}; not enough available`;
     case 'service-addresses':
       return 'egress rules need a host with service networking';
-    case 'sidecars':
-      return 'sidecars need a host with a newer Skep version';
     case 'steps':
       return 'setup and other steps need a host with busybox-static';
     case 'rootless':

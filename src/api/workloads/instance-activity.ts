@@ -64,7 +64,7 @@ export const instanceActivitySchema = z.object({
   trouble: z.object({ reason: textSchema, times: z.number().int(), againAt: z.number() }).optional(),
   /** Why the container engine is not responding. Omitted while it is healthy. */
   engineAway: textSchema.optional(),
-  /** Whether the host has the log of the previous crash. Omitted by older hosts. */
+  /** Whether the host has the log of the previous crash. */
   hasPrevious: z.boolean().optional(),
 });
 export type InstanceActivity = Readonly<z.infer<typeof instanceActivitySchema>>;

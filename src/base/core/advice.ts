@@ -17,8 +17,8 @@ export interface Advice {
   readonly ways: readonly Way[];
 }
 
-/** Servers send the released spellings in `Way.command`, because older clients run it. People see the current ones. */
-function currentSpelling(command: readonly string[]): string[] {
+/** 0.5.0 servers suggest commands in spellings that no longer exist. Remove this in the next release. */
+export function currentSpelling(command: readonly string[]): string[] {
   const words = command.map((word) => (word === '--cell' ? '--host' : word));
   const [noun, verb, name = '', flag] = words;
   if (noun !== 'volume' || verb !== 'backup' || flag === undefined) return words;

@@ -14,5 +14,5 @@ export function version(): string {
       continue;
     }
   }
-  return '0.0.0';
+  return 'unknown';
 }

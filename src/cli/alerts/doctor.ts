@@ -12,7 +12,7 @@ export async function alertChecks({ client, signal }: Cli): Promise<Check[]> {
     return reachesNobody(channels) ? [check('alerts', 'warn', noChannelText, 'skep alert add URL')] : [];
   } catch {
     signal.throwIfAborted();
-    // Older servers do not support alerts, and other checks report an unreachable server.
+    // Other checks report an unreachable server.
     return [];
   }
 }

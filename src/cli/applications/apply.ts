@@ -12,7 +12,6 @@ import { painted } from '../core/escape.ts';
 import { exitCodes } from '../core/exit-codes.ts';
 import { whileAnswering } from '../feeds.ts';
 import { askPlan, confirm, confirmName } from '../prompt.ts';
-import { refuseUnknownWaiver } from '../updates/snapshot-flag.ts';
 import { skipsWatch, type UntilFlag } from '../updates/until-flag.ts';
 import { applicationPlanLines, planQuestion, warningLines } from './application-prose.ts';
 import { applicationIfAny } from './find.ts';
@@ -60,9 +59,7 @@ export async function planAndApply(
   hooks?: DeployHooks,
 ): Promise<number> {
   const options = waitOptions(cli, flags);
-  const serverPlan = await fetchPlan(cli, name, request).catch((error: unknown) =>
-    refuseOlderServer(cli, error),
-  );
+  const serverPlan = await fetchPlan(cli, name, request);
   const plan = (await hooks?.amend(serverPlan)) ?? serverPlan;
 
   const lines = formatPlan(cli, plan, hooks);
@@ -179,38 +176,6 @@ export async function waitForCurrentRevision(
 
 /** The services being deployed. `only` already includes their dependencies. */
 const touchedBy = ({ spec, only }: ApplyRequest) => only ?? spec?.services.map(({ name }) => name);
-
-async function refuseOlderServer({ client, signal }: Cli, error: unknown): Promise<never> {
-  refuseUnknownWaiver(error);
-  if (error instanceof SkepError && error.field === 'digests')
-    throw new SkepError(
-      'Unavailable',
-      'the server is running an older Skep version that cannot keep the current images',
-      {
-        hint: "upgrade the server with 'skep upgrade', or add --pull to use the images in the Compose file",
-      },
-    );
-  if (error instanceof SkepError && ['only', 'keep', 'noDeps'].includes(error.field ?? ''))
-    throw new SkepError(
-      'Unavailable',
-      "the server is running an older Skep version that cannot update a subset of an application's services",
-      {
-        hint: "upgrade the server with 'skep upgrade'. Until then, omit service names and pass --profile for every profile that is running",
-      },
-    );
-  if (!(error instanceof SkepError) || error.code !== 'ResourceNotFound') throw error;
-  await client.call('listApplications', {}, { signal }).catch((cause: unknown) => {
-    if (!(cause instanceof SkepError) || cause.code !== 'ResourceNotFound') return;
-    throw new SkepError(
-      'Unavailable',
-      'the server is running an older Skep version that does not support applications',
-      {
-        hint: 'upgrade the server: skep upgrade',
-      },
-    );
-  });
-  throw error;
-}
 
 /** `--yes` alone must not start an old version on data that a failed update has changed. `--data` rolls that back too. */
 export function refuseOldVersion(

@@ -93,7 +93,6 @@ async function listAll(cli: Cli): Promise<undefined> {
     none,
   });
   if (cli.format !== 'table' && cli.format !== 'wide') return undefined;
-  // Older servers do not have this endpoint.
   const follows = await cli.client.call('listFollows', {}, cli).catch(() => undefined);
   const waiting =
     follows?.rows.flatMap(({ name }) => (rows.some((row) => row.name === name) ? [] : name)) ?? [];

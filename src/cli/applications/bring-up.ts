@@ -6,12 +6,7 @@ import { serviceLabel } from '../../compose/import/engine.ts';
 import type { Reading } from '../../compose/read/reading.ts';
 import { some } from '../../compose/translate/location.ts';
 import { isDirectoryNote } from '../../compose/translate/volumes.ts';
-import {
-  type ApplicationSpec,
-  withoutDependencyRestarts,
-  withoutFailureActions,
-} from '../../model/application.ts';
-import { heldBackText, withoutDockerDefaults } from '../../model/docker-defaults.ts';
+import { type ApplicationSpec, withoutFailureActions } from '../../model/application.ts';
 import type { CellId } from '../../model/ids.ts';
 import { fullImageName } from '../../model/image-name.ts';
 import { withoutIngressMode } from '../../model/local-ports.ts';
@@ -20,7 +15,7 @@ import type { Cli } from '../cli.ts';
 import { exitCodes } from '../core/exit-codes.ts';
 import { confirmSurprise } from '../prompt.ts';
 import { type RehearseFlags, rehearseRequest } from '../rehearsals/rehearse.ts';
-import { type SnapshotFlag, waiverOf } from '../updates/snapshot-flag.ts';
+import { type SnapshotFlag } from '../updates/snapshot-flag.ts';
 import { type ApplyFlags, type DeployHooks, fetchPlan, planAndApply } from './apply.ts';
 import { dueBackups, setBackups, withBackups } from './backups.ts';
 import { buildImages } from './build.ts';
@@ -91,7 +86,17 @@ export async function bringUp(
       });
   const empty = flags.empty?.map((name) => volumeNamed(name, reading, spec));
   const noDeps = (only !== undefined && flags.deps === false) || undefined;
-  const request = { spec, only, noDeps, keep, pull: flags.pull, refill, adopt, empty, ...waiverOf(flags) };
+  const request = {
+    spec,
+    only,
+    noDeps,
+    keep,
+    pull: flags.pull,
+    refill,
+    adopt,
+    empty,
+    noSnapshot: flags.noSnapshot,
+  };
 
   if (flags.rehearse === true) {
     for (const warning of warnings) cli.warn(`Warning: ${warning}`);
@@ -145,7 +150,7 @@ export async function undeployedChanges(cli: Cli, project: Loaded, service: stri
     : [];
 }
 
-/** Deploys the application, or migrates it from Swarm or Compose. Retries without the fields that an older server rejects. */
+/** Deploys the application, or migrates it from Swarm or Compose. Retries without the fields that a 0.5.0 server rejects. */
 async function deploy(cli: Cli, deployment: Move): Promise<number> {
   const { request, flags, hooks } = deployment;
   const amend: DeployHooks['amend'] = async (plan) =>
@@ -160,10 +165,6 @@ async function deploy(cli: Cli, deployment: Move): Promise<number> {
   try {
     return await send(request.spec);
   } catch (error) {
-    if (error instanceof SkepError && /\.dependsOn\.\d+\.restart$/.test(error.field ?? '')) {
-      cli.warn('Warning: depends_on.restart is ignored until the server is upgraded');
-      return await send(withoutDependencyRestarts(request.spec));
-    }
     if (
       error instanceof SkepError &&
       /^spec\.(withoutRestartPolicy|.*\.onFailure)$/.test(error.field ?? '')
@@ -178,9 +179,7 @@ async function deploy(cli: Cli, deployment: Move): Promise<number> {
       return await send(withoutIngressMode(request.spec));
     const isConflict = error instanceof SkepError && error.code === 'ResourceExists';
     if (isConflict && !flags.takeOver) throw await withMigrationHint(cli, request.spec.name, error);
-    if (!isFromOlderServer(error)) throw error;
-    cli.warn(`Warning: ${heldBackText('the server')}`);
-    return await send(withoutDockerDefaults(request.spec));
+    throw error;
   }
 }
 
@@ -221,7 +220,7 @@ export function selectServices(loaded: Loaded): Loaded {
   };
 }
 
-/** As in Compose, services of inactive profiles keep running. Undefined if there are none, which older servers accept. */
+/** As in Compose, services of inactive profiles keep running. */
 async function keptByProfile(cli: Cli, { project, inactive }: Reading): Promise<string[] | undefined> {
   const view = inactive.length === 0 ? undefined : await applicationIfAny(cli, project.name);
   const kept =
@@ -230,11 +229,6 @@ async function keptByProfile(cli: Cli, { project, inactive }: Reading): Promise<
     cli.note(`${name} is left unchanged because its profile is not enabled. To remove it: skep rm ${guid}`);
   return some(kept.map(({ name }) => name));
 }
-
-/** An older server rejects these fields while planning, so it is safe to retry. */
-const isFromOlderServer = (error: unknown): boolean =>
-  error instanceof SkepError &&
-  /^spec\.services\.\d+\.lrp\.(dockerDefaults|noRestart)$/.test(error.field ?? '');
 
 /** Accepts a volume's key in the Compose file as well as its `name:`. */
 function volumeNamed(typed: string, { project }: Reading, { volumes }: ApplicationSpec): string {

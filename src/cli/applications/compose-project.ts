@@ -23,12 +23,10 @@ import { ifAllowed } from '../lookup.ts';
 import { applicationIfAny } from './find.ts';
 import { glanceMs, type Move, surveyDeadlineMs } from './take-over-facts.ts';
 
-/** Finds nothing for a user who may not inspect the hosts, or through an older server. */
+/** Finds nothing for a user who may not inspect the hosts. */
 export async function findProject({ client, signal }: Cli, project: string, deadlineMs = surveyDeadlineMs) {
   const asking = client.call('surveyEngines', { body: { volumes: [], project } }, { signal, deadlineMs });
-  const survey = await ifAllowed(asking).catch((error: unknown): undefined => {
-    if (!(error instanceof SkepError) || error.field !== 'project') throw error;
-  });
+  const survey = await ifAllowed(asking);
   const containers = (survey?.cells ?? []).flatMap((cell) =>
     (cell.containers ?? []).map(
       (one): HostedContainer => ({ ...one, host: cell.cellId, hostname: cell.hostname }),

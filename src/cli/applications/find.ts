@@ -9,7 +9,6 @@ import { type Command } from '../command.ts';
 export const findApplication = ({ client, signal }: Cli, name: string): Promise<ApplicationView> =>
   client.call('getApplication', { params: { name } }, { signal });
 
-/** Older servers without application support also return `ResourceNotFound`. */
 export function ifAny<T>(answer: Promise<T>): Promise<T | undefined> {
   return answer.catch((error: unknown) => {
     if (error instanceof SkepError && error.code === 'ResourceNotFound') return undefined;

@@ -6,7 +6,7 @@ import { ifAny } from './find.ts';
 
 const deadlineMs = 120_000;
 
-/** An older server has no such endpoint, and has not renamed any data either. */
+/** A 0.5.0 server has no such endpoint, and has not renamed any data either. */
 const release = (cli: Cli, name: string, isRollback: boolean) =>
   ifAny(
     cli.client.call('releaseVolumes', { params: { name }, body: { isRollback } }, { ...cli, deadlineMs }),

@@ -10,7 +10,6 @@ import { previousRevision } from '../../model/previous-revision.ts';
 import { type Cli, printListing } from '../cli.ts';
 import { formatAge } from '../core/format.ts';
 import type { PolicyFlags } from '../updates/policy-flags.ts';
-import { waiverOf } from '../updates/snapshot-flag.ts';
 import { planAndApply } from './apply.ts';
 import { prepareDataRollback } from './undo.ts';
 
@@ -98,5 +97,5 @@ export async function rollBackApplication(
   );
   if (target.text !== undefined) cli.warn(`It failed previously: ${target.text}`);
   const hooks = flags.data === true ? await prepareDataRollback(cli, view, target) : undefined;
-  return await planAndApply(cli, name, { to: target.number, ...waiverOf(flags) }, flags, hooks);
+  return await planAndApply(cli, name, { to: target.number, noSnapshot: flags.noSnapshot }, flags, hooks);
 }

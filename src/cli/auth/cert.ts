@@ -79,12 +79,12 @@ function revokeCommand(host: Host): Command {
     .description('Revokes a certificate by serial number, or all certificates issued to a host.')
     .argument('<which>', 'serial number or host name')
     .addOption(
-      new Option('--anyway', "revoke a server's certificates even if this reduces fault tolerance").formerly(
+      new Option('--anyway', "revoke a server's certificates even if this reduces fault tolerance").alias(
         '--force',
       ),
     )
     .plannable()
-    .action((which: string, { force = false }: { force?: boolean }) =>
+    .action((which: string, { anyway: force = false }: { anyway?: boolean }) =>
       runCli(host, command, async (cli) => {
         const input = { params: { which }, query: { force: String(force) } };
         const { serials, wasServer } = await cli.client.call('revokeCertificates', input, {

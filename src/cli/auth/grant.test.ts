@@ -2,12 +2,12 @@
 import { expect, test } from 'vitest';
 import { accessCluster } from '../../../test/kit/access-cluster.ts';
 import { because, noRoot } from '../../../test/kit/skips.ts';
-import { wordsOf } from '../../model/capabilities.ts';
+import { serverWords } from '../../model/host-features.ts';
 
 async function withUser() {
   const { skep, server, put } = await accessCluster();
   const older = server.replica.state.servers.get('host-a')?.value;
-  await put('/skep/v1/server/host-a', { ...older, knows: wordsOf('servers') });
+  await put('/skep/v1/server/host-a', { ...older, knows: serverWords });
   const { out } = await skep(['user', 'add', 'ci', '--app', 'shop'], true);
   return { skep, env: { SKEP_CONTEXT_DATA: out } };
 }

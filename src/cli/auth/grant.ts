@@ -48,7 +48,7 @@ export function grantCommand(host: Host): Command {
       'Shows or changes which other cluster resources are available to Skep users who are restricted to one application.',
     )
     .argument('<application>', 'application name')
-    .addOption(new Option('--rm', 'revoke these grants').formerly('--remove'));
+    .option('--rm', 'revoke these grants');
   for (const kind of grantKinds) command.addOption(optionOf(kind));
   command
     .details(manual)
@@ -61,7 +61,7 @@ export function grantCommand(host: Host): Command {
           return names === undefined ? [] : [[kind, names] as const];
         });
         const params = { name };
-        const verb = flags['remove'] ? 'remove' : 'add';
+        const verb = flags['rm'] ? 'remove' : 'add';
         const body = { [verb]: Object.fromEntries(given) };
         const names = Object.fromEntries(
           given.map(([kind]) => [`${verb}.${kind}`, `--${grantFlags[kind].flag}`]),

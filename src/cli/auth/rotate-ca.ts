@@ -79,13 +79,13 @@ function finishCommand(host: Host): Command {
       new Option(
         '--anyway',
         'finish even if some hosts still use the old CAs; those hosts must then rejoin with a join token',
-      ).formerly('--force'),
+      ).alias('--force'),
     )
     .plannable()
-    .action((flags: { force?: boolean }) =>
+    .action((flags: { anyway?: boolean }) =>
       runCli(host, command, async (cli) => {
         await warnUsers(cli);
-        const body = { force: flags.force === true };
+        const body = { force: flags.anyway === true };
         const { tokens } = await cli.client.call('finishRotation', { body }, { signal: cli.signal });
         const gone = tokens.length === 0 ? '' : ` These join tokens are now invalid: ${tokens.join(', ')}.`;
         cli.note(`The old CAs are no longer valid.${gone} Create a backup now: skep backup save`);
@@ -106,7 +106,6 @@ async function warnUsers({ client, signal, warn }: Cli): Promise<void> {
 
 function abortCommand(host: Host): Command {
   const command = new Command('cancel')
-    .alias('abort')
     .summary('roll back to the old CAs')
     .description(
       "Rolls back to the old CAs. If the new CAs have already signed a certificate, run 'skep cert rotate-ca finish' afterwards to remove them.",

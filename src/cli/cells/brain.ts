@@ -135,7 +135,6 @@ export function brainCommand(host: Host): Command {
   return new Command('brain')
     .description('Tells the scheduler to replace instances after many hosts have failed at once.')
     .usage('COMMAND [OPTIONS]')
-    .addCommand(settingsCommand(host).hide())
     .addCommand(confirmLossCommand(host))
     .details(manual);
 }

@@ -3,7 +3,6 @@
 import { type ComposeProject, composeProjectText } from '../../api/applications/compose-projects.ts';
 import type { CellView } from '../../api/workloads/row-shapes.ts';
 import { messageOf } from '../../base/core/errors.ts';
-import { capabilities, cellKnows } from '../../model/capabilities.ts';
 import type { Cli } from '../cli-parts.ts';
 
 /** Only warns on failure, so that the command still works for a host whose engine is down. */
@@ -11,8 +10,6 @@ export async function fetchComposeProjects(
   cli: Cli,
   { presence }: CellView,
 ): Promise<ComposeProject[] | undefined> {
-  if (!cellKnows(presence, capabilities.composeProjects)) return undefined;
-
   try {
     return (await cli.client.call('listComposeProjects', { params: { id: presence.cellId } }, cli)).rows;
   } catch (error) {

@@ -5,7 +5,6 @@ import { fileSystemText } from '../../api/cells/host-inspection.ts';
 import type { CellView } from '../../api/workloads/row-shapes.ts';
 import { messageOf } from '../../base/core/errors.ts';
 import { formatBytes } from '../../base/core/text.ts';
-import { capabilities, cellKnows } from '../../model/capabilities.ts';
 import type { Cli } from '../cli-parts.ts';
 
 /** Each request waits a second for the host's scan. */
@@ -14,8 +13,6 @@ const consumersShown = 6;
 
 /** Never fails the command, since the rest of its output matters most when a host is in trouble. */
 export async function fetchDisks(cli: Cli, { presence }: CellView): Promise<HostDisks | undefined> {
-  if (!cellKnows(presence, capabilities.hostInspection)) return undefined;
-
   try {
     for (let attempt = 1; ; attempt += 1) {
       const disks = await cli.client.call('getHostDisks', { params: { id: presence.cellId } }, cli);

@@ -8,7 +8,7 @@ import { defaults } from '../../model/defaults.ts';
 import type { CellId } from '../../model/ids.ts';
 import { isPreparingDrain } from '../../model/pending-drain.ts';
 import { type Cli, runCli } from '../cli.ts';
-import { Command, Option, planOption } from '../command.ts';
+import { Command, planOption } from '../command.ts';
 import { formatDuration } from '../core/format.ts';
 import { parseDurationMs, parseWhole } from '../core/quantity.ts';
 import { withGlobals } from '../flags.ts';
@@ -29,7 +29,7 @@ interface Flags extends VolumeFlags {
   readonly maxParallel?: number;
   readonly reason: string;
   readonly detach?: boolean;
-  readonly monitor?: boolean;
+  readonly watch?: boolean;
   readonly plan?: boolean;
 }
 
@@ -81,12 +81,8 @@ export function cellDrainCommand(host: Host): Command {
     .option('--move-volumes', "move the hosts' volumes first, without prompting")
     .addOption(reasonOption())
     .option('-d, --detach', 'do not wait for the drain to finish')
-    .addOption(
-      new Option('-w, --watch', 'follow a drain in progress; without HOSTS, follow all drains').formerly(
-        '--monitor',
-      ),
-    )
-    .addOption(planOption().conflicts('monitor'))
+    .option('-w, --watch', 'follow a drain in progress; without HOSTS, follow all drains')
+    .addOption(planOption().conflicts('watch'))
     .details(manual)
     .action((cells: string[], flags: Flags) => runCli(host, command, (cli) => drain(cli, cells, flags)));
   return withGlobals(command);
@@ -95,7 +91,7 @@ export function cellDrainCommand(host: Host): Command {
 async function drain(cli: Cli, names: readonly string[], flags: Flags): Promise<number> {
   const cells = await cellsMeant(cli, names, flags);
   if (flags.plan === true) return await previewDrain(cli, cells, flags.moveVolumes && !flags.force);
-  if (flags.monitor === true) return await watchDrain(cli, cells);
+  if (flags.watch === true) return await watchDrain(cli, cells);
   const moveVolumes = flags.force !== true && (await offerMoves(cli, cells, flags));
   await warnOfDataLeft(cli, cells);
   for (const cell of cells) await warnOfJobsInside(cli, { cell });
@@ -142,10 +138,10 @@ async function awaitUpdates(cli: Cli, cells: readonly CellId[]): Promise<void> {
 export async function cellsMeant(
   cli: Cli,
   names: readonly string[],
-  flags: Pick<Flags, 'zone' | 'monitor'>,
+  flags: Pick<Flags, 'zone' | 'watch'>,
 ): Promise<CellId[]> {
   const { zone } = flags;
-  const isEveryDrain = names.length === 0 && zone === undefined && flags.monitor === true;
+  const isEveryDrain = names.length === 0 && zone === undefined && flags.watch === true;
   if (names.length > 0 && zone === undefined) return [...new Set(names)] as CellId[];
   if (names.length === 0 && zone === undefined && !isEveryDrain) {
     throw new SkepError('InvalidRequest', 'specify the hosts to drain, or a zone with --zone', {

@@ -4,14 +4,11 @@ import { nameAmong } from '../../api/names.ts';
 import type { PlanRequest } from '../../api/status/plan-shapes.ts';
 import { SkepError } from '../../base/core/errors.ts';
 import type { CellId } from '../../model/ids.ts';
-import { maxInstances } from '../../model/instance-name.ts';
 import { type Cli, runCli } from '../cli.ts';
 import { Command } from '../command.ts';
-import { parseWhole } from '../core/quantity.ts';
 import { withGlobals } from '../flags.ts';
 import type { Host } from '../io.ts';
-import { cellsMeant } from './drain.ts';
-import { presentCells, preview, previewDrain, previewScale } from './preview.ts';
+import { presentCells, preview } from './preview.ts';
 
 const manual = `
 Simulates the change by running the real scheduler on a copy of the cluster state. The
@@ -28,40 +25,8 @@ export function planCommand(host: Host): Command {
   return new Command('plan')
     .description('Previews the effect of a change or a host failure.')
     .usage('COMMAND [OPTIONS]')
-    .addCommand(scaleCommand(host))
-    .addCommand(drainCommand(host))
     .addCommand(loseCommand(host))
-    .addCommand(rebalanceCommand(host))
     .details(manual);
-}
-
-function scaleCommand(host: Host): Command {
-  const command = new Command('scale')
-    .hide()
-    .summary('change the number of instances')
-    .description('Shows where instances would start, or which would stop.')
-    .usage('[OPTIONS] NAME N')
-    .argument('<name>', 'service name')
-    .argument('<n>', 'number of instances', (text) => parseWhole('N', text, 0, maxInstances))
-    .example('hello 30')
-    .action((name: string, instances: number) =>
-      runCli(host, command, (cli) => previewScale(cli, name, instances)),
-    );
-  return withGlobals(command);
-}
-
-function drainCommand(host: Host): Command {
-  const command = new Command('drain')
-    .hide()
-    .summary('simulate draining hosts')
-    .description('Shows where instances would move if you drained these hosts together.')
-    .argument('[host...]', 'hosts to drain')
-    .option('--zone <zone>', 'drain every host in this zone')
-    .example('host-3 host-4')
-    .action((typed: string[], flags: { zone?: string }) =>
-      runCli(host, command, async (cli) => await previewDrain(cli, await cellsMeant(cli, typed, flags))),
-    );
-  return withGlobals(command);
 }
 
 function loseCommand(host: Host): Command {
@@ -72,26 +37,6 @@ function loseCommand(host: Host): Command {
     .details('\nExamples:\n  $ skep plan lose host-3\n  $ skep plan lose zone-b')
     .action((names: string[]) =>
       runCli(host, command, async (cli) => await preview(cli, await lossOf(cli, names))),
-    );
-  return withGlobals(command);
-}
-
-function rebalanceCommand(host: Host): Command {
-  const command = new Command('rebalance')
-    .hide()
-    .summary('simulate rebalancing')
-    .description(
-      "Shows which instances a rebalance would move. Skep first spreads each service's instances evenly across hosts, then balances memory.",
-    )
-    .option(
-      '--max-moves <n>',
-      'maximum number of instances to move',
-      (text) => parseWhole('--max-moves', text, 1, 10_000),
-      100,
-    )
-    .example('--max-moves 20')
-    .action(({ maxMoves }: { maxMoves: number }) =>
-      runCli(host, command, (cli) => preview(cli, { kind: 'rebalance', maxMoves })),
     );
   return withGlobals(command);
 }

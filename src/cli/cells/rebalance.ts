@@ -26,15 +26,15 @@ Examples:
 
 interface Flags {
   readonly plan?: boolean;
-  readonly stop?: boolean;
+  readonly cancel?: boolean;
   readonly maxMoves: number;
 }
 
 export function rebalanceCommand(host: Host): Command {
   const command = new Command('rebalance')
     .description('Spreads instances evenly across hosts. Replacements start before the old instances stop.')
-    .addOption(new Option('--plan', 'preview the moves without making them').conflicts('stop'))
-    .addOption(new Option('--cancel', 'cancel a rebalance in progress').formerly('--stop'))
+    .addOption(new Option('--plan', 'preview the moves without making them').conflicts('cancel'))
+    .option('--cancel', 'cancel a rebalance in progress')
     .option(
       '--max-moves <n>',
       'maximum number of instances to move',
@@ -46,8 +46,8 @@ export function rebalanceCommand(host: Host): Command {
   return withGlobals(command);
 }
 
-async function rebalance(cli: Cli, { plan: onlyPlan, stop, maxMoves }: Flags): Promise<number> {
-  if (stop === true) return await stopMoves(cli);
+async function rebalance(cli: Cli, { plan: onlyPlan, cancel, maxMoves }: Flags): Promise<number> {
+  if (cancel === true) return await stopMoves(cli);
   if (onlyPlan === true) {
     const body = { kind: 'rebalance', maxMoves } as const;
     const plan = await askPlan(cli, (limits) => cli.client.call('plan', { body }, limits));

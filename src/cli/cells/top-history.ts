@@ -24,7 +24,7 @@ export interface HistoryFlags {
   readonly since?: string;
   readonly until?: string;
   readonly every?: string;
-  readonly cell?: string;
+  readonly host?: string;
   readonly volumes?: boolean;
   readonly routes?: boolean;
   readonly all?: boolean;
@@ -34,16 +34,12 @@ export interface HistoryFlags {
 /** Cells have up to 25 s to read a month of metrics for all their instances. */
 const deadlineMs = 35_000;
 
-export const asksForHistory = ({ at, since, until, every, cell, volumes, routes }: HistoryFlags): boolean =>
-  [at, since, until, every, cell, volumes, routes].some((flag) => flag !== undefined);
+export const asksForHistory = ({ at, since, until, every, host, volumes, routes }: HistoryFlags): boolean =>
+  [at, since, until, every, host, volumes, routes].some((flag) => flag !== undefined);
 
 export async function topOfHistory(cli: Cli, name: string | undefined, flags: HistoryFlags): Promise<number> {
   const query = { ...subjectOf(name, flags), ...periodOf(cli, flags), sort: flags.sort };
-  const history = await cli.client
-    .call('getMetricHistory', { query }, { signal: cli.signal, deadlineMs })
-    .catch((error: unknown) => {
-      throw explained(error);
-    });
+  const history = await cli.client.call('getMetricHistory', { query }, { signal: cli.signal, deadlineMs });
   const timeOf = (at: number): string =>
     formatTime(at, cli.io.offsetMinutes(at)).slice(0, 16).replace('T', ' ');
   if (isData(cli)) await printData(cli, history);
@@ -53,21 +49,9 @@ export async function topOfHistory(cli: Cli, name: string | undefined, flags: Hi
     cli.note(`${more} more not shown. Specify a service or host, or change the order with --sort.`);
   const sentences = missing.map(({ text }) => withTimes(text, timeOf));
   for (const line of someLines(sentences, 10)) cli.warn(line);
-  const isPartial = missing.some(({ code }) => ['away', 'older', 'silent'].includes(code));
+  const isPartial = missing.some(({ code }) => ['away', 'silent'].includes(code));
   return isPartial ? exitCodes.partial : exitCodes.done;
 }
-
-/** The endpoint's own not-found errors name a field, so one without a field means an older server. */
-const explained = (error: unknown): unknown =>
-  error instanceof SkepError && error.code === 'ResourceNotFound' && error.field === undefined
-    ? new SkepError(
-        'Unavailable',
-        'the server is running an older Skep version that does not store metrics',
-        {
-          hint: 'skep upgrade',
-        },
-      )
-    : error;
 
 const refusal = (field: string, message: string): SkepError =>
   new SkepError('InvalidRequest', message, { field, hint: 'specify only one of these options' });
@@ -78,12 +62,12 @@ function subjectOf(name: string | undefined, flags: HistoryFlags): Subject {
   const lists = (['all', 'volumes', 'routes'] as const).filter((flag) => flags[flag] === true);
   if (lists.length > 1)
     throw refusal(`--${lists[1]}`, `--${lists[0]} and --${lists[1]} cannot be used together`);
-  const cell = flags.cell === undefined ? {} : { cell: flags.cell as CellId };
+  const cell = flags.host === undefined ? {} : { cell: flags.host as CellId };
   const named = name === undefined ? {} : { name };
   if (flags.volumes === true) return { kind: 'volume', ...named, ...cell };
   if (flags.routes === true) return { kind: 'route', ...named, ...cell };
   if (name !== undefined && name !== 'cells') return { kind: 'instance', name, ...cell };
-  const isOfHosts = flags.all !== true && (name === 'cells' || flags.cell === undefined);
+  const isOfHosts = flags.all !== true && (name === 'cells' || flags.host === undefined);
   return { kind: isOfHosts ? 'host' : 'instance', ...cell };
 }
 

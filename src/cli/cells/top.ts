@@ -7,7 +7,7 @@ import { allPages } from '../../client/pages.ts';
 import { readData } from '../../client/stream.ts';
 import type { CellId } from '../../model/ids.ts';
 import { type Cli, isData, printListing, runCli } from '../cli.ts';
-import { Command, Option } from '../command.ts';
+import { Command } from '../command.ts';
 import { escapeText } from '../core/escape.ts';
 import { exitCodes } from '../core/exit-codes.ts';
 import { type Column, renderTable } from '../core/table.ts';
@@ -42,8 +42,7 @@ period. Over a period, CPU% is the average, PEAK% is the busiest minute and MEM 
 maximum. --every, --host, --volumes and --routes default to the last hour. Specify times as
 03:12, 2h (ago) or 2026-11-21T03:12.
 
-If a host is down, unresponsive or running an older Skep version, the command reports it and
-exits with status ${exitCodes.partial}.
+If a host is down or unresponsive, the command reports it and exits with status ${exitCodes.partial}.
 
 Examples:
   $ skep top
@@ -79,9 +78,7 @@ export function topCommand(host: Host): Command {
     .option('--since <time>', 'show usage since this time')
     .option('--until <time>', 'show usage up to this time')
     .option('--every <duration>', 'group the results by this interval, such as 5m')
-    .addOption(
-      new Option('--host <name>', 'show the instances and tasks that ran on this host').formerly('--cell'),
-    )
+    .option('--host <name>', 'show the instances and tasks that ran on this host')
     .option('--volumes', 'show volume sizes; pass NAME to show a single volume')
     .option('--routes', 'show route requests, errors and latency; pass NAME to show a single route')
     .addOption(choiceOption('--sort <by>', 'sort order', topOrders).default('cpu'))

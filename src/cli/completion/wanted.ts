@@ -25,7 +25,7 @@ const some = (wanted: Wanted | undefined): Wanted[] => (wanted === undefined ? [
 export function wantedByFlag(option: Option): Wanted[] {
   if (/<(file|path|dir|directory)>/.test(option.flags)) return ['path'];
   // The options listed here take an address, so they get no name completion.
-  return ['server', 'host', 'route'].includes(option.name()) ? [] : some(byName.get(option.name()));
+  return ['server', 'route'].includes(option.name()) ? [] : some(byName.get(option.name()));
 }
 
 export function wantedByArgument(command: Command, at: number): readonly Wanted[] {

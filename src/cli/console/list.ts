@@ -6,7 +6,7 @@ import { closeConsole, listConsoles } from '../../client/console-sessions.ts';
 import { allPages } from '../../client/pages.ts';
 import type { CellId } from '../../model/ids.ts';
 import { type Cli, printListing, runCli } from '../cli.ts';
-import { Command, Option } from '../command.ts';
+import { Command } from '../command.ts';
 import { exitCodes } from '../core/exit-codes.ts';
 import { formatAge } from '../core/format.ts';
 import type { Column } from '../core/table.ts';
@@ -52,11 +52,11 @@ export function consoleListCommand(host: Host): Command {
     .summary('list consoles')
     .description('Lists the consoles for a service, a host or the whole cluster.')
     .argument('[name]', 'service name or NAME/INDEX')
-    .addOption(new Option('--host <name>', 'only list consoles on this host').formerly('--cell'))
+    .option('--host <name>', 'only list consoles on this host')
     .details(manual)
     .watchable()
-    .action((name: string | undefined, flags: { cell?: string }) =>
-      runCli(host, command, (cli) => list(cli, name, flags.cell)),
+    .action((name: string | undefined, flags: { host?: string }) =>
+      runCli(host, command, (cli) => list(cli, name, flags.host)),
     );
   return withGlobals(command);
 }

@@ -1,7 +1,6 @@
 /** Formats `status`, `why` and events for the terminal. All text from the cluster is escaped here. */
 
 import { withTimes } from '../../api/moments.ts';
-import { sentLine } from '../../api/status/first-line.ts';
 import { type PlacementScores, scoreColumns, scoreSentences } from '../../api/status/placement-scores.ts';
 import { problemGroups } from '../../api/status/problem-groups.ts';
 import { helpLines, type Shortfall, shortfallColumns } from '../../api/status/shortfall.ts';
@@ -109,11 +108,8 @@ function verdictLine({ items }: Headline, now: number, paint: Paint): string {
 
 const groupsShown = 20;
 
-/** The same entries as the UI's problem list. The oldest servers send only sentences. */
-function problemEntries({ problemList, problems }: Status, paint: Paint): string[] {
-  if (problemList === undefined)
-    return problems.map((text) => `${paint('red', 'PROBLEM')}  ${escapeText(text)}`);
-
+/** The same entries as the UI's problem list. */
+function problemEntries({ problemList }: Status, paint: Paint): string[] {
   const groups = problemGroups(problemList);
   const lines = groups.slice(0, groupsShown).flatMap((group) => groupLines(group, paint));
   const hidden = groups.length - groupsShown;
@@ -122,14 +118,13 @@ function problemEntries({ problemList, problems }: Status, paint: Paint): string
     : lines;
 }
 
-/** Servers repeat some problems as notes, for older clients. */
+/** Servers repeat some problems as notes. */
 const ownNotes = ({ notes = [], problemList = [] }: Status): string[] =>
   notes.filter((note) => !problemList.some(({ text }) => note.startsWith(text)));
 
 /** Puts the headline and problems first, since most users run `status` to troubleshoot. */
 export function statusLines(status: Status, now: number, paint: Paint): string[] {
-  const verdict = sentLine(status);
-  const lines = verdict === undefined ? [] : [verdictLine(verdict, now, paint)];
+  const lines = [verdictLine(status.verdict, now, paint)];
   lines.push(...problemEntries(status, paint));
   for (const { key, reason } of status.corrupt) {
     lines.push(`${paint('red', 'CORRUPT')}  ${escapeText(key)}: ${escapeText(reason)}`);

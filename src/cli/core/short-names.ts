@@ -1,6 +1,6 @@
 /** Defines which arguments accept a service name without its application prefix, such as `db` for `shop_db`. */
 
-/** What a name could refer to in release 0.1.0 besides an LRP. These meanings take precedence. */
+/** What a name can refer to besides an LRP. These meanings take precedence. */
 export type OtherMeaning = 'task' | 'application' | 'event';
 
 export interface NamePlaces {
@@ -30,7 +30,6 @@ export const namePlaces: Readonly<Record<string, NamePlaces | undefined>> = {
   forward: whole,
   history: { ...first, also: ['application'] },
   logs: first,
-  'plan scale': first,
   ps: first,
   restart: whole,
   rm: whole,
@@ -46,7 +45,6 @@ export const namePlaces: Readonly<Record<string, NamePlaces | undefined>> = {
   'task run': { flags: ['like'] },
   top: first,
   update: whole,
-  'volume backup': { flags: ['in'] },
   'volume backup-config': { flags: ['in'] },
   why: { ...first, also: ['task'] },
 };

@@ -198,14 +198,10 @@ async function setUp(
     hostKeys: flags.hostKey || (isSsh && !isKnown) ? await trustedKeys(cli, url, flags.hostKey) : undefined,
   };
   const limits = { signal: cli.signal, deadlineMs: serverDeadlineMs };
-  const send = (approvesFirst?: true) =>
-    cli.client.call('setFollow', { params: { name }, body: { ...body, approvesFirst } }, limits);
-  // If the command does not wait, store `--yes` in the cluster. Older servers do not require this approval.
+  // If the command does not wait, store `--yes` in the cluster.
   const returnsAtOnce = flags.detach === true || (isSsh && !isKnown && key === undefined);
-  const sent = send((cli.flags.yes && returnsAtOnce) || undefined).catch((error: unknown) => {
-    if (error instanceof SkepError && error.field === 'approvesFirst') return send();
-    throw error;
-  });
+  const approvesFirst = (cli.flags.yes && returnsAtOnce) || undefined;
+  const sent = cli.client.call('setFollow', { params: { name }, body: { ...body, approvesFirst } }, limits);
   const { follow } = await inFlags(sent, fieldFlags);
   cli.note(`${name} now tracks ${sourceText(follow)}.`);
   if (key !== undefined || follow.publicKey === undefined || follow.publicKey === before?.publicKey)

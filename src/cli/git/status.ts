@@ -19,17 +19,7 @@ export interface WatchFlags {
 }
 
 export async function followsOf(cli: Cli): Promise<FollowView[]> {
-  const { rows } = await cli.client.call('listFollows', {}, cli).catch((error: unknown) => {
-    if (!(error instanceof SkepError) || error.code !== 'ResourceNotFound') throw error;
-    throw new SkepError(
-      'Unavailable',
-      'the server is running an older Skep version that does not support Git deployments',
-      {
-        hint: 'upgrade the server: skep upgrade',
-      },
-    );
-  });
-  return rows;
+  return (await cli.client.call('listFollows', {}, cli)).rows;
 }
 
 export async function findFollow(cli: Cli, name: string): Promise<FollowView> {

@@ -130,7 +130,8 @@ async function giveOrder(cli: Cli, order: Order, typed: string, flags: SteerFlag
     const { steerUpdate } = await import('../updates/steer.ts');
     return await steerUpdate(cli, desired.guid, updateOrders[order], flags);
   }
-  if (order === 'cancel') return await (await import('../updates/restart.ts')).stopRestarts(cli, [name]);
+  if (order === 'cancel')
+    return await (await import('../updates/restart.ts')).cancelRestart(cli, desired.guid);
   throw new SkepError(
     'InvalidStateTransition',
     `${name} is restarting, and restarts cannot be paused or resumed`,

@@ -16,7 +16,7 @@ import { wordsOf } from '../usage.ts';
 export async function tryOtherKind(host: Host, command: Command, error: SkepError): Promise<void> {
   const verb = wordsOf(command);
   const [typed, ...more]: unknown[] = command.processedArgs.flat();
-  const { app, lrp, cell } = command.opts();
+  const { app, lrp, host: cell } = command.opts();
   if (!isUnclearName(error) || !['name', 'index', 'sidecar'].includes(error.field ?? '')) throw error;
   if (
     !takesAnyName(verb) ||

@@ -5,7 +5,7 @@ type Groups = Readonly<Record<string, string>>;
 
 const containers: Groups = {
   Environment: 'env env-file secret file label',
-  'Command and image': 'user dir entrypoint download setup sidecar pull',
+  'Command and image': 'user workdir entrypoint download setup sidecar pull',
   'Ports, names and routes':
     'port allow-from expose service alias name-instances may-reach egress route route-port host-port network hostname add-host',
   Volumes: 'volume volume-each shared-mount standby tmpfs',

@@ -5,14 +5,12 @@
 import { X509Certificate } from 'node:crypto';
 import { z } from 'zod';
 import { certificateViewSchema } from '../../api/auth/auth-shapes.ts';
-import { SkepError } from '../../base/core/errors.ts';
 import type { Cli } from '../cli.ts';
 import { mendingOf } from './core/absent.ts';
 import { votes } from './core/facts.ts';
 import { type AddPlan, type HostPlan, isNew } from './core/plan.ts';
 import { skepScript } from './core/scripts.ts';
 import { askJson, cellsOf, statusOf } from './members.ts';
-import { installerOf, type Program } from './release.ts';
 import type { Remote } from './ssh.ts';
 
 export async function withAbsentHosts(cli: Cli, plan: AddPlan, server: Remote | undefined): Promise<AddPlan> {
@@ -41,13 +39,6 @@ function certificateIn(pem: string): { serial: string; notAfter: number } | unde
   } catch {
     return undefined;
   }
-}
-
-export function refuseOlderInstaller({ hosts }: AddPlan, program: Program): void {
-  const host = hosts.find(({ action }) => action === 'rejoin');
-  if (host === undefined || installerOf(program).includes('--rejoin')) return;
-  const message = `${host.name} can no longer authenticate to the cluster, and Skep ${program.version} does not support re-adding such hosts`;
-  throw new SkepError('InvalidStateTransition', message, { hint: 'upgrade the cluster first: skep upgrade' });
 }
 
 /** Frees the host's name by revoking its certificates. The cluster rejects this for a server needed for quorum. */

@@ -3,7 +3,7 @@ import { startApiServer } from '../../../test/kit/api-server.ts';
 import { runCli } from '../../../test/kit/cli/cli-run.ts';
 import { fakeMembers } from '../../../test/kit/store/fake-members.ts';
 import { eventually } from '../../../test/kit/wait.ts';
-import { wordsOf } from '../../model/capabilities.ts';
+import { serverWords } from '../../model/host-features.ts';
 import { emptyQuorum, type Quorum } from '../../model/quorum.ts';
 import { encode } from '../../store/core/codec.ts';
 import { leaderKey, quorumKey, revokedKey, serverKey } from '../../store/core/keys.ts';
@@ -62,7 +62,7 @@ test.each(['host rm --no-uninstall', 'server rm'])(
       memberId: 'id-host-a',
       version: '',
       startedAt: 1,
-      knows: wordsOf('servers'),
+      knows: serverWords,
     };
     const change = await request();
     await put(leaderKey, { server: 'host-a', raftTerm: 1, since: 0 });

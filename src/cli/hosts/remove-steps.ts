@@ -81,7 +81,7 @@ export async function leaveServers(cli: Cli, plan: RemovalPlan, force: boolean):
         hint: wait.hint,
       });
     if (rows.some(({ server }) => server === host)) {
-      // Repeat the request, since an older leader may drop it. A lagging server may reject the repeat.
+      // Repeat the request, in case a new leader has dropped it. A lagging server may reject the repeat.
       if (askedAt === undefined || last?.at !== askedAt) {
         const asked = await client
           .call('removeServer', { params: { server: host }, body: { force } }, { signal })

@@ -45,7 +45,7 @@ Examples:
 
 interface Flags {
   readonly plan?: boolean;
-  readonly force?: boolean;
+  readonly anyway?: boolean;
   readonly leaveData?: boolean;
   readonly uninstall: boolean;
 }
@@ -61,7 +61,7 @@ export function hostRmCommand(host: Host): Command {
       new Option(
         '--anyway',
         'continue even if this reduces fault tolerance, or leaves the volumes of --every-cell services behind on the host',
-      ).formerly('--force'),
+      ).alias('--force'),
     )
     .option(
       '--leave-data',
@@ -86,7 +86,7 @@ async function remove(cli: Cli, given: string, flags: Flags): Promise<undefined>
   try {
     const host = (reached?.name ?? given) as CellId;
     if (reached === undefined && !names.includes(host)) throw noSuchHost(given, names);
-    const plan = await removalPlan(cli, host, flags.force === true);
+    const plan = await removalPlan(cli, host, flags.anyway === true);
     const say = flags.plan === true && !isData(cli) ? cli.print : cli.warn;
     for (const line of planLines(plan, reached)) say(line);
     if (flags.plan === true && isData(cli)) await printData(cli, plan);
@@ -96,7 +96,7 @@ async function remove(cli: Cli, given: string, flags: Flags): Promise<undefined>
     if (flags.plan === true) return;
     await confirm(cli, `Remove ${host}?`);
     if (reached !== undefined) await handOverKey(cli, reached.remote);
-    await carryOut(others, plan, reached, flags.force === true, addressesOf(cli, status, host));
+    await carryOut(others, plan, reached, flags.anyway === true, addressesOf(cli, status, host));
     await report(cli, host, reached);
     if (plan.isServer && (await mayHaveCaKeys(others, host)))
       cli.warn(`${host} still has the cluster's CA keys. Rotate them: skep cert rotate-ca start`);

@@ -5,7 +5,7 @@ import { plural } from '../../base/core/text.ts';
 import { isLoopback, splitPort } from '../../model/address.ts';
 import type { Cli } from '../cli.ts';
 import { escapeLines, escapeText, verbatim } from '../core/escape.ts';
-import { refuseOlderInstaller, withAbsentHosts } from './absent.ts';
+import { withAbsentHosts } from './absent.ts';
 import { doorsOf, votes } from './core/facts.ts';
 import {
   type AddPlan,
@@ -134,7 +134,6 @@ export async function survey(cli: Cli, visits: Visits, options: AddOptions): Pro
   const program = await (cluster === undefined
     ? ownProgram(cli)
     : programOfHost(cluster.server.remote, cluster.server.facts.release));
-  refuseOlderInstaller(plan, program);
   const joinsLater = network.peers.some((host) => host.getsRules && host.facts.cluster !== '');
   const scriptOf = (host: HostPlan): string =>
     checkScript(installWords(host, plan, cluster?.join), joinsLater);

@@ -2,7 +2,6 @@ import { beforeEach, expect, test } from 'vitest';
 import { buildActual, buildCell, buildDesired } from '../../../test/kit/builders.ts';
 import { cliFixture } from '../../../test/kit/cli/cli-fixture.ts';
 import { sendData, sendError } from '../../agent/links/send.ts';
-import { newFields } from '../../model/cell.ts';
 import { scheduleSchema } from '../../model/schedule.ts';
 import { readPushed } from '../../server/images/pushed.ts';
 import { scheduleKey } from '../../server/schedules/records.ts';
@@ -27,7 +26,7 @@ beforeEach(async () => {
     imageDigest: number === 1 ? undefined : idOf(number),
   });
   await fixture.seed({
-    cells: ['c-1', 'c-2'].map((id) => buildCell(id, { knows: [newFields] })),
+    cells: ['c-1', 'c-2'].map((id) => buildCell(id)),
     desired: [{ ...web(5), generation: 15 }],
     actual: [buildActual({ state: 'CLAIMED', cellId: 'c-1', instanceGuid: 'i', definition: 15 })],
   });

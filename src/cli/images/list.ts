@@ -5,7 +5,7 @@ import type { ImageList, ImageRow } from '../../api/images/image-list-routes.ts'
 import { imageTitle, imageUsers, shortImageId } from '../../api/images/image-rows.ts';
 import { formatMb, plural } from '../../base/core/text.ts';
 import { type Cli, isData, printData, printListing, runCli } from '../cli.ts';
-import { Command, Option } from '../command.ts';
+import { Command } from '../command.ts';
 import { exitCodes } from '../core/exit-codes.ts';
 import { withGlobals } from '../flags.ts';
 import type { Host } from '../io.ts';
@@ -15,7 +15,7 @@ import { confirm } from '../prompt.ts';
 const deadlineMs = 90_000;
 
 interface CellFlag {
-  readonly cell?: string;
+  readonly host?: string;
 }
 
 export function listCommand(host: Host): Command {
@@ -25,13 +25,13 @@ export function listCommand(host: Host): Command {
     .description(
       'Lists the images on each host and what uses them. Exits with status 9 if a host does not respond.',
     )
-    .addOption(new Option('--host <name>', 'only list images on this host').formerly('--cell'))
+    .option('--host <name>', 'only list images on this host')
     .watchable()
     .action((flags: CellFlag) => runCli(host, command, (cli) => list(cli, flags)));
   return withGlobals(command);
 }
 
-async function list(cli: Cli, { cell }: CellFlag): Promise<number> {
+async function list(cli: Cli, { host: cell }: CellFlag): Promise<number> {
   const { rows, silent } = await cli.client.call(
     'listImages',
     { query: { cell } },
@@ -72,7 +72,7 @@ export function removeCommand(host: Host): Command {
     .summary('remove an unused image')
     .description('Removes an image from one host or all hosts.')
     .argument('<image>', "image name or ID, as shown by 'skep image ls'")
-    .addOption(new Option('--host <name>', 'only remove the image from this host').formerly('--cell'))
+    .option('--host <name>', 'only remove the image from this host')
     .details(removeManual)
     .plannable()
     .example('shop:1')
@@ -80,7 +80,7 @@ export function removeCommand(host: Host): Command {
   return withGlobals(command);
 }
 
-async function remove(cli: Cli, image: string, { cell }: CellFlag): Promise<number> {
+async function remove(cli: Cli, image: string, { host: cell }: CellFlag): Promise<number> {
   await confirm(cli, `Remove image ${image} from ${cell ?? 'all hosts'}?`);
   const answer = await cli.client.call(
     'removeImage',
@@ -106,14 +106,14 @@ export function pruneCommand(host: Host): Command {
   const command = new Command('prune')
     .summary('remove all unused images')
     .description('Removes unused images that Skep pulled or pushed to the hosts.')
-    .addOption(new Option('--host <name>', 'only prune images on this host').formerly('--cell'))
+    .option('--host <name>', 'only prune images on this host')
     .option('--plan', 'list the images without removing them')
     .details(pruneManual)
     .action((flags: PruneFlags) => runCli(host, command, (cli) => prune(cli, flags)));
   return withGlobals(command);
 }
 
-async function prune(cli: Cli, { cell, plan }: PruneFlags): Promise<number> {
+async function prune(cli: Cli, { host: cell, plan }: PruneFlags): Promise<number> {
   const limits = { signal: cli.signal, deadlineMs };
   const { rows, silent } = await cli.client.call('listUnusedImages', { query: { cell } }, limits);
   const onlyLists = plan === true || rows.length === 0;

@@ -25,7 +25,7 @@ Examples:`;
 
 interface Flags {
   readonly as?: string;
-  readonly cell?: string[];
+  readonly host?: string[];
   readonly all?: boolean;
 }
 
@@ -53,11 +53,11 @@ function sending(host: Host, command: Command, sourceOf: (word: string) => Image
   command
     .option('--as <image>', 'image name to use in the cluster')
     .addOption(
-      new Option('--host <name>', 'send the image to this host (repeatable)')
-        .formerly('--cell')
-        .argParser((cell, cells?: string[]) => [...(cells ?? []), cell]),
+      new Option('--host <name>', 'send the image to this host (repeatable)').argParser(
+        (cell, cells?: string[]) => [...(cells ?? []), cell],
+      ),
     )
-    .addOption(new Option('--all', 'send the image to all hosts').conflicts('cell'))
+    .addOption(new Option('--all', 'send the image to all hosts').conflicts('host'))
     .action((word: string, flags: Flags) =>
       runCli(host, command, (cli) => pushAll(cli, sourceOf(word), flags)),
     );
@@ -72,7 +72,7 @@ export async function pushAll(cli: Cli, source: ImageSource, flags: Flags): Prom
   checkSource(cli, source);
   if (name !== undefined) queryOf(name, flags);
   await cli.client.call('version', {}, { signal });
-  for (const id of flags.cell ?? []) await cli.client.call('getCell', { params: { id } }, { signal });
+  for (const id of flags.host ?? []) await cli.client.call('getCell', { params: { id } }, { signal });
   cli.note(`Reading ${given ?? 'the archive'}`);
   const archive = await cli.io.openImages(source, signal);
   try {
@@ -105,7 +105,7 @@ function checkSource({ io }: Cli, source: ImageSource): void {
 
 const nameIt = { hint: 'specify a name: --as web:2' };
 
-function queryOf(image: string, { cell = [], all = false }: Flags): PushQuery {
+function queryOf(image: string, { host: cell = [], all = false }: Flags): PushQuery {
   if (isExact(image) || /^[a-f0-9]{12,}$/.test(image)) {
     throw new SkepError(
       'InvalidRequest',

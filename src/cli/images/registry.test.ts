@@ -7,15 +7,14 @@ import { testVault } from '../../../test/kit/secrets/vault.ts';
 import { until } from '../../../test/kit/wait.ts';
 import { sendData, sendError } from '../../agent/links/send.ts';
 import { SkepError } from '../../base/core/errors.ts';
-import { cellWords, wordsOf } from '../../model/capabilities.ts';
-import { newFields } from '../../model/cell.ts';
+import { featureFields } from '../../model/host-features.ts';
 import { sourcesForCell } from '../../server/images/registry-sources.ts';
 import { root } from '../../store/core/keys.ts';
 
 const fixture = cliFixture();
 const host = 'hub.example.org:5000';
 const image = `${host}/web:1`;
-const cells = ['c-1', 'c-2'].map((id) => buildCell(id, { knows: [newFields] }));
+const cells = ['c-1', 'c-2'].map((id) => buildCell(id));
 const starting = {
   desired: [buildDesired({ image })],
   actual: [buildActual({ state: 'CLAIMED', cellId: 'c-1', instanceGuid: 'i' })],
@@ -67,7 +66,7 @@ test('uses the credentials with the longest matching path, only on cells running
   const seed = (name: string) =>
     fixture.seed({
       ...starting,
-      cells: ['c-1', 'c-2'].map((id) => buildCell(id, cellWords(wordsOf('cells')))),
+      cells: ['c-1', 'c-2'].map((id) => buildCell(id, featureFields())),
       desired: [buildDesired({ image: `${host}/${name}:1` })],
     });
   const sourceFor = async (name: string) => {

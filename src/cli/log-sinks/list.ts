@@ -1,7 +1,7 @@
 /** `skep sink ls`: lists sinks with their health and each cell's lag. */
 
 import type { SinkCell, SinkView } from '../../api/log-sinks/sink-routes.ts';
-import { cellsText, linesText, lossesOf, olderText } from '../../api/log-sinks/sink-text.ts';
+import { cellsText, linesText, lossesOf } from '../../api/log-sinks/sink-text.ts';
 import { someOf } from '../../base/core/text.ts';
 import { calmSpan } from '../../base/core/words.ts';
 import { type Cli, isData, printData, printListing, runCli } from '../cli.ts';
@@ -35,7 +35,7 @@ const columnsAt = (now: number): Column<SinkView>[] => [
   { title: 'GETS', cell: (row) => linesText(row.applications) },
   { title: 'ADDED', wideOnly: true, align: 'right', cell: (row) => formatAge(row.addedAt, now) },
   { title: 'BY', wideOnly: true, cell: (row) => row.addedBy },
-  { title: 'STATE', cell: ({ state }) => (state === 'older' || state === 'unknown' ? 'incomplete' : state) },
+  { title: 'STATE', cell: ({ state }) => (state === 'unknown' ? 'incomplete' : state) },
   { title: 'CELLS', align: 'right', cell: ({ cells }) => `${inState(cells, 'ok').length}/${cells.length}` },
   { title: 'BEHIND', cell: behindText },
 ];
@@ -51,7 +51,7 @@ function behindText({ cells }: SinkView): string {
 
 /** Printed below the table, since a column would truncate them. */
 function notesOf({ name, cells }: SinkView, now: number): string[] {
-  const [older, unknown] = [inState(cells, 'older'), inState(cells, 'unknown')];
+  const unknown = inState(cells, 'unknown');
   const failures = Map.groupBy(inState(cells, 'failing'), ({ failure }) => failure?.reason);
   return [
     ...[...failures].map(([reason, group]) => {
@@ -62,7 +62,6 @@ function notesOf({ name, cells }: SinkView, now: number): string[] {
     ...[...Map.groupBy(cells, ({ note }) => note)].flatMap(([note, group]) =>
       note === undefined ? [] : `on ${cellsText(group)}, ${note}`,
     ),
-    ...(older.length > 0 ? [`${olderText(older)}: skep upgrade`] : []),
     ...(unknown.length > 0
       ? [`no delivery status from ${cellsText(unknown)} yet. If this lasts more than 10 s, run 'skep hosts'`]
       : []),

@@ -11,7 +11,7 @@ import { lastCrash } from '../../model/old-reason.ts';
 import { withSidecarName } from '../../model/sidecar-use.ts';
 import { applicationHere } from '../applications/here.ts';
 import { type Cli, runCli } from '../cli.ts';
-import { Command, Option } from '../command.ts';
+import { Command } from '../command.ts';
 import { exitCodeOf, exitCodes } from '../core/exit-codes.ts';
 import { parseWhole } from '../core/quantity.ts';
 import type { Target } from '../core/target.ts';
@@ -76,12 +76,7 @@ export function logsCommand(host: Host): Command {
     .usage('[OPTIONS] [NAME...]');
   withLogFlags(command)
     .option('--app <name>', 'show logs for this application; pass NAME to show only some of its services')
-    .addOption(
-      new Option(
-        '--host <name>',
-        'only show logs from this host; omit NAME to include all its containers',
-      ).formerly('--cell'),
-    )
+    .option('--host <name>', 'only show logs from this host; omit NAME to include all its containers')
     .option(
       '--definition <number>',
       "only show logs for this version of the service, as numbered in 'skep history'",
@@ -102,7 +97,7 @@ export async function logs(cli: Cli, names: readonly string[], flags: Flags): Pr
   const asked = rangeOf(cli, flags);
   const printer = new LogPrinter(cli, { ...options, since: asked.since, until: asked.until });
   const { about, lrps, instances, away, isAsked, isGone } = await findTargets(cli, names, flags);
-  const range = isGone || (flags.cell ?? flags.definition) !== undefined ? asSearch(asked) : asked;
+  const range = isGone || (flags.host ?? flags.definition) !== undefined ? asSearch(asked) : asked;
   const previous = flags.previous === true;
   if (previous && flags.follow === true) {
     throw new SkepError('InvalidRequest', '--previous cannot be used with -f', {

@@ -18,7 +18,7 @@ import { hasStored } from './stored-logs.ts';
 
 export interface TargetFlags {
   readonly app?: string;
-  readonly cell?: string;
+  readonly host?: string;
   readonly definition?: number;
   readonly sidecar?: string;
   readonly main?: boolean;
@@ -52,7 +52,7 @@ export async function findTargets(
   flags: TargetFlags,
 ): Promise<LogTargets> {
   const { app, definition } = flags;
-  const cell = flags.cell === undefined ? undefined : await findCell(cli, flags.cell);
+  const cell = flags.host === undefined ? undefined : await findCell(cli, flags.host);
   const { about, lrps, isGone: isNameGone } = await namesOrApplication(cli, names, app, cell);
   const sidecar = flags.main === true ? '' : (flags.sidecar ?? about.sidecar);
   let isGone = isNameGone;

@@ -1,10 +1,9 @@
 /** Prints the logs stored on cells and reports any gaps. */
 
-import { wantsContext } from '../../api/logs/log-context.ts';
 import { isMark, missingText, ownerName } from '../../api/logs/log-filter.ts';
 import type { FoundLog, LogMessage, LogSearch, MissingLogs, PresentLog } from '../../api/logs/log-search.ts';
 import { plural } from '../../base/core/text.ts';
-import { olderServerText, searchLogs } from '../../client/log-search.ts';
+import { searchLogs } from '../../client/log-search.ts';
 import { withSidecarName } from '../../model/sidecar-use.ts';
 import type { Cli } from '../cli.ts';
 import { exitCodes } from '../core/exit-codes.ts';
@@ -15,7 +14,7 @@ import { type LogOrigin, type LogPrinter, secondOf } from './log-printer.ts';
 const missingMax = 10;
 
 export interface StoredLogs {
-  /** False if the cell runs an older release or did not respond, so only its engine logs are available. */
+  /** False if the cell stores no logs or did not respond, so only its engine logs are available. */
   isSearched(cellId: string | undefined): boolean;
   /** Returns undefined if the container is not in the log store. */
   presentOf(instanceGuid: string | undefined, sidecar?: string): PresentLog | undefined;
@@ -55,12 +54,7 @@ export async function openStored(
   if (tail === 0) return nothingStored;
   const first = await messages.next();
   const begun = first.done !== true && first.value.type === 'begun' ? first.value : undefined;
-  if (begun === undefined && isSearch && !cli.signal.aborted) cli.warn(`-- ${olderServerText} --`);
   if (begun === undefined) return nothingStored;
-  if (wantsContext(query) && begun.hasContext !== true)
-    cli.warn(
-      '-- some matches have no context lines because a host is running an older Skep version; to upgrade it: skep upgrade --',
-    );
   const present = new Map(begun.present.map((log) => [withSidecarName(log.instanceGuid, log.sidecar), log]));
   printer.beginStored();
   return {
@@ -75,7 +69,7 @@ export async function openStored(
         cli.note(`-- no matching logs for version ${about.definition}; to list versions: skep history --`);
       const isPartial =
         range.mustBeWhole && missing.some(({ reason }) => reason === 'away' || reason === 'failed');
-      tellMissing(cli, isSearch ? missing : missing.filter(({ reason }) => reason !== 'older'));
+      tellMissing(cli, missing);
       return { code: isPartial ? exitCodes.partial : exitCodes.done, counts };
     },
   };

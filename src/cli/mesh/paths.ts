@@ -110,7 +110,7 @@ export async function printPaths(cli: Cli, of?: readonly string[]): Promise<void
   if (more > 0) cli.print(morePathsText(more));
 }
 
-/** Empty without a mesh or with an older server. */
+/** Empty without a mesh. */
 export async function pathChecks(cli: Cli): Promise<Check[]> {
   const { shown, more } = fewPaths((await askPaths(cli).catch(() => undefined))?.rows ?? []);
   return [

@@ -3,7 +3,6 @@ import { buildCell } from '../../../test/kit/builders.ts';
 import { cliFixture } from '../../../test/kit/cli/cli-fixture.ts';
 import { until } from '../../../test/kit/wait.ts';
 import { sendData } from '../../agent/links/send.ts';
-import { newFields, serviceAddresses } from '../../model/cell.ts';
 import { edgeSettingsKey } from '../../store/core/keys.ts';
 
 const fixture = cliFixture();
@@ -12,7 +11,7 @@ const address = '10.0.0.99';
 const held = [{ address, holds: true, isReady: true, isFinishing: false, interface: 'eth0' }];
 
 async function seed(...hosts: string[]): Promise<void> {
-  const fields = { knows: [newFields, serviceAddresses], address: '10.0.0.11', addresses: held };
+  const fields = { knows: ['services'], address: '10.0.0.11', addresses: held };
   await fixture.seed({ cells: hosts.map((host) => buildCell(host, fields)) });
   await fixture.api.seed({ puts: [{ key: edgeSettingsKey, value: JSON.stringify({ v: 1, hosts }) }] });
 }
@@ -56,7 +55,7 @@ test('reports an address active on two hosts as a failure until it is removed', 
   const { removed } = await fixture.api.client.call('listAddresses', {}, fixture.api);
   expect(removed?.map(({ host }) => host)).toEqual(['c-1', 'c-2']);
   await fixture.seed({
-    cells: ['c-1', 'c-2'].map((host) => buildCell(host, { knows: [newFields, serviceAddresses] })),
+    cells: ['c-1', 'c-2'].map((host) => buildCell(host, { knows: ['services'] })),
   });
   expect((await removing).code).toBe(0);
 });

@@ -30,7 +30,7 @@ Examples:
 
 interface AddFlags {
   readonly interface?: string;
-  readonly force?: boolean;
+  readonly anyway?: boolean;
 }
 
 const checked =
@@ -54,9 +54,7 @@ export function addressCommand(host: Host): Command {
       'network interface to use (default: chosen by each host)',
       checked(interfaceSchema),
     )
-    .addOption(
-      new Option('--anyway', 'do not check whether the address is already in use').formerly('--force'),
-    )
+    .addOption(new Option('--anyway', 'do not check whether the address is already in use').alias('--force'))
     .plannable()
     .action((address: string, flags: AddFlags) => runCli(host, adding, (cli) => add(cli, address, flags)));
   const listing: Command = new Command('ls')
@@ -89,7 +87,7 @@ const viewOf = async (cli: Cli, address: string): Promise<AddressView | undefine
   (await views(cli)).find((row) => row.address === address);
 
 async function add(cli: Cli, address: string, flags: AddFlags): Promise<number> {
-  const body = { interface: flags.interface, force: flags.force };
+  const body = { interface: flags.interface, force: flags.anyway };
   await cli.client.call(
     'addAddress',
     { params: { address }, body },

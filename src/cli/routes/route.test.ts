@@ -8,7 +8,6 @@ import { socketPair } from '../../../test/kit/socket-pair.ts';
 import { packFrame } from '../../api/cells/stream-frames.ts';
 import type { EdgeTraffic } from '../../api/routes/edge-shapes.ts';
 import { withoutValues } from '../../api/workloads/hidden-values.ts';
-import { newFields, serviceAddresses } from '../../model/cell.ts';
 import type { CellId, ProcessGuid } from '../../model/ids.ts';
 import type { Dispatcher } from '../../server/context.ts';
 import { edgeListOf } from '../../server/routes/list.ts';
@@ -75,7 +74,7 @@ beforeEach(async () => {
   const desired = Object.entries(ports).map(([guid, list]) =>
     buildDesired({ guid, instances: 1, ports: list }),
   );
-  await seed({ cells: cellsThatKnow(newFields, serviceAddresses), desired });
+  await seed({ cells: cellsThatKnow('services'), desired });
   const edge = { key: edgeSettingsKey, value: JSON.stringify({ v: 1, hosts: ids }) };
   await api.seed({ puts: [edge, service('blue'), service('green'), runningPut('blue', 0)] });
 });
@@ -277,7 +276,7 @@ test("skep why finds a URL's route and shows where a request fails", async () =>
 });
 
 test('reports when no host can be an edge host', async () => {
-  await seed({ cells: cellsThatKnow(newFields) });
+  await seed({ cells: cellsThatKnow() });
   await api.seed({ deletes: [edgeSettingsKey] });
   expect(await skep('route add a.test blue')).toMatch(/^failed: .*no host can act as an edge host/s);
   expect(await skep('route edge c-1')).toContain('c-1 cannot be an edge host');

@@ -210,7 +210,7 @@ interface RestoreFlags extends PassphraseFlags {
   readonly withoutSecrets?: boolean;
   readonly config?: string;
   readonly dataDir?: string;
-  readonly force?: boolean;
+  readonly anyway?: boolean;
   readonly skipCorrupt?: boolean;
 }
 
@@ -224,7 +224,7 @@ function restoreCommand(host: Host): Command {
     .option('--passphrase-file <file>', 'read the backup passphrase from this file instead of prompting')
     .option('--without-secrets', 'restore even if this host cannot decrypt the secrets')
     .option('--skip-corrupt', 'skip unreadable records')
-    .addOption(new Option('--anyway', 'restore even if this host was in another cluster').formerly('--force'))
+    .addOption(new Option('--anyway', 'restore even if this host was in another cluster').alias('--force'))
     .details(backupTexts.restore)
     .action((file: string, flags: RestoreFlags) =>
       runCli(host, command, (cli) => runRestore(cli, file, flags)),
@@ -236,7 +236,7 @@ const restoreSteps =
   'copy the file to a server, log in to that server and run: systemctl stop skep; skep backup restore FILE. If all hosts are lost: skep host add --restore FILE USER@HOST';
 
 async function runRestore(cli: Cli, file: string, flags: RestoreFlags): Promise<number> {
-  const { force = false, skipCorrupt = false, withoutSecrets = false } = flags;
+  const { anyway: force = false, skipCorrupt = false, withoutSecrets = false } = flags;
   const { loadHostConfig } = await import('../../daemon/agent-config-file.ts');
   const config = loadHostConfig(flags, restoreSteps);
   const { restore } = await import('../../daemon/restore.ts');

@@ -20,14 +20,10 @@ export function passphraseCommand(host: Host): Command {
     .summary('set the passphrase for secrets in new backups')
     .description("Sets a passphrase that lets you decrypt a backup's secrets on any host.")
     .option('--passphrase-file <file>', 'read the passphrase from this file instead of prompting')
-    .addOption(
-      new Option('--rm', 'stop using a passphrase for new backups')
-        .formerly('--remove')
-        .conflicts('passphraseFile'),
-    )
+    .addOption(new Option('--rm', 'stop using a passphrase for new backups').conflicts('passphraseFile'))
     .details(backupTexts.passphrase)
-    .action((flags: PassphraseFlags & { remove?: boolean }) =>
-      runCli(host, command, (cli) => (flags.remove === true ? remove(cli) : set(cli, flags))),
+    .action((flags: PassphraseFlags & { rm?: boolean }) =>
+      runCli(host, command, (cli) => (flags.rm === true ? remove(cli) : set(cli, flags))),
     );
   return withGlobals(command);
 }
@@ -52,10 +48,8 @@ async function set(cli: Cli, flags: PassphraseFlags): Promise<number | undefined
   return await backUpNow(cli, {});
 }
 
-/** Errors are ignored, since older servers lack this endpoint. */
 async function targetIfAny({ client, signal }: Cli): Promise<string | undefined> {
-  const view = await client.call('getClusterBackup', {}, { signal }).catch(() => undefined);
-  return view?.backup?.target;
+  return (await client.call('getClusterBackup', {}, { signal })).backup?.target;
 }
 
 /** Reads an existing passphrase from a file or a prompt. */

@@ -5,7 +5,7 @@ import { likeSidecar } from '../../api/workloads/sidecar-text.ts';
 import { SkepError } from '../../base/core/errors.ts';
 import { type Job, specOfSchedule } from '../../model/schedule.ts';
 import { type Cli, runCli } from '../cli.ts';
-import { Command, Option } from '../command.ts';
+import { Command } from '../command.ts';
 import { parseDurationMs } from '../core/quantity.ts';
 import { splitSidecar } from '../core/target.ts';
 import { withGlobals } from '../flags.ts';
@@ -32,7 +32,7 @@ interface AddFlags extends TimingFlags, SpecFlags, PlacementFlags {
 }
 
 interface SetFlags extends TimingFlags {
-  readonly cron?: string;
+  readonly schedule?: string;
   readonly image?: string;
 }
 
@@ -169,9 +169,7 @@ export function scheduleSetCommand(host: Host): Command {
     .usage('[OPTIONS] NAME [-- COMMAND ARGUMENTS…]')
     .argument('<name>', 'schedule name')
     .argument('[command...]', 'new command to run')
-    .addOption(
-      new Option('--schedule <when>', "when to run, such as '0 3 * * *' or 'daily 02:30'").formerly('--cron'),
-    )
+    .option('--schedule <when>', "when to run, such as '0 3 * * *' or 'daily 02:30'")
     .option('--image <image>', 'new image (only for jobs that were created with an image)');
   withTimingFlags(command, ['', ''])
     .option('--no-overlap', 'wait for the previous run to finish before starting another')
@@ -179,8 +177,8 @@ export function scheduleSetCommand(host: Host): Command {
     .plannable()
     .action((name: string, args: string[], flags: SetFlags) =>
       runCli(host, command, async (cli) => {
-        const change = { ...timingOf(flags), ...(flags.cron !== undefined && { cron: flags.cron }) };
-        if (flags.cron !== undefined) refuseSplitCron(flags.cron);
+        const change = { ...timingOf(flags), ...(flags.schedule !== undefined && { cron: flags.schedule }) };
+        if (flags.schedule !== undefined) refuseSplitCron(flags.schedule);
         if (Object.keys(change).length + args.length === 0 && flags.image === undefined)
           throw refusal('no changes specified', 'see: skep schedule set --help');
         const before = await getSchedule(cli, name);

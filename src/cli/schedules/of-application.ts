@@ -7,8 +7,7 @@ export async function tellLostSchedules(
   application: string,
   guids: readonly string[],
 ): Promise<void> {
-  // Older servers do not support schedules.
-  const { rows } = await cli.client.call('listSchedules', {}, cli).catch(() => ({ rows: [] }));
+  const { rows } = await cli.client.call('listSchedules', {}, cli);
   const own = rows.filter((one) => one.application === application);
   const left = rows.filter(
     (one) => !own.includes(one) && one.paused === undefined && guids.includes(serviceOf(one.job) ?? ''),

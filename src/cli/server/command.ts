@@ -173,11 +173,11 @@ function removeCommand(host: Host): Command {
     .description('Demotes a server to a regular host, or removes a dead server.')
     .argument('<server>', "server name, as shown by 'skep server ls'")
     .addOption(
-      new Option('--anyway', 'remove the server even if this reduces fault tolerance').formerly('--force'),
+      new Option('--anyway', 'remove the server even if this reduces fault tolerance').alias('--force'),
     )
     .details(removeManual)
     .plannable()
-    .action((name: string, { force = false }: { force?: boolean }) =>
+    .action((name: string, { anyway: force = false }: { anyway?: boolean }) =>
       runCli(host, command, (cli) => remove(cli, name, force)),
     );
   return withGlobals(command);

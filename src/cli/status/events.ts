@@ -6,7 +6,7 @@ import type { ClusterEvent } from '../../model/event.ts';
 import { sourceOf } from '../../model/event-facts.ts';
 import { membersOf } from '../applications/members.ts';
 import { type Cli, printData, runCli } from '../cli.ts';
-import { Command, Option } from '../command.ts';
+import { Command } from '../command.ts';
 import { type Line, verbatim } from '../core/escape.ts';
 import { formatTime } from '../core/format.ts';
 import { parsePeriod } from '../core/period.ts';
@@ -23,7 +23,7 @@ interface Flags {
   readonly until?: string;
   readonly utc?: boolean;
   readonly request?: string;
-  readonly cell?: string;
+  readonly host?: string;
   readonly app?: string;
 }
 
@@ -59,9 +59,7 @@ export function eventsCommand(host: Host): Command {
       'only show events caused directly or indirectly by the API request with this ID',
     )
     .option('--app <name>', 'only show events for this application and its resources')
-    .addOption(
-      new Option('--host <name>', 'only show events for this host and its workloads').formerly('--cell'),
-    )
+    .option('--host <name>', 'only show events for this host and its workloads')
     .option('--since <time>', 'show events since this time')
     .option('--until <time>', 'show events up to this time')
     .option('--utc', 'show times in UTC')
@@ -103,7 +101,7 @@ async function showEvents(cli: Cli, subject: string | undefined, flags: Flags): 
   if (flags.follow === true) await followEvents(cli, subject, ordered.at(-1)?.id, show);
 }
 
-const isMeant = ({ requestId, cellId, subject }: Row, { request, cell }: Flags): boolean =>
+const isMeant = ({ requestId, cellId, subject }: Row, { request, host: cell }: Flags): boolean =>
   (request === undefined || requestId === request) &&
   (cell === undefined || cellId === cell || subject === cell);
 
@@ -125,9 +123,9 @@ async function readEvents(
   const restMs = clock === undefined ? 0 : seconds === undefined ? 59_999 : 999;
   const period = { ...typed, until: typed.until === undefined ? undefined : typed.until + restMs };
   const { limit = period.since === undefined ? 200 : eventsMax } = flags;
-  // Older servers ignore the period, so fetch everything and apply the limit after filtering.
+  // Some filters apply here, so fetch everything and apply the limit afterwards.
   const asked =
-    (period.since ?? period.until ?? flags.request ?? flags.cell ?? flags.app) === undefined
+    (period.since ?? period.until ?? flags.request ?? flags.host ?? flags.app) === undefined
       ? { limit }
       : { limit: eventsMax, ...period };
   const query = { ...asked, ...(subject === undefined ? {} : { subject }) };
@@ -138,12 +136,11 @@ async function readEvents(
   }
   return rows
     .filter(isShown)
-    .filter(({ at }) => at >= (period.since ?? at) && at <= (period.until ?? at))
     .sort((a, b) => (a.id < b.id ? -1 : 1))
     .slice(-limit);
 }
 
-function noneText(subject: string | undefined, { since, until, cell }: Flags): string {
+function noneText(subject: string | undefined, { since, until, host: cell }: Flags): string {
   const about = `${subject === undefined ? '' : ` for ${subject}`}${cell === undefined ? '' : ` on ${cell}`}`;
   if ((since ?? until) !== undefined) return `No events${about} in this period.`;
   return about === '' ? 'No events yet.' : `No events${about}. Make sure to use the full name.`;

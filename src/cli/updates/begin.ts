@@ -4,7 +4,6 @@ import type { RouteInput } from '../../api/endpoints.ts';
 import type { Plan } from '../../api/status/plan-shapes.ts';
 import { savingText, startsWithoutText } from '../../api/volumes/kept-data.ts';
 import { refuseUncheckedData } from '../../api/volumes/unchecked-data.ts';
-import { SkepError } from '../../base/core/errors.ts';
 import type { ProcessGuid } from '../../model/ids.ts';
 import { type Cli, isData, printData } from '../cli.ts';
 import { painted } from '../core/escape.ts';
@@ -16,7 +15,6 @@ import { awaitEveryCell } from '../workloads/await-every-cell.ts';
 import { awaitLrp } from '../workloads/await-lrp.ts';
 import { inFlags } from '../workloads/spec-flags.ts';
 import type { PolicyFlags } from './policy-flags.ts';
-import { refuseUnknownWaiver } from './snapshot-flag.ts';
 import { skipsWatch } from './until-flag.ts';
 import { updatePlanLines } from './update-prose.ts';
 import { watchUpdate } from './watch.ts';
@@ -69,7 +67,11 @@ async function leaveAsItIs(cli: Cli, guid: ProcessGuid, plan: Plan, flags: Polic
 }
 
 /** Waits for scaling to finish, for an update that changes only the instance count. */
-async function untilScaled(cli: Cli, guid: ProcessGuid, { timeout }: PolicyFlags): Promise<number> {
+async function untilScaled(
+  cli: Cli,
+  guid: ProcessGuid,
+  { readyWithin, timeout = readyWithin }: PolicyFlags,
+): Promise<number> {
   const { desired } = await findLrp(cli, guid);
   const timeoutMs = timeout ?? scaleTimeoutMs;
   const takeBack = `skep update ${guid} ${desired.everyCell === true ? '--no-every-cell ' : ''}-n N`;
@@ -79,20 +81,7 @@ async function untilScaled(cli: Cli, guid: ProcessGuid, { timeout }: PolicyFlags
 
 async function planOf(cli: Cli, guid: ProcessGuid, request: Body): Promise<Plan> {
   const body = { kind: 'update', guid, ...request } as const;
-  try {
-    return await inFlags(askPlan(cli, (limits) => cli.client.call('plan', { body }, limits)));
-  } catch (error) {
-    refuseUnknownWaiver(error);
-    if (!(error instanceof SkepError) || error.field !== 'kind') throw error;
-    throw new SkepError(
-      'Unavailable',
-      'the server is running an older Skep version that does not support service updates',
-      {
-        hint: 'upgrade the server: skep upgrade',
-        cause: error,
-      },
-    );
-  }
+  return await inFlags(askPlan(cli, (limits) => cli.client.call('plan', { body }, limits)));
 }
 
 /** Ignores `stops`: without a difference, those instances were already due to stop. */

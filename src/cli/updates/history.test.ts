@@ -3,7 +3,6 @@ import { beforeEach, expect, test } from 'vitest';
 import { buildCell } from '../../../test/kit/builders.ts';
 import { cliFixture } from '../../../test/kit/cli/cli-fixture.ts';
 import { eventually } from '../../../test/kit/wait.ts';
-import { newFields } from '../../model/cell.ts';
 import type { Definition } from '../../model/definition.ts';
 import type { ProcessGuid } from '../../model/ids.ts';
 import { endRollout, type Rollout } from '../../model/rollout.ts';
@@ -23,7 +22,7 @@ const end = (): Promise<void> => {
 /** Definition 1 has 128 MiB, 2 has 64 and failed, 3 has 256 and runs. */
 beforeEach(async () => {
   await fixture.seedLrp('web', 1);
-  await fixture.seed({ cells: ['c-1', 'c-2'].map((id) => buildCell(id, { knows: [newFields] })) });
+  await fixture.seed({ cells: ['c-1', 'c-2'].map((id) => buildCell(id)) });
   for (const [memory, message] of [
     ['64', 'smaller'],
     ['256', 'larger \u001b[2J'],

@@ -5,12 +5,14 @@ import { rolloutAtOnceMax } from '../../model/rollout.ts';
 import { type Command, Option } from '../command.ts';
 import { formatDuration } from '../core/format.ts';
 import { parseDurationMs, parseWhole } from '../core/quantity.ts';
-import { noSnapshotOption, type SnapshotFlag, waiverOf } from './snapshot-flag.ts';
+import { noSnapshotOption, type SnapshotFlag } from './snapshot-flag.ts';
 import { type UntilFlag, untilOption } from './until-flag.ts';
 
 export interface PolicyFlags extends SnapshotFlag, UntilFlag {
   readonly message?: string;
   readonly maxParallel?: number;
+  readonly readyWithin?: number;
+  /** What `skep rollback` calls `readyWithin`. */
   readonly timeout?: number;
   readonly healthyFor?: number;
   readonly watchFor?: number;
@@ -36,11 +38,7 @@ export function withPolicyFlags(command: Command, readyFlag = '--ready-within'):
       'number of instances to replace at once (default: 1, or 10% if there are more than 10)',
       (text) => parseWhole('--max-parallel', text, 1, rolloutAtOnceMax),
     )
-    .addOption(
-      time(readyFlag, 'time limit for replacing each instance', defaults.updateTimeoutMs).formerly(
-        '--timeout',
-      ),
-    )
+    .addOption(time(readyFlag, 'time limit for replacing each instance', defaults.updateTimeoutMs))
     .addOption(
       time(
         '--healthy-for',
@@ -74,7 +72,7 @@ export function withPolicyFlags(command: Command, readyFlag = '--ready-within'):
 
 /** The part of the request that these flags set. */
 export function policyOf(flags: PolicyFlags) {
-  const { message, maxParallel, timeout, healthyFor, watchFor } = flags;
+  const { message, maxParallel, timeout = flags.readyWithin, healthyFor, watchFor } = flags;
   return {
     ...(message === undefined ? {} : { message }),
     ...(maxParallel === undefined ? {} : { atOnce: maxParallel }),
@@ -84,6 +82,6 @@ export function policyOf(flags: PolicyFlags) {
     ...(flags.stopFirst === true ? { stopFirst: true } : {}),
     ...(flags.onFailure && { onFailure: flags.onFailure }),
     ...(flags.takeOver === true ? { takeOver: true } : {}),
-    ...waiverOf(flags),
+    noSnapshot: flags.noSnapshot,
   };
 }

@@ -11,9 +11,8 @@ const fields: Readonly<Record<string, string | readonly string[]>> = {
 /** Adds `--no-memory` for `--memory`, and so on. Help describes them in one sentence, because there are many. */
 export function withResetFlags(command: Command): Command {
   const options = command.options.filter((one) => one.attributeName() in fields);
-  for (const { long = '', formerFlag } of [...options, new Option('--command')]) {
+  for (const { long = '' } of [...options, new Option('--command')]) {
     const reset = new Option(long.replace('--', '--no-')).hideHelp();
-    if (formerFlag !== undefined) reset.formerly(formerFlag.replace('--', '--no-'));
     // Otherwise Commander merges it with the positive option, and `--no-env -e A=1` fails.
     reset.negate = false;
     command.addOption(reset);

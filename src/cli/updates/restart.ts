@@ -15,7 +15,7 @@ import { parseDurationMs, parseWhole } from '../core/quantity.ts';
 import { parseTarget } from '../core/target.ts';
 import { defaultTimeoutMs, withGlobals } from '../flags.ts';
 import type { Host } from '../io.ts';
-import { findLrp, listLrps, requireWholeName } from '../lookup.ts';
+import { findLrp, requireWholeName } from '../lookup.ts';
 import { warnOfJobsInside } from '../schedules/jobs-inside.ts';
 import { tellImageData } from '../volumes/image-data.ts';
 import { planEnd, printPlans, requireIndex } from '../workloads/plans.ts';
@@ -45,9 +45,8 @@ const atOnceMax = 50;
 interface Flags extends ScopeFlag {
   readonly deps?: boolean;
   readonly maxParallel: number;
-  readonly timeout: number;
+  readonly readyWithin: number;
   readonly recreate?: true;
-  readonly stop?: boolean;
 }
 
 export function restartCommand(host: Host): Command {
@@ -62,21 +61,17 @@ export function restartCommand(host: Host): Command {
     )
     .addOption(
       new Option('--ready-within <duration>', 'how long each replacement may take to become ready')
-        .formerly('--timeout')
         .argParser((text) => parseDurationMs('--ready-within', text))
         .default(defaultTimeoutMs, '5m'),
     )
     .option('--recreate', 'discard the files that a Compose service has written outside its volumes')
     .option('--no-deps', 'do not restart dependent services that set depends_on.restart', true)
     .addOption(scopeOption())
-    // Replaced by `skep cancel`.
-    .addOption(new Option('--stop').hideHelp())
     .details(manual)
     .plannable()
     .action((names: string[], flags: Flags) =>
       runCli(host, command, async (cli) => {
-        const meant = await namesOf(cli, names, flags);
-        return await (flags.stop === true ? stopRestarts(cli, meant) : restart(cli, meant, flags));
+        return await restart(cli, await namesOf(cli, names, flags), flags);
       }),
     );
   return withGlobals(command);
@@ -84,25 +79,14 @@ export function restartCommand(host: Host): Command {
 
 /** Expands an application to its services. */
 async function namesOf(cli: Cli, names: readonly string[], flags: Flags): Promise<readonly string[]> {
-  const { stop, deps } = flags;
-  // --stop accepts LRP name prefixes, so a name is never treated as an application there.
-  const application = stop && names.length > 0 ? undefined : await wholeApplication(cli, names);
+  const application = await wholeApplication(cli, names);
   if (application === undefined)
-    return stop || deps === false ? names : await withRestartingDependants(cli, names);
-  const guids = stop
-    ? (await listLrps(cli, application.name)).flatMap(({ desired, rollout }) =>
-        rollout !== undefined && rollout.to === undefined && rollout.endedAt === undefined
-          ? desired.guid
-          : [],
-      )
-    : (await servicesOf(cli, await limitScope(cli, application, 'restart', flags))).flatMap(
-        ({ guid, instances }) => (instances > 0 ? guid : []),
-      );
+    return flags.deps === false ? names : await withRestartingDependants(cli, names);
+
+  const services = await servicesOf(cli, await limitScope(cli, application, 'restart', flags));
+  const guids = services.flatMap(({ guid, instances }) => (instances > 0 ? guid : []));
   if (guids.length > 0) return guids;
-  const [what, hint] = stop
-    ? ['is restarting', `skep apps ${application.name}`]
-    : ['is running', 'skep start'];
-  throw new SkepError('NotRunning', `no service in ${application.name} ${what}`, { hint });
+  throw new SkepError('NotRunning', `no service in ${application.name} is running`, { hint: 'skep start' });
 }
 
 const stopsFirstText = (guid: string, folders: readonly string[]): string =>
@@ -122,7 +106,7 @@ async function restart(cli: Cli, names: readonly string[], flags: Flags): Promis
   const body = {
     lrps,
     atOnce: flags.maxParallel,
-    timeoutMs: flags.timeout,
+    timeoutMs: flags.readyWithin,
     ...(flags.recreate && { recreate: true }),
   };
   for (const { guid } of lrps) await tellImageData(cli, { guid }, { container: stopsFirstText });
@@ -170,23 +154,9 @@ async function optionsOf(cli: Cli, names: readonly string[]): Promise<Options> {
 }
 
 async function begin(cli: Cli, body: RouteInput<'restart'>['body']) {
-  const { client, signal } = cli;
-  try {
-    const { restarts, notes = [] } = await client.call('restart', { body }, { signal });
-    for (const note of notes) cli.warn(`Warning: ${note}`);
-    return restarts;
-  } catch (error) {
-    const isUnknown = error instanceof SkepError && error.code === 'ResourceNotFound';
-    if (!isUnknown || (await client.call('status', {}, { signal })).changes !== undefined) throw error;
-    throw new SkepError(
-      'Unavailable',
-      'the server is running an older Skep version that does not support rolling restarts',
-      {
-        hint: "upgrade the cluster with 'skep upgrade'. Until then, use 'skep stop NAME/INDEX' to replace instances one at a time",
-        cause: error,
-      },
-    );
-  }
+  const { restarts, notes = [] } = await cli.client.call('restart', { body }, { signal: cli.signal });
+  for (const note of notes) cli.warn(`Warning: ${note}`);
+  return restarts;
 }
 
 type Rollout = NonNullable<LrpView['rollout']>;
@@ -247,14 +217,9 @@ async function tellEnd(cli: Cli, guid: string, ended: Rollout): Promise<number> 
   return codes[problem.code] ?? exitCodes.failed;
 }
 
-export async function stopRestarts(cli: Cli, names: readonly string[]): Promise<number> {
-  const { client, signal } = cli;
-  const guids = new Set<ProcessGuid>();
-  for (const name of names) guids.add((await findLrp(cli, name)).desired.guid);
-  for (const guid of guids) {
-    const stopped = await client.call('stopRestart', { params: { guid } }, { signal });
-    if (isData(cli)) await printData(cli, { guid, ...stopped });
-    cli.note(`Cancelled the restart of ${guid}: ${stopped.done} of ${stopped.of} instances replaced.`);
-  }
+export async function cancelRestart(cli: Cli, guid: ProcessGuid): Promise<number> {
+  const stopped = await cli.client.call('stopRestart', { params: { guid } }, { signal: cli.signal });
+  if (isData(cli)) await printData(cli, { guid, ...stopped });
+  cli.note(`Cancelled the restart of ${guid}: ${stopped.done} of ${stopped.of} instances replaced.`);
   return exitCodes.done;
 }

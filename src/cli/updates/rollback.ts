@@ -15,8 +15,7 @@ import { rollBackWithData } from '../volumes/undo.ts';
 import { carryOut } from './begin.ts';
 import { definitionWith, earlierDefinition, type History, parseNumber, readHistory } from './definitions.ts';
 import { type PolicyFlags, policyOf, withPolicyFlags } from './policy-flags.ts';
-import { waiverOf } from './snapshot-flag.ts';
-import { steer } from './steer.ts';
+import { steerUpdate } from './steer.ts';
 import { sentencesOf } from './update-progress.ts';
 
 type RollbackFlags = PolicyFlags & KindFlags & { readonly data?: boolean };
@@ -81,7 +80,12 @@ async function rollBack(
   const goesOn = rollout?.to !== undefined && rollout.endedAt === undefined;
   const isUndone = goesOn && (number === undefined || number === rollout.from);
   if (isUndone && flags.plan === true) {
-    return await carryOut(cli, guid, { to: rollout.from, takeOver: true, ...waiverOf(flags) }, flags);
+    return await carryOut(
+      cli,
+      guid,
+      { to: rollout.from, takeOver: true, noSnapshot: flags.noSnapshot },
+      flags,
+    );
   }
   if (isUndone) {
     if (rollout.phase === 'paused')
@@ -90,7 +94,7 @@ async function rollBack(
       cli,
       `${guid} is being updated to version ${rollout.to}. Roll back to version ${rollout.from}?`,
     );
-    return (await steer(cli, guid, { abort: true, ...detached(flags) }, { name, changes: false })) ?? 0;
+    return await steerUpdate(cli, guid, 'abort', detached(flags));
   }
   const target = number ?? earlierDefinition(history, generation).number;
   tellTarget(cli, history, target);

@@ -1,4 +1,4 @@
-/** `--watch`, `--pause`, `--continue` and `--abort` of an update in progress, from any terminal. */
+/** Follows, pauses, resumes or cancels an update in progress, from any terminal. */
 
 import type { LrpView } from '../../api/endpoints.ts';
 import type { RolloutView } from '../../api/updates/rollout-routes.ts';
@@ -7,72 +7,29 @@ import type { ProcessGuid } from '../../model/ids.ts';
 import { type Cli, isData, printData } from '../cli.ts';
 import { type Command, Option } from '../command.ts';
 import { exitCodes } from '../core/exit-codes.ts';
-import { findLrp, requireWholeName } from '../lookup.ts';
+import { findLrp } from '../lookup.ts';
 import { skipsWatch, type UntilFlag } from './until-flag.ts';
 import { watchUpdate } from './watch.ts';
 
-const orders = ['watch', 'pause', 'continue', 'abort'] as const;
-type Order = (typeof orders)[number];
+type Order = 'pause' | 'continue' | 'abort';
 
-const commands = { watch: 'update --watch', pause: 'pause', continue: 'resume', abort: 'cancel' };
-
-export interface SteerFlags extends UntilFlag, Partial<Readonly<Record<Order, boolean>>> {
+export interface SteerFlags extends UntilFlag {
+  readonly watch?: boolean;
   readonly detach?: boolean;
   /** Set by `skep rollout status`: if there is no update to watch, report whether the service is ready. */
   readonly orReady?: boolean;
 }
 
-/** `skep pause`, `resume` and `cancel` have replaced `--pause`, `--continue` and `--abort`. */
-export function withSteerFlags(command: Command): Command {
-  return command
+export const withSteerFlags = (command: Command): Command =>
+  command
     .optionsGroup('For an update in progress:')
-    .addOption(
-      new Option('-w, --watch', 'follow its progress until it finishes').conflicts([
-        'pause',
-        'continue',
-        'abort',
-      ]),
-    )
-    .addOption(new Option('--or-ready').hideHelp())
-    .addOption(new Option('--pause').hideHelp().conflicts(['continue', 'abort']))
-    .addOption(new Option('--continue').hideHelp().conflicts('abort'))
-    .addOption(new Option('--abort').hideHelp());
-}
-
-interface Typed {
-  readonly name: string;
-  /** The command line also specifies changes. */
-  readonly changes: boolean;
-}
-
-/** Returns the exit status; undefined when none of these flags was given. */
-export async function steer(
-  cli: Cli,
-  guid: ProcessGuid,
-  flags: SteerFlags,
-  { name, changes }: Typed,
-): Promise<number | undefined> {
-  const order = orders.find((one) => flags[one] === true);
-  if (order === undefined) return undefined;
-  if (changes) {
-    throw new SkepError(
-      'InvalidRequest',
-      `--${order} applies to an update in progress and cannot be combined with other changes`,
-      {
-        field: `--${order}`,
-        hint: `remove the other options: skep ${commands[order]} ${guid}`,
-      },
-    );
-  }
-  if (order === 'watch') return await join(cli, guid, flags);
-  requireWholeName(name, guid);
-  return await steerUpdate(cli, guid, order, flags);
-}
+    .option('-w, --watch', 'follow its progress until it finishes')
+    .addOption(new Option('--or-ready').hideHelp());
 
 export async function steerUpdate(
   cli: Cli,
   guid: ProcessGuid,
-  order: Exclude<Order, 'watch'>,
+  order: Order,
   flags: SteerFlags,
 ): Promise<number> {
   const { client, signal } = cli;
@@ -99,7 +56,22 @@ function steeredText(guid: string, order: Order, { done, of, from, to }: Rollout
 }
 
 /** Also accepts an update that has just ended, and reports its result. */
-async function join(cli: Cli, guid: ProcessGuid, { until, orReady }: SteerFlags): Promise<number> {
+export async function joinUpdate(
+  cli: Cli,
+  guid: ProcessGuid,
+  { until, orReady }: SteerFlags,
+  hasChanges: boolean,
+): Promise<number> {
+  if (hasChanges)
+    throw new SkepError(
+      'InvalidRequest',
+      '--watch applies to an update in progress and cannot be combined with other changes',
+      {
+        field: '--watch',
+        hint: `remove the other options: skep update --watch ${guid}`,
+      },
+    );
+
   const view = await findLrp(cli, guid);
   const { rollout } = view;
   if (rollout?.to !== undefined)

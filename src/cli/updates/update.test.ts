@@ -3,7 +3,6 @@ import { beforeEach, describe, expect, test } from 'vitest';
 import { buildActual, buildCell, buildDesired } from '../../../test/kit/builders.ts';
 import { cliFixture } from '../../../test/kit/cli/cli-fixture.ts';
 import { eventually } from '../../../test/kit/wait.ts';
-import { newFields } from '../../model/cell.ts';
 import type { ProcessGuid } from '../../model/ids.ts';
 import { endRollout, type Rollout, type RolloutChange } from '../../model/rollout.ts';
 import { encode } from '../../store/core/codec.ts';
@@ -17,7 +16,7 @@ const rollout = () => fixture.api.replica.state.rollouts.get(web)?.value;
 
 beforeEach(async () => {
   await fixture.seedLrp('web', 2);
-  await fixture.seed({ cells: ['c-1', 'c-2'].map((id) => buildCell(id, { knows: [newFields] })) });
+  await fixture.seed({ cells: ['c-1', 'c-2'].map((id) => buildCell(id)) });
 });
 
 type Update = Rollout & { readonly change: RolloutChange };

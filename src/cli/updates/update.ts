@@ -34,7 +34,7 @@ import { carryOut } from './begin.ts';
 import { type PolicyFlags, policyOf, withPolicyFlags } from './policy-flags.ts';
 import { resetFields, withResetFlags } from './reset-flags.ts';
 import { beforeOfSidecar, refuseHidden, sidecarChange, sidecarNamed } from './sidecar-change.ts';
-import { type SteerFlags, steer, withSteerFlags } from './steer.ts';
+import { joinUpdate, type SteerFlags, withSteerFlags } from './steer.ts';
 import { changeOf, unknownNames } from './update-change.ts';
 
 interface Flags extends AutoscaleFlags, LrpFlags, RouteOption, PolicyFlags, SteerFlags, WatchFlags {
@@ -144,11 +144,13 @@ export function updateCommand(host: Host): Command {
         // A service that runs as a sidecar matches only by its full name.
         const name = sidecar === undefined ? typed : desired.guid;
         const request = requestOf(cli, desired, typedSidecar ?? sidecar, args, flags);
-        const steered = await steer(cli, desired.guid, flags, {
-          name,
-          changes: (request ?? flags.route ?? flags.standby) !== undefined,
-        });
-        if (steered !== undefined) return steered;
+        if (flags.watch === true)
+          return await joinUpdate(
+            cli,
+            desired.guid,
+            flags,
+            (request ?? flags.route ?? flags.standby) !== undefined,
+          );
         requireWholeName(name, desired.guid);
         return await update(cli, desired, request, flags);
       }),

@@ -12,7 +12,7 @@ import { escapeLines, escapeText, verbatim } from '../core/escape.ts';
 import { confirm } from '../prompt.ts';
 import { type DirectInstall, type HostOutcome, upgradeHost } from './host.ts';
 import type { HostAction, ReleaseFile } from './release-file.ts';
-import { orderUpgrade, type UpgradeOrder } from './steps.ts';
+import { orderUpgrade, refuseSkippedRelease, type UpgradeOrder } from './steps.ts';
 
 export interface ClusterUpgrade {
   /** One file for each CPU architecture, all of the same version. */
@@ -153,6 +153,12 @@ async function hostsOf({ client, signal }: Cli, request: ClusterUpgrade): Promis
     client.call('listCells', { query: after === undefined ? {} : { after } }, { signal }),
   );
   const hosts = cells.map(({ presence: { cellId, version, arch } }) => ({ name: cellId, version, arch }));
+  if (request.action !== 'rollback')
+    refuseSkippedRelease(
+      [...hosts, ...servers.map(({ server: name, version }) => ({ name, version }))],
+      request.version,
+    );
+
   const order = orderUpgrade(
     hosts,
     servers.map(({ server }) => server),

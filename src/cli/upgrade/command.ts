@@ -47,9 +47,9 @@ const maxCellsAtOnce = 100;
 
 interface Flags {
   readonly cells: number;
-  readonly check?: boolean;
+  readonly plan?: boolean;
   readonly rollback?: boolean;
-  readonly force?: boolean;
+  readonly anyway?: boolean;
   readonly local?: boolean;
   readonly etcd?: readonly string[];
   readonly etcdMinor?: string;
@@ -67,16 +67,14 @@ export function upgradeCommand(host: Host): Command {
       1,
     )
     .addOption(
-      new Option('--plan', 'check whether the upgrade would work, without applying it')
-        .formerly('--check')
-        .conflicts('rollback'),
+      new Option('--plan', 'check whether the upgrade would work, without applying it').conflicts('rollback'),
     )
     .option('--rollback', "roll back hosts running the release file's version to their previous release")
     .addOption(
       new Option(
         '--anyway',
         'with --rollback, continue even if the older Skep version cannot read part of the cluster state',
-      ).formerly('--force'),
+      ).alias('--force'),
     )
     .option('--local', 'upgrade only this host')
     .option(
@@ -102,11 +100,10 @@ export function upgradeCommand(host: Host): Command {
 }
 
 async function upgrade(cli: Cli, paths: readonly string[], flags: Flags): Promise<number> {
-  const action: HostAction =
-    flags.check === true ? 'check' : flags.rollback === true ? 'rollback' : 'install';
+  const action: HostAction = flags.plan === true ? 'check' : flags.rollback === true ? 'rollback' : 'install';
   const files = await Promise.all(paths.map(openReleaseFile));
   const version = files.length === 0 ? cli.io.version : oneVersion(files);
-  const isForced = flags.force === true;
+  const isForced = flags.anyway === true;
   if (isForced && action !== 'rollback')
     throw new SkepError('InvalidRequest', '--anyway requires --rollback', { hint: 'remove --anyway' });
   const { via = [], etcd = [], etcdMinor } = flags;

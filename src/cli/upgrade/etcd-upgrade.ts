@@ -41,10 +41,7 @@ export function pendingServers(
 
   return rows.flatMap(({ server, etcdVersion }) => {
     if (etcdVersion === undefined)
-      throw refusal(
-        'the servers are running an older Skep version that does not report the etcd version',
-        'upgrade Skep first: skep upgrade',
-      );
+      throw refusal(`the etcd version of server ${server} is unknown`, 'check that it is up: skep server ls');
     if (minorOf(etcdVersion) === target) return [];
 
     if (!isTestedUpgrade(etcdVersion, target)) {

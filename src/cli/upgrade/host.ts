@@ -98,7 +98,7 @@ async function verifyEtcd(cli: Cli, name: CellId, expected: readonly string[]): 
       return row?.etcdVersion;
     },
   );
-  // The version is undefined if the host is not a server or the response came from a release before 0.4.0.
+  // The version is undefined if the host is not a server.
   if (running === undefined || expected.includes(running)) return;
 
   throw new SkepError(

@@ -1,6 +1,8 @@
 /** Decision logic for `skep upgrade`: the host order, and whether an upgraded host's instances kept running. */
 import type { ActualLrp } from '../../model/actual-lrp.ts';
+import { compareVersions } from '../../model/etcd-version.ts';
 import { instanceName } from '../../model/instance-name.ts';
+import { skippedRelease, skipRefusal } from '../../model/release.ts';
 
 // Cell-only hosts are upgraded first, since a failure there puts no cluster state at risk. Servers follow one at a time
 // to keep quorum. The leader is last, so leadership changes only once.
@@ -35,6 +37,17 @@ export interface UpgradeOrder {
   readonly foreign: readonly UpgradeHost[];
   /** Servers without a cell, which cannot receive a file. */
   readonly unreachable: readonly string[];
+}
+
+/** Throws unless every member runs the target release or its neighbour. */
+export function refuseSkippedRelease(
+  members: readonly Pick<UpgradeHost, 'name' | 'version'>[],
+  target: string,
+): void {
+  const [oldest] = members
+    .filter(({ version }) => skippedRelease(version, target) !== undefined)
+    .sort((a, b) => compareVersions(a.version, b.version));
+  if (oldest !== undefined) throw skipRefusal(oldest.name, oldest.version, target);
 }
 
 /**

@@ -16,7 +16,7 @@ import { runProgram } from '../../base/run-program.ts';
 import type { Socket } from '../../base/socket.ts';
 import { type VolumeId, volumeText } from '../../model/volume-use.ts';
 import { type Cli, runCli } from '../cli.ts';
-import { Command, Option } from '../command.ts';
+import { Command } from '../command.ts';
 import { exitCodes } from '../core/exit-codes.ts';
 import { withGlobals } from '../flags.ts';
 import type { Host } from '../io.ts';
@@ -139,7 +139,7 @@ async function writeArchive(data: AsyncIterable<Uint8Array>, file: string): Prom
 
 interface ImportFlags {
   readonly hostPath?: string;
-  readonly cell?: string;
+  readonly host?: string;
   readonly allowMissing?: boolean;
 }
 
@@ -151,11 +151,7 @@ export function volumeImportCommand(host: Host): Command {
     )
     .argument(...volumeArgument)
     .argument('[file]', 'the archive (default: standard input)', '-')
-    .addOption(
-      new Option('--host <name>', 'host to store the volume on (default: its current host)').formerly(
-        '--cell',
-      ),
-    )
+    .option('--host <name>', 'host to store the volume on (default: its current host)')
     .option(
       '--host-path <path>',
       'copy this directory on --host instead of an archive; requires the admin role',
@@ -175,7 +171,7 @@ async function importFrom(
   cli: Cli,
   id: VolumeId,
   file: string,
-  { cell, allowMissing, hostPath }: ImportFlags,
+  { host: cell, allowMissing, hostPath }: ImportFlags,
 ): Promise<number> {
   if (hostPath !== undefined && (cell === undefined || file !== '-'))
     throw new SkepError('InvalidRequest', '--host-path requires --host, and cannot be used with an archive');

@@ -73,13 +73,8 @@ export function volumeBackupCommand(host: Host): Command {
   const command = new Command('backup')
     .summary('back up a volume now')
     .description('Creates an encrypted restic backup of a volume.')
-    .details(backupManual);
-
-  // Scripts written for 0.4.0 use these flags instead of the other two commands.
-  withSettingFlags(command).option('--drill', 'test a restore');
-  for (const option of command.options) option.hideHelp();
-
-  command.option('--verify', 'after the backup, read and verify the entire repository');
+    .details(backupManual)
+    .option('--verify', 'after the backup, read and verify the entire repository');
   return withAction(host, command, runBackupCommand);
 }
 
@@ -105,5 +100,5 @@ export function volumeDrillCommand(host: Host): Command {
     .option('--schedule <when>', "run drills on a schedule instead of now, such as 'sunday 05:00' or never")
     .option('--time-zone <zone>', 'time zone for the schedule')
     .example("shop/data --schedule 'sunday 05:00'");
-  return withAction(host, command, (cli, text, flags) => drill(cli, text, flags, false));
+  return withAction(host, command, drill);
 }

@@ -65,7 +65,7 @@ export const withRoutineFlags = (command: Command): Command =>
 
 export interface SourceFlags extends KeyFlags {
   readonly from?: string;
-  readonly cell?: string;
+  readonly host?: string;
 }
 
 export const withSourceFlags = (command: Command): Command =>
@@ -133,7 +133,7 @@ export async function sourceOf(
   cli: Cli,
   flags: SourceFlags,
 ): Promise<{ from?: Repository; cell?: string | undefined }> {
-  const { cell } = flags;
+  const { host: cell } = flags;
   if (flags.from === undefined && (flags.sshKey ?? flags.hostKey) !== undefined)
     throw new SkepError('InvalidRequest', '--ssh-key and --host-key require --from');
   if (flags.from === undefined) return { cell };

@@ -11,7 +11,7 @@ import { targetKey } from '../../model/backup-target.ts';
 import { isWithin } from '../../model/host-mounts.ts';
 import type { Backup, Retention } from '../../model/volume-backup.ts';
 import { type Cli, isData, printData, printListing, runCli } from '../cli.ts';
-import { Command, Option } from '../command.ts';
+import { Command } from '../command.ts';
 import { exitCodes } from '../core/exit-codes.ts';
 import { formatAge } from '../core/format.ts';
 import { whileAnswering } from '../feeds.ts';
@@ -29,7 +29,6 @@ import {
   sourceOf,
   withSourceFlags,
 } from './backup-flags.ts';
-import { drill } from './drill.ts';
 import { findVolume, parseVolume, volumeArgument } from './find.ts';
 import { isDone, timeText } from './new-data.ts';
 
@@ -43,7 +42,6 @@ export interface BackupFlags extends KeyFlags, RoutineFlags {
   readonly verify?: boolean;
   readonly off?: boolean;
   readonly on?: boolean;
-  readonly drill?: boolean;
   readonly detach?: boolean;
 }
 
@@ -54,25 +52,11 @@ export async function runBackupCommand(
 ): Promise<number | undefined> {
   const { client, signal } = cli;
   const params = parseVolume(text);
-  const { to, schedule, timeZone, keep, before, after, pauseLimit, passwordStdin, sshKey, hostKey } = flags;
-  const isGiven = (...all: unknown[]): boolean => all.some((value) => value !== undefined);
-  const hasOthers = isGiven(
-    to,
-    keep,
-    flags.exclude,
-    before,
-    after,
-    flags.in,
-    pauseLimit,
-    passwordStdin,
-    sshKey,
-    hostKey,
-  );
-  if (flags.drill)
-    return await drill(cli, text, flags, hasOthers || isGiven(flags.off, flags.on, flags.verify));
-
-  const isSetting = hasOthers || isGiven(schedule, timeZone);
-  if ((flags.off || flags.on) && (isSetting || flags.verify || (flags.off && flags.on)))
+  const { to, schedule, timeZone, keep, exclude, before, after, pauseLimit, passwordStdin, sshKey, hostKey } =
+    flags;
+  const settings = [to, schedule, timeZone, keep, exclude, before, after, flags.in, pauseLimit];
+  const isSetting = [...settings, passwordStdin, sshKey, hostKey].some((value) => value !== undefined);
+  if ((flags.off || flags.on) && (isSetting || (flags.off && flags.on)))
     throw new SkepError(
       'InvalidRequest',
       `${flags.off ? '--off' : '--on'} cannot be used with other options`,
@@ -88,7 +72,7 @@ export async function runBackupCommand(
   for (const problem of (set ? await findVolume(cli, text) : volume).problems)
     if (problem.isPartial === true) cli.warn(`Warning: ${problem.text}; ${problem.hint}`);
   await warnOfInner(cli, volume);
-  if (set !== undefined && !flags.verify && (to === undefined || volume.isNew === true)) return undefined;
+  if (set !== undefined && (to === undefined || volume.isNew === true)) return undefined;
 
   const { jobId } = await client.call(
     'startVolumeBackup',
@@ -245,11 +229,7 @@ export function volumeBackupsCommand(host: Host): Command {
     .summary("list a volume's backups")
     .description("Lists the backups in a volume's repository, newest first.")
     .argument(...volumeArgument)
-    .addOption(
-      new Option('--host <name>', "host to read the repository from (default: the volume's host)").formerly(
-        '--cell',
-      ),
-    )
+    .option('--host <name>', "host to read the repository from (default: the volume's host)")
     .example('shop/data')
     .action((text: string, flags: SourceFlags) => runCli(host, command, (cli) => list(cli, text, flags)));
   return withGlobals(command);

@@ -17,7 +17,7 @@ export async function warnOfDataBeside(
   const { home, rows } = await cli.client
     .call('listDataBeside', { params, query: alone ? { alone: 'true' } : {} }, { signal: cli.signal })
     .catch((error: unknown): Beside => {
-      // The volume is new, or the server has an older release.
+      // The volume is new.
       if (error instanceof SkepError && error.code === 'ResourceNotFound') return { rows: [] };
       throw error;
     });

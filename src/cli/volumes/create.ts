@@ -9,7 +9,7 @@ import { collect, inFlags } from '../workloads/spec-flags.ts';
 import { findVolume, parseVolume, volumeArgument } from './find.ts';
 
 interface Flags {
-  readonly cell?: string;
+  readonly host?: string;
   readonly driver?: string;
   readonly opt?: readonly string[];
   readonly standby?: boolean;
@@ -31,11 +31,7 @@ export function volumeCreateCommand(host: Host): Command {
     .summary('create a volume on a specific host or with a driver')
     .description('Creates a volume. Does nothing if an identical volume already exists.')
     .argument(...volumeArgument)
-    .addOption(
-      new Option('--host <name>', 'host to store the volume on (default: where it is first used)').formerly(
-        '--cell',
-      ),
-    )
+    .option('--host <name>', 'host to store the volume on (default: where it is first used)')
     .option('--driver <name>', 'Docker volume driver (default with --opt: local)')
     .option('--opt <name=value>', 'driver option (repeatable)', collect)
     .addOption(new Option('--standby', 'keep a standby copy on another host').conflicts(['driver', 'opt']))
@@ -64,7 +60,7 @@ function parseOption(text: string): [string, string] {
 async function create(
   cli: Cli,
   text: string,
-  { cell, driver: name = 'local', opt = [], standby, empty }: Flags,
+  { host: cell, driver: name = 'local', opt = [], standby, empty }: Flags,
 ): Promise<undefined> {
   // As in Docker, the driver `local` without options is an ordinary volume.
   const isPlain = name === 'local' && opt.length === 0;

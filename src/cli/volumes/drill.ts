@@ -12,16 +12,11 @@ interface DrillFlags {
   readonly detach?: boolean;
 }
 
-/** @param hasOthers a backup setting was also given */
-export async function drill(cli: Cli, text: string, flags: DrillFlags, hasOthers: boolean) {
+export async function drill(cli: Cli, text: string, flags: DrillFlags) {
   const { client, signal } = cli;
   const { schedule, timeZone } = flags;
   if (timeZone !== undefined && schedule === undefined)
     throw new SkepError('InvalidRequest', '--time-zone requires --schedule');
-  if (hasOthers)
-    throw new SkepError('InvalidRequest', '--drill cannot be combined with backup settings', {
-      hint: '--drill accepts only -d, or --schedule and --time-zone to schedule drills',
-    });
 
   const { domain, name, ...volume } = await findVolume(cli, text);
   const params = { domain, name };

@@ -103,10 +103,6 @@ async function get(cli: Cli, text: string, paths: Paths, { at, changed }: Flags)
     const tally = new Tally();
     if (changes !== undefined) warnAboutChanges(tally, point.name ?? text, changes);
     const download = { ...((await nextJson()) as DownloadHeader), path, data, tally };
-    if (point.kind === 'backup' && download.file.type === 'directory' && download.expected === undefined)
-      tally.warn(
-        `cannot verify that the download is complete, because host ${point.cellId} is running an older release`,
-      );
     const to = await withProgress(cli, tally, () => save(cli, download, destination));
     if (to !== '-') cli.note(metadataNote(point, download));
 

@@ -7,7 +7,7 @@ import { buildVolume, mountOf, nfs, volumeCell, volumeTexts } from '../../../tes
 import { clusterLimits } from '../../api/status/cluster-limits.ts';
 import { oldCopiesMax } from '../../api/volumes/volume-jobs.ts';
 import type { CellId, ProcessGuid } from '../../model/ids.ts';
-import { type DataSet, type Volume, volumeRecords } from '../../model/volume.ts';
+import { type DataSet, type Volume } from '../../model/volume.ts';
 import { backupDefaults } from '../../model/volume-backup.ts';
 import type { FoundSet } from '../../model/volume-disk.ts';
 import { volumeIdOf } from '../../model/volume-use.ts';
@@ -237,7 +237,7 @@ describe('renaming a volume', () => {
     ['already exists', () => seedVolumes(buildVolume('orders', undefined, { driver: nfs }))],
     [
       'host b is running an older Skep version',
-      () => fixture.seed({ cells: [volumeCell('b', { knows: ['definitions', volumeRecords] })] }),
+      () => fixture.seed({ cells: [volumeCell('b', { knows: ['volumes'] })] }),
     ],
   ])('is rejected with "%s"', async (said, prepare) => {
     await seedData({});

@@ -7,7 +7,7 @@ import { setName, setText, volumeFacts } from '../../api/volumes/volume-text.ts'
 import { movedToPool } from '../../model/volume.ts';
 import { volumeText } from '../../model/volume-use.ts';
 import { type Cli, isData, printData, printListing, runCli } from '../cli.ts';
-import { Command, Option } from '../command.ts';
+import { Command } from '../command.ts';
 import { escapeText, painted } from '../core/escape.ts';
 import { formatAge, type Paint } from '../core/format.ts';
 import { withGlobals } from '../flags.ts';
@@ -16,7 +16,7 @@ import { findVolume, volumeArgument } from './find.ts';
 
 interface ListFlags {
   readonly app?: string;
-  readonly cell?: string;
+  readonly host?: string;
 }
 
 export function volumeListCommand(host: Host, name = 'volumes'): Command {
@@ -24,13 +24,13 @@ export function volumeListCommand(host: Host, name = 'volumes'): Command {
     .summary('list volumes with their hosts, sizes, copies and services')
     .description('Lists volumes with their host, size, available disk space and the workloads that use them.')
     .option('--app <name>', 'only list volumes in this application')
-    .addOption(new Option('--host <name>', 'only list volumes stored on this host').formerly('--cell'))
+    .option('--host <name>', 'only list volumes stored on this host')
     .watchable()
     .action((flags: ListFlags) => runCli(host, command, (cli) => list(cli, flags)));
   return withGlobals(command);
 }
 
-async function list(cli: Cli, { app: domain, cell }: ListFlags): Promise<undefined> {
+async function list(cli: Cli, { app: domain, host: cell }: ListFlags): Promise<undefined> {
   const { rows, found = [] } = await cli.client.call(
     'listVolumes',
     { query: { domain, cell } },

@@ -2,21 +2,19 @@
 
 import type { RouteInput } from '../../api/endpoints.ts';
 import type { VolumeRestorePlan } from '../../api/volumes/backup-routes.ts';
-import { chosenBackup, imageWarnings, oldCopyText, refuseOlderCell } from '../../api/volumes/backup-text.ts';
+import { oldCopyText } from '../../api/volumes/backup-text.ts';
 import { pointText } from '../../api/volumes/restore-points.ts';
-import { withoutJob } from '../../api/volumes/volume-jobs.ts';
-import { isUnknownRoute } from '../../client/request.ts';
 import type { VolumeId } from '../../model/volume-use.ts';
 import { volumeText } from '../../model/volume-use.ts';
 import { type Cli, runCli } from '../cli.ts';
-import { Command, Option } from '../command.ts';
+import { Command } from '../command.ts';
 import { exitCodes } from '../core/exit-codes.ts';
 import { formatAge } from '../core/format.ts';
 import { whileAnswering } from '../feeds.ts';
 import { withGlobals } from '../flags.ts';
 import type { Host } from '../io.ts';
 import { confirm } from '../prompt.ts';
-import { fetchClusterBackup, listBackups } from './backup.ts';
+import { fetchClusterBackup } from './backup.ts';
 import { type SourceFlags, searchDeadlineMs, sourceOf, targetHelp, withSourceFlags } from './backup-flags.ts';
 import { warnOfDataBeside } from './beside.ts';
 import { parseVolume } from './find.ts';
@@ -52,11 +50,7 @@ export function volumeRestoreCommand(host: Host): Command {
     )
     .argument(...pointArgument)
     .argument('[backup]', "backup ID from 'skep volume backups' (default: the latest)")
-    .addOption(
-      new Option('--host <name>', 'host to store the volume on (default: its current host)').formerly(
-        '--cell',
-      ),
-    )
+    .option('--host <name>', 'host to store the volume on (default: its current host)')
     .option(...atOption)
     .option('--as <volume>', 'restore into a new volume, and leave the original unchanged')
     .option('--group', 'also restore the volumes mounted alongside it, stopping their services only once')
@@ -139,27 +133,5 @@ async function restore(
 function fetchPlan(cli: Cli, params: VolumeId, body: Request): Promise<VolumeRestorePlan> {
   return whileAnswering(cli, 'Reading the repository', ({ signal }) =>
     cli.client.call('planVolumeRestore', { params, body }, { signal, deadlineMs: searchDeadlineMs }),
-  ).catch((error: unknown) => {
-    if (!isUnknownRoute(error) || (body.at ?? body.as ?? body.group) !== undefined) throw error;
-    return planForOlderServer(cli, params, body);
-  });
-}
-
-async function planForOlderServer(
-  cli: Cli,
-  params: VolumeId,
-  { from, point: id, ...request }: Request,
-): Promise<VolumeRestorePlan> {
-  const { cell, rows, writers } = await listBackups(cli, volumeText(params), { from, cell: request.cell });
-  const backup = chosenBackup(rows, volumeText(params), id);
-  const volume = await volumeIfAny(cli, params);
-  // Throws if the volume is busy, so the operator finds out before the prompt.
-  if (volume !== undefined) withoutJob(volume);
-
-  // The oldest servers skip this check and drop a cell's newer capabilities, so check its version instead.
-  const { presence } = await cli.client.call('getCell', { params: { id: cell } }, { signal: cli.signal });
-  if (presence.version.startsWith('0.1.')) refuseOlderCell(presence, volume, backup, from !== undefined);
-
-  const point = { id: backup.id, kind: 'backup', at: backup.at, cellId: presence.cellId, backup } as const;
-  return { volumes: [{ ...params, point }], cell, warnings: imageWarnings(backup, writers) };
+  );
 }

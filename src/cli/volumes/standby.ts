@@ -25,8 +25,8 @@ import { followJob } from './follow-job.ts';
 interface StandbyFlags {
   readonly every?: number;
   readonly pauseLimit?: number;
-  readonly cell?: string;
-  readonly anyCell?: boolean;
+  readonly host?: string;
+  readonly anyHost?: boolean;
   readonly now?: boolean;
   readonly off?: boolean;
 }
@@ -70,24 +70,17 @@ export function volumeStandbyCommand(host: Host): Command {
         'abort a sync if it would pause containers for longer than this (default: 5s)',
       ),
     )
+    .option('--host <name>', 'keep the standby copy on this host as long as the host is available')
     .addOption(
-      new Option(
-        '--host <name>',
-        'keep the standby copy on this host as long as the host is available',
-      ).formerly('--cell'),
-    )
-    .addOption(
-      new Option('--any-host', 'choose the standby host automatically (undoes --host)')
-        .formerly('--any-cell')
-        .conflicts('cell'),
+      new Option('--any-host', 'choose the standby host automatically (undoes --host)').conflicts('host'),
     )
     .option('--now', 'sync the standby copy now and wait for the sync to finish')
     .addOption(
       new Option('--off', 'disable and delete the standby copy').conflicts([
         'every',
         'pauseLimit',
-        'cell',
-        'anyCell',
+        'host',
+        'anyHost',
         'now',
       ]),
     )
@@ -102,7 +95,7 @@ export function volumeStandbyCommand(host: Host): Command {
 async function turnOn(cli: Cli, params: VolumeId, flags: StandbyFlags): Promise<number> {
   const text = volumeText(params);
   const { every: everyMs, pauseLimit: pauseLimitMs, now } = flags;
-  const body = { everyMs, pauseLimitMs, cell: flags.anyCell === true ? null : flags.cell, now };
+  const body = { everyMs, pauseLimitMs, cell: flags.anyHost === true ? null : flags.host, now };
   await findVolume(cli, text);
   await tellPause(cli, [params], pauseLimitMs);
 
@@ -120,14 +113,10 @@ async function turnOn(cli: Cli, params: VolumeId, flags: StandbyFlags): Promise<
   return exitCodes.done;
 }
 
-/** Runs before the change, so `--plan` prints it too. Older servers provide no estimate. */
+/** Runs before the change, so `--plan` prints it too. */
 async function tellPause(cli: Cli, ids: readonly VolumeId[], pauseLimitMs?: number): Promise<void> {
   const body = { volumes: ids.map(({ domain, name }) => ({ domain, name })), pauseLimitMs };
-  const { text, advice } = await cli.client.call('planStandby', { body }, cli).catch((error: unknown) => {
-    if (error instanceof SkepError && error.code === 'ResourceNotFound')
-      return { text: undefined, advice: undefined };
-    throw error;
-  });
+  const { text, advice } = await cli.client.call('planStandby', { body }, cli);
   if (text === undefined) return;
 
   const line = `Each sync pauses the containers that use ${ids.map(volumeText).join(', ')}. ${text}`;

@@ -3,14 +3,13 @@ import { expect, test } from 'vitest';
 import { buildCell, clusterRecords } from '../../../test/kit/builders.ts';
 import { cliFixture, runningPut } from '../../../test/kit/cli/cli-fixture.ts';
 import { eventually } from '../../../test/kit/wait.ts';
-import { newFields } from '../../model/cell.ts';
 import { assignCells, type DesiredLrp } from '../../model/desired-lrp.ts';
 import type { CellId, ProcessGuid } from '../../model/ids.ts';
 import { encode } from '../../store/core/codec.ts';
 import { desiredKey } from '../../store/core/keys.ts';
 
 const fixture = cliFixture();
-const cells = ['c-0', 'c-1'].map((id) => buildCell(id, { knows: [newFields] }));
+const cells = ['c-0', 'c-1'].map((id) => buildCell(id));
 const ship = 'ship' as ProcessGuid;
 const desired = (): DesiredLrp | undefined => fixture.api.replica.state.desired.get(ship)?.value;
 

@@ -125,7 +125,7 @@ export const flagFields: Readonly<Record<Exclude<keyof LrpFlags, 'allowFrom'>, s
     cpuWeight: 'cpuWeight',
     pids: 'maxPids',
     user: 'action.user',
-    dir: 'action.dir',
+    workdir: 'action.dir',
     entrypoint: 'entrypoint',
     privileged: 'privileged',
     ...containerFlagFields,

@@ -19,7 +19,7 @@ import { findContainer, listInstances, listLrps, noSuchInstance } from '../looku
 interface Flags {
   readonly watch?: boolean;
   readonly app?: string;
-  readonly cell?: string;
+  readonly host?: string;
 }
 
 const manual = `
@@ -50,15 +50,13 @@ export function psCommand(host: Host): Command {
     )
     .option('-w, --watch', 'keep running and show changes as they happen')
     .option('--app <name>', 'only list services in this application')
-    .addOption(
-      new Option('--host <name>', 'list the instances on this host').formerly('--cell').conflicts('app'),
-    )
+    .addOption(new Option('--host <name>', 'list the instances on this host').conflicts('app'))
     // Accepted for Docker users. Stopped services are always listed.
     .addOption(new Option('-a, --all').hideHelp())
     .details(manual)
     .action((name: string | undefined, flags: Flags) =>
       runCli(host, command, (cli) =>
-        list(cli, name ?? (cli.project && !flags.app && !flags.cell ? '.' : undefined), flags),
+        list(cli, name ?? (cli.project && !flags.app && !flags.host ? '.' : undefined), flags),
       ),
     );
   return withGlobals(command);
@@ -67,7 +65,7 @@ export function psCommand(host: Host): Command {
 async function list(
   cli: Cli,
   name: string | undefined,
-  { watch = false, app, cell }: Flags,
+  { watch = false, app, host: cell }: Flags,
 ): Promise<undefined> {
   if (cli.flags.quiet && cli.format === 'table')
     cli.warn('Warning: unlike in Docker, -q only hides progress messages. To print only names, use -o name');

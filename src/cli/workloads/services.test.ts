@@ -2,7 +2,6 @@
 import { expect, test } from 'vitest';
 import { buildActual, buildCell } from '../../../test/kit/builders.ts';
 import { cliFixture } from '../../../test/kit/cli/cli-fixture.ts';
-import { newFields } from '../../model/cell.ts';
 import type { ProcessGuid } from '../../model/ids.ts';
 import { encode } from '../../store/core/codec.ts';
 import { domainKey } from '../../store/core/keys.ts';
@@ -71,7 +70,7 @@ test('--allow-from accepts a comma-separated list', async () => {
 test('updates names and published ports without replacing instances', async () => {
   await run('-p', '80', '--alias', 'sql');
   await fixture.seed({
-    cells: [buildCell('c-1', { knows: [newFields] })],
+    cells: [buildCell('c-1')],
     actual: [buildActual({ guid: 'db', state: 'RUNNING', cellId: 'c-1', routable: true })],
   });
   const { code, err } = await update('--service', 'pg', '--egress', 'none');

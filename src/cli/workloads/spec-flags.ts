@@ -6,7 +6,7 @@ import type { Mount } from '../../model/mount.ts';
 import { isPassword } from '../../model/passwords.ts';
 import type { EnvVar, PullPolicy } from '../../model/workload.ts';
 import type { Cli } from '../cli.ts';
-import { type Command, Option } from '../command.ts';
+import { type Command } from '../command.ts';
 import {
   parseCpuMilli,
   parseLabel,
@@ -36,7 +36,7 @@ export interface SpecFlags extends ContainerFlags, SecretFlags, StepFlags {
   readonly cpuWeight?: number;
   readonly pids?: number;
   readonly user?: string;
-  readonly dir?: string;
+  readonly workdir?: string;
   readonly entrypoint?: string;
   readonly privileged?: boolean;
   readonly label?: readonly string[];
@@ -86,12 +86,7 @@ export function withSpecFlags(command: Command): Command {
       parseOneOf('--pull', text, ['missing', 'always', 'never']),
     )
     .option('-u, --user <user>', "run the command as this user (default: the image's user)")
-    .addOption(
-      new Option(
-        '--workdir <path>',
-        "run the command in this directory (default: the image's WORKDIR)",
-      ).formerly('--dir'),
-    )
+    .option('--workdir <path>', "run the command in this directory (default: the image's WORKDIR)")
     .option(
       '--entrypoint <program>',
       "override the image's ENTRYPOINT and CMD; pass arguments after --",
@@ -199,7 +194,7 @@ export async function inFlags<T>(call: Promise<T>, flags: Readonly<Record<string
 
 /** Maps flags and arguments to API fields, omitting those not given. */
 export function specOf({ io, note }: Pick<Cli, 'io' | 'note'>, flags: SpecFlags, args: readonly string[]) {
-  const { dir, user, entrypoint } = flags;
+  const { workdir: dir, user, entrypoint } = flags;
   const action = {
     ...(args.length === 0 ? {} : { args: [...args] }),
     ...(dir === undefined ? {} : { dir }),

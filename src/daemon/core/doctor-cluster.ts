@@ -17,7 +17,6 @@ import { plural } from '../../base/core/text.ts';
 import { uncheckedText } from '../../model/quorum.ts';
 
 export interface ClusterFacts extends ServerFacts {
-  /** Undefined for older servers, which send no problem list. */
   readonly problems?: readonly Problem[] | undefined;
   readonly servers: readonly (ServerState & { readonly version: string })[];
   readonly cells: readonly (CellEngine & { readonly version: string })[];

@@ -49,8 +49,6 @@ export interface ConvergeContext extends Moment {
   readonly paused: ReadonlySet<CellId>;
   /** Selects the instances that may leave a cell during a gradual drain. */
   readonly turns: DrainTurns;
-  /** Whether all servers let a new task reuse a failed task's name. If not, failed tasks are only retained briefly. */
-  readonly keepsFailures: boolean;
 }
 
 /** @param desired undefined if the LRP does not exist. An unreadable record is not treated as missing */

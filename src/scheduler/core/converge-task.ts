@@ -37,7 +37,7 @@ export function convergeTask(context: ConvergeContext, task: Versioned<Task>): T
     case 'COMPLETED': {
       if (task.value.schedule !== undefined) return { pending: false };
       // An interactive task has no log to keep.
-      const isKept = isKeptFailure(task.value) && !task.value.interactive && context.keepsFailures;
+      const isKept = isKeptFailure(task.value) && !task.value.interactive;
       const keptMs = isKept ? defaults.failedTaskKeptMs : defaults.taskKeptMs;
       return deleteAt(task, endOf(task.value) + keptMs, now, 'task-kept');
     }

@@ -7,7 +7,6 @@ import type { LrpWork, Work } from '../../model/auction.ts';
 import { defaults } from '../../model/defaults.ts';
 import { type DesiredLrp, isWanted, wantedIndexes } from '../../model/desired-lrp.ts';
 import type { CellId, Millis, ProcessGuid, TaskGuid } from '../../model/ids.ts';
-import { keptFailures } from '../../model/task.ts';
 import { lrpToStart } from '../../store/core/definitions.ts';
 import { desiredKey, taskKey } from '../../store/core/keys.ts';
 import { straysOfLrp } from '../../store/core/restore-plan.ts';
@@ -77,11 +76,8 @@ export function* convergeSteps(input: ConvergeInput): Generator<void, ConvergeRe
   const into: Collected = { decisions: [], work: [], due: [] };
   let looked = 0;
   const paused = pausedCells(state.roster?.value);
-  const keepsFailures = [...state.servers.values()].every(
-    ({ value }) => value.knows?.includes(keptFailures) === true,
-  );
   const turns = createDrainTurns(state);
-  const context: ConvergeContext = { state, now, routes, paused, turns, keepsFailures };
+  const context: ConvergeContext = { state, now, routes, paused, turns };
   into.decisions.push(...surplusFailures(context));
   into.decisions.push(...stepRebalance(state, now));
   for (const [guid, marked] of scope.all ? everyLrp(state) : scope.lrps) {

@@ -6,6 +6,7 @@ import type { CellPresence } from '../../model/cell.ts';
 import { defaults } from '../../model/defaults.ts';
 import type { ClusterEvent } from '../../model/event.ts';
 import type { CellId, Millis } from '../../model/ids.ts';
+import { isOutdated, previousRelease } from '../../model/release.ts';
 import {
   hasTimeToReturn,
   isAwaited,
@@ -32,7 +33,8 @@ const stormCells = (roster: Roster | undefined): CellId[] => stormsOf(roster).fl
 /**
  * The new roster, or undefined when nothing changed. A cell that was drained first does not count as lost. A loss is
  * settled when the storm guard no longer waits for the cell, or when an operator confirmed the loss. A lost cell stays
- * on the roster until it is back, an operator forgets it, or a week has passed and nothing is left to replace.
+ * on the roster until it is back, an operator forgets it, or a week has passed and nothing is left to replace. One that
+ * missed the upgrade is not forgotten automatically, because it keeps the version gate closed.
  */
 export function nextRoster(state: ClusterState, now: Millis): Roster | undefined {
   const before = state.roster?.value;
@@ -49,7 +51,10 @@ export function nextRoster(state: ClusterState, now: Millis): Roster | undefined
     const isOver = isConfirmed || (!inStorm.has(cellId) && hasWaited(next, now));
     const after = next.lostAt !== undefined && next.backAt === undefined && isOver ? settled(next) : next;
     const isForgotten =
-      after.settled === true && isOlder(after, defaults.lostCellKeptMs, now) && !holdsWork(state, cellId);
+      after.settled === true &&
+      !isOutdated(after.version ?? previousRelease) &&
+      isOlder(after, defaults.lostCellKeptMs, now) &&
+      !holdsWork(state, cellId);
     if (!isForgotten) cells[cellId] = after;
     isChanged ||= isForgotten || after !== member;
   }
@@ -84,19 +89,22 @@ function there(
     member.lostAt === undefined &&
     member.settled === undefined &&
     member.zone === traits.zone &&
+    member.version === traits.version &&
     member.tags?.join() === traits.tags?.join();
   return isSame ? member : traits;
 }
 
 /** The cell properties that are retained after it is lost. */
-type Traits = Pick<RosterMember, 'zone' | 'tags'>;
+type Traits = Pick<RosterMember, 'zone' | 'tags' | 'version'>;
 
-function traitsOf({ zone, requiredTags, optionalTags }: CellPresence): Traits {
-  const tags = [...requiredTags, ...optionalTags];
-  return tags.length === 0 ? { zone } : { zone, tags };
-}
+const traitsOf = ({ zone, version, requiredTags, optionalTags }: CellPresence): Traits =>
+  keptTraits({ zone, version, tags: [...requiredTags, ...optionalTags] });
 
-const keptTraits = ({ zone, tags }: RosterMember): Traits => (tags === undefined ? { zone } : { zone, tags });
+const keptTraits = ({ zone, tags, version }: Traits): Traits => ({
+  zone,
+  ...(tags?.length && { tags }),
+  ...(version !== undefined && { version }),
+});
 
 function lost(state: ClusterState, cellId: CellId, member: RosterMember, now: Millis): RosterMember {
   const { lostAt, backAt, awaitedSince, settled } = member;

@@ -2,10 +2,8 @@
 
 import { mayEnterHost } from '../../api/access.ts';
 import { SkepError } from '../../base/core/errors.ts';
-import { capabilities } from '../../model/capabilities.ts';
 import type { CellId } from '../../model/ids.ts';
 import { clipReason } from '../../model/workload.ts';
-import { refuseOlderHosts } from '../../store/core/older-hosts.ts';
 import { type ApiContext, type Call, currentState } from '../context.ts';
 import { noSuchCell } from '../lookup.ts';
 import { putEvent, write } from '../write.ts';
@@ -32,7 +30,6 @@ export async function admitProjectAccess(
 
   const state = await currentState(context, signal);
   if (!state.cells.has(cellId)) throw noSuchCell(state, cellId);
-  refuseOlderHosts(state, capabilities.composeProjects);
 
   const message = clipReason(`Compose project on ${cellId}: requested ${request}`);
   const event = putEvent(context, call, { type: 'compose.accessed', subject: project, message, cellId });

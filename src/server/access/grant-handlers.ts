@@ -2,11 +2,9 @@
 import { grantFlags, grantKinds } from '../../api/auth/grant-flags.ts';
 import { validate } from '../../api/validation.ts';
 import { SkepError } from '../../base/core/errors.ts';
-import { capabilities } from '../../model/capabilities.ts';
 import { type GrantLists, grantListsSchema } from '../../model/grants.ts';
 import { clipReason } from '../../model/workload.ts';
 import { keyOf } from '../../store/core/keys.ts';
-import { refuseOlderHosts } from '../../store/core/older-hosts.ts';
 import { currentState, type Handler } from '../context.ts';
 import { decodeRecord, put, putEvent, write } from '../write.ts';
 import { refuseUnknownRights } from './core/rights.ts';
@@ -29,7 +27,6 @@ const changeGrants: Handler<'changeGrants'> = async (
   call,
 ) => {
   refuseUnknownRights(add.rights);
-  refuseOlderHosts(await currentState(context, call.signal), capabilities.applicationUsers);
   const key = keyOf('grants', { application: name });
   const { result } = await write(context, call, [key], ([record]) => {
     const stored = decodeRecord('grants', record);

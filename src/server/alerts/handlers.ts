@@ -5,8 +5,6 @@ import { parseChannelUrl } from '../../api/alerts/channel-url.ts';
 import { SkepError } from '../../base/core/errors.ts';
 import { randomName } from '../../base/core/rng.ts';
 import { type AlertChannel, channelsMax } from '../../model/alert.ts';
-import { capabilities } from '../../model/capabilities.ts';
-import { refuseOlderHosts } from '../../store/core/older-hosts.ts';
 import type { ClusterState } from '../../store/core/state.ts';
 import { type ApiContext, type Call, currentState, type Handler, type HandlerInput } from '../context.ts';
 import { serverHealth } from '../quorum/server-health.ts';
@@ -110,8 +108,6 @@ const addAlertChannel: Handler<'addAlertChannel'> = async (context, { body }, ca
   const { url, to, from, applications, severity, logLines } = body;
   const ca = body.ca === undefined ? undefined : readCertificates(body.ca, 'CA').join('');
   const state = await latestState(context, call.signal);
-  refuseOlderHosts(state, capabilities.alerts);
-  if (kind === 'telegram' || kind === 'gotify') refuseOlderHosts(state, capabilities.pushChannels);
   const twin = await twinOf(context, state, body, call);
   const name = body.name ?? freeName(state, kind, twin);
   const keptKey = body.replace ? (await knownTarget(context, name, call))?.signingKey : undefined;

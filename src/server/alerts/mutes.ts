@@ -2,18 +2,15 @@
 import { problemKinds } from '../../api/status/problem-codes.ts';
 import { SkepError } from '../../base/core/errors.ts';
 import { type Mute, mutesMax } from '../../model/alert.ts';
-import { capabilities } from '../../model/capabilities.ts';
 import type { CellId, ProcessGuid, TaskGuid } from '../../model/ids.ts';
 import { volumeText } from '../../model/volume-use.ts';
 import type { Put, StoredRecord } from '../../store/bbs.ts';
-import { hasOlderHost, refuseOlderHosts } from '../../store/core/older-hosts.ts';
 import type { ClusterState } from '../../store/core/state.ts';
 import { type ApiContext, type Call, currentState, type Handler } from '../context.ts';
 import { decodeRecord, put, putEvent, write } from '../write.ts';
 import { isMuted, mutesInForce } from './core/audience.ts';
 import { alertStateOf, mutesKey } from './records.ts';
 
-/** Returns no events while an older server is running, since it would report them as unreadable records. */
 export const auditEvents = (
   context: ApiContext,
   call: Call,
@@ -21,10 +18,7 @@ export const auditEvents = (
   message: string,
   type: 'alert.changed' | 'alert.sent' = 'alert.changed',
   cause?: Parameters<typeof putEvent>[2]['cause'],
-): Put[] =>
-  hasOlderHost(context.replica.state, capabilities.alerts)
-    ? []
-    : [putEvent(context, call, { type, subject, message, cause })];
+): Put[] => [putEvent(context, call, { type, subject, message, cause })];
 
 export const isApplication = (state: ClusterState, name: string): boolean =>
   state.applications.has(name) || [...state.desired.values()].some(({ value }) => value.domain === name);
@@ -51,7 +45,6 @@ const mutesIn = ({ clock }: ApiContext, record: StoredRecord | undefined): Mute[
 
 const muteAlerts: Handler<'muteAlerts'> = async (context, { body: { forMs, ...given } }, call) => {
   const state = await currentState(context, call.signal);
-  refuseOlderHosts(state, capabilities.alerts);
   const { target, reason } = given;
   const at = context.clock.now();
   const mute: Mute = { ...given, at, until: at + forMs, by: call.actor };

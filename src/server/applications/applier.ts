@@ -234,7 +234,7 @@ async function finishDeployment(context: ApiContext, application: Application, c
   const message = failure === undefined ? success : `${what} failed: ${failure}`;
 
   const key = applicationKey(name);
-  // Drop the used waiver, so that older releases can read the record again.
+  // These apply only to the deployment that has just ended.
   const { noSnapshot: _used, completed: _restored, preferredHost: _host, ...ended } = apply;
   await write(context, call, [], () => ({
     puts: [

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { buildCell } from '../../../test/kit/builders.ts';
 import { startScenario } from '../../../test/kit/problems/scenario.ts';
-import { cellWords, wordsOf } from '../../model/capabilities.ts';
+import { featureFields } from '../../model/host-features.ts';
 import type { CellId } from '../../model/ids.ts';
 import { prepareImport } from '../backups/volumes/archives.ts';
 import { composeProjectHandlers as handlers } from './compose-projects.ts';
@@ -10,7 +10,7 @@ test.each([[['admin']], [['operator', 'console']]] as const)(
   '%j can neither read nor stop a Compose project',
   async (roles) => {
     const { context, signal, opened } = await startScenario({
-      records: [{ cells: [buildCell('a', cellWords(wordsOf('cells')))] }],
+      records: [{ cells: [buildCell('a', featureFields())] }],
     });
     const caller = { name: 'ann', actor: 'ann', roles, how: 'certificate', address: undefined } as const;
     const call = { actor: 'ann', caller, signal };

@@ -2,9 +2,8 @@
 
 import { containerStopMs, projectInspectionMs } from '../../api/applications/compose-projects.ts';
 import { SkepError } from '../../base/core/errors.ts';
-import { capabilities } from '../../model/capabilities.ts';
 import { imageToRun, repositoryOf } from '../../model/image-name.ts';
-import { refuseOlderHosts } from '../../store/core/older-hosts.ts';
+import { outdatedMember, refuseOutdated } from '../../store/core/version-gate.ts';
 import { admitProjectAccess } from '../access/compose-projects.ts';
 import { askCell } from '../ask-cell.ts';
 import type { ApiContext, Handler } from '../context.ts';
@@ -20,7 +19,7 @@ const inspectDeadlineMs = 60_000;
 const inspectComposeProject: Handler<'inspectComposeProject'> = async (context, { params }, call) => {
   const { id, project } = params;
   await admitProjectAccess(context, call, params, 'its configuration and environment');
-  refuseOlderHosts(context.replica.state, capabilities.format7, 'this migration');
+  refuseOutdated(outdatedMember(context.replica.state), 'a migration from Compose');
   return await askCell(
     context,
     id,

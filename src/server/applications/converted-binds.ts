@@ -4,7 +4,6 @@ import type { ImportedPath } from '../../api/applications/foreign-shapes.ts';
 import { SkepError } from '../../base/core/errors.ts';
 import { shellWord, someOf } from '../../base/core/text.ts';
 import type { Revision } from '../../model/application-record.ts';
-import { capabilities, cellKnows } from '../../model/capabilities.ts';
 import { isWithin } from '../../model/host-mounts.ts';
 import type { CellId } from '../../model/ids.ts';
 import type { Volume } from '../../model/volume.ts';
@@ -90,13 +89,10 @@ async function inspect(
 ): Promise<Finding[]> {
   const { volume, path } = conversion;
   const { cells } = context.replica.state;
-  const hosts = [...cells].flatMap(([id, { value }]) =>
-    cellKnows(value, capabilities.outsideWriters) ? id : [],
-  );
   const mounted = target.services
     .flatMap(({ lrp }) => volumeMounts(lrp))
     .flatMap((mount) => (mount.volume === volume.name && mount.subpath ? `${path}/${mount.subpath}` : []));
-  const questions = toEach(hosts, { path, set: volume.data, mounted });
+  const questions = toEach(cells.keys(), { path, set: volume.data, mounted });
   const { answers } = await askCells(context, 'importedPath', questions, signal, askDeadlineMs);
 
   const findings = answers.flatMap(({ cellId, answer }) => judge(conversion, cellId, answer) ?? []);
@@ -104,11 +100,7 @@ async function inspect(
   if (home === undefined || answers.some(({ cellId }) => cellId === home)) return findings;
 
   const text = `could not check whether ${path} on ${home} has changed since it was imported`;
-  const isOlder = cells.has(home) && !hosts.includes(home);
-  return [
-    ...findings,
-    isOlder ? { text } : { text, hint: `try again when ${home} responds. ${override(volume)}` },
-  ];
+  return [...findings, { text, hint: `try again when ${home} responds. ${override(volume)}` }];
 }
 
 const override = ({ name }: Volume): string =>

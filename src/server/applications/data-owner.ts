@@ -2,11 +2,10 @@
 
 import { SkepError } from '../../base/core/errors.ts';
 import type { ApplicationSpec } from '../../model/application.ts';
-import { capabilities } from '../../model/capabilities.ts';
 import type { Volume } from '../../model/volume.ts';
 import { volumeMounts, volumeText } from '../../model/volume-use.ts';
-import { hasOlderHost } from '../../store/core/older-hosts.ts';
 import type { ClusterState } from '../../store/core/state.ts';
+import { isUpgraded } from '../../store/core/version-gate.ts';
 import { volumesIn } from '../../store/core/volumes.ts';
 import { askCell } from '../ask-cell.ts';
 import type { ApiContext, Call, Handler } from '../context.ts';
@@ -18,14 +17,14 @@ const attachDeadlineMs = 60_000;
 /** Keeps each transaction within etcd's limit. */
 const batchSize = 32;
 
-/** Records nothing while an older host could drop it. Those hosts go by the migration record. */
+/** Records nothing until the upgrade is complete. Hosts then go by the migration record. */
 export async function setOwner(
   context: ApiContext,
   call: Call,
   volumes: readonly Volume[],
   owner: Volume['owner'],
 ): Promise<void> {
-  if (hasOlderHost(context.replica.state, capabilities.format7)) return;
+  if (!isUpgraded(context.replica.state)) return;
   const change = (volume: Volume): Volume => (volume.owner === owner ? volume : { ...volume, owner });
   for (let at = 0; at < volumes.length; at += batchSize)
     await changeVolumes(context, call, volumes.slice(at, at + batchSize), { change });

@@ -10,7 +10,8 @@ import type { Caller } from '../../api/access.ts';
 import { applicationPlanLines } from '../../cli/applications/application-prose.ts';
 import { painter } from '../../cli/core/format.ts';
 import type { ApplicationInput } from '../../model/application.ts';
-import { capabilities, wordsOf } from '../../model/capabilities.ts';
+import { capabilities } from '../../model/capabilities.ts';
+import { serverWords } from '../../model/host-features.ts';
 import type { Volume } from '../../model/volume.ts';
 import { encode } from '../../store/core/codec.ts';
 import { keyOf, volumeKey } from '../../store/core/keys.ts';
@@ -67,7 +68,7 @@ test('noSnapshot is rejected for an application user, or if a server runs an old
     'not allowed to skip the pre-update snapshot',
   );
   const key = keyOf('server', { server: 'old' });
-  const knows = wordsOf('servers').filter((word) => word !== capabilities.waivedSnapshots.servers);
+  const knows = serverWords.filter((word) => word !== capabilities.waivedSnapshots.servers);
   await world.server.put(
     key,
     encode('server', { v: 1, server: 'old', apiAddress: '', memberId: '', version: '', startedAt: 0, knows }),

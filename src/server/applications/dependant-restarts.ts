@@ -1,14 +1,8 @@
 /** `depends_on.restart`: restarts a service after a deployment has replaced the instances of its dependency. */
 
-import {
-  type ApplicationService,
-  type ApplicationSpec,
-  withoutDependencyRestarts,
-} from '../../model/application.ts';
+import { type ApplicationService } from '../../model/application.ts';
 import type { Revision } from '../../model/application-record.ts';
-import { capabilities } from '../../model/capabilities.ts';
 import { type DesiredLrp, wantedInstances } from '../../model/desired-lrp.ts';
-import { olderServer } from '../../store/core/older-hosts.ts';
 import type { ClusterState } from '../../store/core/state.ts';
 import type { ApiContext, Call } from '../context.ts';
 import { type Applying, guidOf } from '../records/applications.ts';
@@ -67,15 +61,4 @@ export async function restartIfDue(
     timeoutMs: timeoutOf(service),
   };
   await restartHandlers.restart(context, { body }, call);
-}
-
-/** Older releases ignored the key with a warning, and could not read a revision that has it. */
-export function withSupportedRestarts(state: ClusterState, spec: ApplicationSpec) {
-  const older = olderServer(state, capabilities.dependencyRestarts);
-  const isUsed = spec.services.some(({ dependsOn }) => dependsOn.some(({ restart }) => restart));
-  if (older === undefined || !isUsed) return { spec, warnings: [] };
-  return {
-    spec: withoutDependencyRestarts(spec),
-    warnings: [`depends_on.restart is ignored until server ${older} is upgraded`],
-  };
 }

@@ -6,7 +6,6 @@ import { SkepError } from '../../base/core/errors.ts';
 import type { ActualLrp } from '../../model/actual-lrp.ts';
 import type { ApplicationService } from '../../model/application.ts';
 import type { Application } from '../../model/application-record.ts';
-import { capabilities } from '../../model/capabilities.ts';
 import { defaults } from '../../model/defaults.ts';
 import { type DesiredLrp, wantedInstances } from '../../model/desired-lrp.ts';
 import { isReady } from '../../model/instance-problem.ts';
@@ -14,7 +13,6 @@ import type { Volume } from '../../model/volume.ts';
 import { isAutomatic, protectionOf } from '../../model/volume-protection.ts';
 import { volumeIdOf } from '../../model/volume-use.ts';
 import { blockedPairOf } from '../../store/core/failover.ts';
-import { olderServer } from '../../store/core/older-hosts.ts';
 import type { ClusterState } from '../../store/core/state.ts';
 import { volumeOf, volumesKept } from '../../store/core/volumes.ts';
 import { askCells } from '../ask-cell.ts';
@@ -36,7 +34,7 @@ const askedInstancesMax = 3;
 /** The length of the service's longest `depends_on` chain. */
 export function dependencyDepthOf(state: ClusterState, { domain, guid }: DesiredLrp): number {
   const services = state.applications.get(domain)?.value.services;
-  if (services === undefined || olderServer(state, capabilities.bootOrder) !== undefined) return 0;
+  if (services === undefined) return 0;
 
   // Services are stored in dependency order.
   const depths = new Map<string, number>();

@@ -4,7 +4,7 @@ import { lineOf, specOf, translated } from '../../../test/kit/applications/compo
 import { buildVolume } from '../../../test/kit/volumes/volume-play.ts';
 import { withFailover } from '../../api/failover/setting.ts';
 import { rankCells } from '../../api/volumes/standby.ts';
-import { wordsOf } from '../../model/capabilities.ts';
+import { serverWords } from '../../model/host-features.ts';
 import type { CellId } from '../../model/ids.ts';
 import { encode } from '../../store/core/codec.ts';
 import { volumeKey } from '../../store/core/keys.ts';
@@ -20,7 +20,7 @@ volumes:
 `;
 const spec = (parts?: Parameters<typeof file>[0]) => specOf(translated(file(parts)));
 
-async function cluster(servers = 3, knows = wordsOf('servers')) {
+async function cluster(servers = 3, knows = serverWords) {
   const world = await ApplicationWorld.begin();
   await world.setCell('a', true, {
     hostMounts: { writable: ['/srv'], readOnly: [], sockets: [], own: [], allowDockerSocket: false },
@@ -98,7 +98,7 @@ test.each([
 test('the plan rejects failover with only two servers or with outdated servers', async () => {
   await expect((await cluster(2)).plan(spec())).rejects.toThrow('at least three servers');
 
-  const older = wordsOf('servers').filter((word) => word !== 'failover');
+  const older = serverWords.filter((word) => word !== 'failover');
   await expect((await cluster(3, older)).plan(spec())).rejects.toThrow('does not support automatic failover');
 });
 

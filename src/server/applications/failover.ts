@@ -1,6 +1,7 @@
 /** Applies an application's failover settings to its volumes, and describes them in its plan. */
 
 import { failoverText, withFailover } from '../../api/failover/setting.ts';
+import { allowsFallback } from '../../api/mirror/fallback.ts';
 import type { Difference } from '../../api/status/plan-shapes.ts';
 import { SkepError } from '../../base/core/errors.ts';
 import { type ApplicationSpec, type ApplicationVolume, emptyDigest } from '../../model/application.ts';
@@ -11,12 +12,7 @@ import { isMirrored } from '../../model/volume-protection.ts';
 import { volumeMounts } from '../../model/volume-use.ts';
 import type { ClusterState } from '../../store/core/state.ts';
 import { volumeOf } from '../../store/core/volumes.ts';
-import {
-  canFallBack,
-  mirrorRefusal,
-  whyNoMirror,
-  withSupportedMirror,
-} from '../failover/mirror/eligibility.ts';
+import { mirrorRefusal, whyNoMirror, withSupportedMirror } from '../failover/mirror/eligibility.ts';
 import type { ProtectedVolume } from '../failover/mirror/other-data.ts';
 import { refuseUnfenceable } from '../failover/outlook.ts';
 
@@ -109,7 +105,7 @@ export function refuseLosingMirror(state: ClusterState, target: Revision, entry:
   const id = { domain: target.name, name: entry.name };
   const volume = volumeOf(state, id);
   const setting = (entry.failover ?? volume?.failover) || undefined;
-  if (!volume?.mirror?.followers.length || !allowsMirror(setting) || canFallBack(state, setting)) return;
+  if (!volume?.mirror?.followers.length || !allowsMirror(setting) || allowsFallback(setting)) return;
 
   const reason = whyNoMirror(id, servicesMounting(target, entry.name));
   if (reason !== undefined) throw mirrorRefusal(id, reason);

@@ -1,8 +1,6 @@
 /** Surveys Swarm and Compose resources on the cells, and imports secrets from Swarm containers. */
 import { authorize } from '../../api/access.ts';
 import { SkepError } from '../../base/core/errors.ts';
-import { capabilities } from '../../model/capabilities.ts';
-import { refuseOlderHosts } from '../../store/core/older-hosts.ts';
 import { secretOf } from '../../store/core/secrets.ts';
 import { askCell } from '../ask-cell.ts';
 import { currentState, type Handler } from '../context.ts';
@@ -13,14 +11,12 @@ import { putEvent, write } from '../write.ts';
 const readDeadlineMs = 15_000;
 
 const surveyEngines: Handler<'surveyEngines'> = async (context, { body }, { signal }) => {
-  refuseOlderHosts(await currentState(context, signal), capabilities.volumes, 'imports');
   return await surveyCells(context, { ...body, isMeasured: false }, signal);
 };
 
 const importSecret: Handler<'importSecret'> = async (context, { params: { name }, body }, call) => {
   if (call.caller !== undefined) authorize(call.caller, 'change');
   const state = await currentState(context, call.signal);
-  refuseOlderHosts(state, capabilities.volumes, 'imports');
   const { cellId, ...where } = body;
   const id = { kind: 'secret', name } as const;
   if (secretOf(state, id) !== undefined)

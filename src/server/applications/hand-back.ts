@@ -3,7 +3,6 @@
 import type { HandBackObstacle } from '../../api/applications/migration-routes.ts';
 import { SkepError } from '../../base/core/errors.ts';
 import { randomName } from '../../base/core/rng.ts';
-import { capabilities } from '../../model/capabilities.ts';
 import {
   type HandBackPhase,
   handBackPhaseSchema,
@@ -14,7 +13,6 @@ import type { Volume } from '../../model/volume.ts';
 import { volumeText } from '../../model/volume-use.ts';
 import { claimant } from '../../store/core/claims.ts';
 import { applicationKey } from '../../store/core/keys.ts';
-import { refuseOlderHosts } from '../../store/core/older-hosts.ts';
 import type { ClusterState } from '../../store/core/state.ts';
 import { mountersOf, usersOf, volumesIn } from '../../store/core/volumes.ts';
 import type { Handler } from '../context.ts';
@@ -46,10 +44,7 @@ const isUnchanged = ({ handBack }: Migration, { name, data }: Volume): boolean =
 
 const saveMigration: Handler<'saveMigration'> = async (context, { params: { name }, body }, call) => {
   const state = await latestState(context, call.signal);
-  refuseOlderHosts(state, capabilities.handBack);
   const { isRunning, ...project } = body;
-  if (project.containers.some(({ mounts }) => mounts.some(({ resolvedSource }) => resolvedSource)))
-    refuseOlderHosts(state, capabilities.format7, 'migrating a directory that is reached through a link');
 
   const { result } = await write(context, call, [migrationKey(name), applicationKey(name)], (records) => {
     const stored = decodeRecord('migration', records[0]);

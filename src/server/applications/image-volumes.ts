@@ -8,7 +8,6 @@ import type { HeldImage } from '../../api/images/image-shapes.ts';
 import type { ApplicationService } from '../../model/application.ts';
 import { unnamedVolumeOf } from '../../model/application-names.ts';
 import type { Revision } from '../../model/application-record.ts';
-import { capabilities } from '../../model/capabilities.ts';
 import type { DesiredLrpSpec } from '../../model/desired-lrp.ts';
 import type { CellId } from '../../model/ids.ts';
 import { pathIn, plainDirectory, volumeAbove, writesAlone } from '../../model/image-data.ts';
@@ -19,7 +18,6 @@ import type { Sidecar } from '../../model/sidecar.ts';
 import { withoutSidecars } from '../../model/sidecar-use.ts';
 import { originalOf } from '../../model/tool.ts';
 import { unmounted, volumeMounts } from '../../model/volume-use.ts';
-import { hasOlderHost } from '../../store/core/older-hosts.ts';
 import { volumeOf } from '../../store/core/volumes.ts';
 import type { ApiContext } from '../context.ts';
 import { askable, runningImages } from '../images/images.ts';
@@ -258,7 +256,7 @@ function staysInVolumeAbove(comparing: Comparing, image: ServiceImage, path: str
   if (first?.imageData?.folders.some((one) => pathIn(one) === path && one.place !== 'container')) return true;
   if (first === undefined && isOnlyUser(current?.services ?? [], name, mount)) return true;
 
-  return isOnlyUser(target.services, name, mount) && !hasOlderHost(state, capabilities.imageData);
+  return isOnlyUser(target.services, name, mount);
 }
 
 function hasDriver({ state, target }: Comparing, name: string): boolean {

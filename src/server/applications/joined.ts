@@ -10,7 +10,6 @@ import { plainDirectory, volumeAbove } from '../../model/image-data.ts';
 import { unmounted, volumeText } from '../../model/volume-use.ts';
 import { askCell } from '../ask-cell.ts';
 import type { ApiContext } from '../context.ts';
-import { keepsImageData } from '../mounts/image-data.ts';
 import { type MissedData, movedMounts } from '../mounts/moved-mounts.ts';
 import { recordsOf } from './volumes.ts';
 
@@ -34,8 +33,6 @@ export async function hasJoined(
   const volume = recordsOf(state, target, mount.volume).find(({ isNew }) => isNew !== true);
   const home = volume?.home;
   if (volume === undefined || home === undefined) return false;
-  const presence = state.cells.get(home)?.value;
-  if (presence !== undefined && !keepsImageData(presence)) return false;
 
   const text = volumeText(volume);
   const below = path.slice(plainDirectory(mount.path).length + 1);

@@ -4,12 +4,10 @@ import type { Adoption, Choices } from '../../api/applications/adoption.ts';
 import { SkepError } from '../../base/core/errors.ts';
 import { randomName } from '../../base/core/rng.ts';
 import type { Revision } from '../../model/application-record.ts';
-import { capabilities } from '../../model/capabilities.ts';
 import { isWithin } from '../../model/host-mounts.ts';
 import { newVolume } from '../../model/volume.ts';
 import { isSameVolume, type VolumeId, volumeMounts, volumeText } from '../../model/volume-use.ts';
 import { volumeKey } from '../../store/core/keys.ts';
-import { refuseOlderHosts } from '../../store/core/older-hosts.ts';
 import type { ClusterState } from '../../store/core/state.ts';
 import { volumeOf } from '../../store/core/volumes.ts';
 import type { ApiContext, Call } from '../context.ts';
@@ -78,9 +76,7 @@ export async function admitVolumesOf(
       ...undecided.flatMap((one) => mountedInside(state, one, lrps, ids, volumes)),
     ]);
 
-  const emptied = known.flatMap(({ wanted, data }) => (isSameVolume(wanted, data) ? wanted : []));
-  if (emptied.length > 0) refuseOlderHosts(state, capabilities.knownData);
-  return emptied;
+  return known.flatMap(({ wanted, data }) => (isSameVolume(wanted, data) ? wanted : []));
 }
 
 /**

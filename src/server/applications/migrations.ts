@@ -1,12 +1,10 @@
 /** Plan warnings for one-shot services after the cluster state or their data has been restored. */
 
 import { someOf } from '../../base/core/text.ts';
-import { capabilities } from '../../model/capabilities.ts';
 import { type DesiredLrp, wantedIndexes } from '../../model/desired-lrp.ts';
 import type { CellId, Millis } from '../../model/ids.ts';
 import type { Volume } from '../../model/volume.ts';
 import { volumesOf, volumeText } from '../../model/volume-use.ts';
-import { hasOlderHost } from '../../store/core/older-hosts.ts';
 import type { ClusterState } from '../../store/core/state.ts';
 import { volumeOf } from '../../store/core/volumes.ts';
 import {
@@ -60,8 +58,7 @@ function afterStoreRestore(
   const indexes = [...wantedIndexes(lrp)];
   if (state.restored === undefined || indexes.length === 0) return undefined;
   const hasAllData = !writtenVolumes(state, services).includes(undefined);
-  const isObeyed = !hasOlderHost(state, capabilities.oneShotRuns);
-  if (hasAllData && isObeyed && indexes.every((index) => completedRun(state, lrp, index, now))) {
+  if (hasAllData && indexes.every((index) => completedRun(state, lrp, index, now))) {
     const warning = `${name} completed before the cluster state was restored, and will not run again. To run it afterwards: skep restart ${lrp.guid}`;
     return { warning };
   }

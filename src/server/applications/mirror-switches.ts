@@ -1,14 +1,13 @@
 /** The databases that a deployment switches between a mirror and periodic copies. */
 
 import { failoverText } from '../../api/failover/setting.ts';
-import { withConfirmedPlan } from '../../api/mirror/fallback.ts';
+import { allowsFallback, withConfirmedPlan } from '../../api/mirror/fallback.ts';
 import type { Difference } from '../../api/status/plan-shapes.ts';
 import type { Revision } from '../../model/application-record.ts';
 import { type Volume } from '../../model/volume.ts';
 import type { FailoverSetting } from '../../model/volume-failover.ts';
 import type { ApiContext, Call } from '../context.ts';
 import {
-  canFallBack,
   type DatabasePlan,
   inspectDatabase,
   isQualified,
@@ -39,7 +38,7 @@ export async function planSwitches(
     const [volume] = recordsOf(state, target, name);
     const setting = failover ?? volume?.failover;
     const users = servicesMounting(target, name);
-    if (!volume || !setting || !canFallBack(state, setting) || users.length === 0) return [];
+    if (!volume || !setting || !allowsFallback(setting) || users.length === 0) return [];
 
     const { mirror, fallback } = volume;
     const ofServices = whyNoMirror(volume, users);

@@ -3,12 +3,10 @@
 import { rebuildWarnings } from '../../api/mirror/text.ts';
 import type { ApplicationMove } from '../../api/volumes/volume-copy-routes.ts';
 import { SkepError } from '../../base/core/errors.ts';
-import { capabilities } from '../../model/capabilities.ts';
 import type { CellId } from '../../model/ids.ts';
 import type { Volume } from '../../model/volume.ts';
 import { isMirrored } from '../../model/volume-protection.ts';
 import { volumeText } from '../../model/volume-use.ts';
-import { refuseOlderHosts } from '../../store/core/older-hosts.ts';
 import { lrpsMounting, volumesIn } from '../../store/core/volumes.ts';
 import { type ApiContext, type Call, currentState, type Handler } from '../context.ts';
 import { existingApplication } from '../records/applications.ts';
@@ -37,7 +35,6 @@ async function selectVolumes(
 ): Promise<Selection> {
   const state = await currentState(context, call.signal);
   existingApplication(state, name);
-  refuseOlderHosts(state, capabilities.applicationMoves);
   for (const host of [cell, from]) if (host !== undefined) requireCell(state, host);
 
   const movable = volumesIn(state, name)

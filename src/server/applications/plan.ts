@@ -3,12 +3,10 @@
 import type { ApplicationPlan, ServicePlan } from '../../api/applications/application-shapes.ts';
 import { lostLoginTexts } from '../../api/routes/route-text.ts';
 import { uncheckedDataText } from '../../api/volumes/unchecked-data.ts';
-import { capabilities } from '../../model/capabilities.ts';
 import { imagePort, routeName } from '../../model/route.ts';
 import { pathOf, usesOf } from '../../model/secret-use.ts';
 import { tcpPortsOf } from '../../model/service.ts';
 import { revertedData } from '../../store/core/changed-data.ts';
-import { hasOlderHost } from '../../store/core/older-hosts.ts';
 import { newBindMountNotes } from '../backups/bind-mounts/find.ts';
 import type { ApiContext, Call } from '../context.ts';
 import { imageWarnings } from '../images/images.ts';
@@ -161,7 +159,6 @@ export async function planAnswer(
         ...ofBinds,
         ...(await newBindMountNotes(context, prepared, call)),
         ...portWarnings(context, prepared),
-        ...ownerWarnings(prepared),
         ...loginWarnings(context, prepared),
         ...outlooks.flatMap((one) => one?.warnings ?? []),
         ...(played?.warnings ?? []),
@@ -218,16 +215,6 @@ const removedSidecars = ({ before, next }: ServiceChange): string[] =>
     next?.sidecars?.some((one) => one.name === name) ? [] : name,
   );
 
-function ownerWarnings({ state, services }: Prepared): string[] {
-  const names = services
-    .filter(({ action, next }) => action !== 'keep' && usesOf(next ?? {}).some(({ folder }) => folder))
-    .map(({ name }) => name);
-  if (names.length === 0 || !hasOlderHost(state, capabilities.directoryOwners)) return [];
-  return [
-    `a host is running an older Skep version. If a read-only directory mounted by ${names.join(', ')} has files with different owners, they will be owned by root on that host. To preserve ownership, first run: skep upgrade`,
-  ];
-}
-
 function loginWarnings({ replica }: ApiContext, { services, routes }: Prepared): string[] {
   const gone = services.flatMap(({ action, guid }) => (action === 'remove' ? guid : []));
   const staying = sortedRoutes(replica.state).filter(
@@ -238,7 +225,6 @@ function loginWarnings({ replica }: ApiContext, { services, routes }: Prepared):
 
 function portWarnings({ replica }: ApiContext, { target }: Prepared): string[] {
   const isRedirected = ({ guid, port }: { guid: string; port: number }): boolean =>
-    !hasOlderHost(replica.state, capabilities.portAliases) &&
     !target.services.some(({ lrp }) => lrp.guid === guid && tcpPortsOf(lrp).includes(port));
   return target.routes.flatMap((route) => {
     const had = replica.state.edge.routes.get(routeName(route))?.value.targets ?? [];

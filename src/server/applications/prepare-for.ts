@@ -5,11 +5,11 @@
 import { closedTo } from '../../api/access.ts';
 import { SkepError } from '../../base/core/errors.ts';
 import type { ApplicationSpec } from '../../model/application.ts';
-import { capabilities } from '../../model/capabilities.ts';
 import type { ProcessGuid } from '../../model/ids.ts';
+import { hasGuardedField } from '../../model/new-fields.ts';
 import { routeName } from '../../model/route.ts';
-import { refuseOlderHosts } from '../../store/core/older-hosts.ts';
 import type { ClusterState } from '../../store/core/state.ts';
+import { outdatedMember, refuseOutdated } from '../../store/core/version-gate.ts';
 import { isGranted, type Need, refuseUngranted } from '../access/core/granted.ts';
 import { type Asked, needsOfSpec } from '../access/core/needs.ts';
 import { isOwnLrp, leadsOnlyTo, ownSecrets } from '../access/core/owners.ts';
@@ -43,11 +43,11 @@ export async function prepareFor(
   call: Call,
 ): Promise<Prepared> {
   const { caller, signal } = call;
-  if (request.preferredHost !== undefined)
-    refuseOlderHosts(context.replica.state, capabilities.composeProjects);
   if (caller?.application === undefined) {
-    if (request.noSnapshot === true) refuseOlderHosts(context.replica.state, capabilities.waivedSnapshots);
     const prepared = await prepare(context, name, request, signal);
+    // The write would be refused too, but only after the plan and its confirmation.
+    if (hasGuardedField('revision', prepared.target))
+      refuseOutdated(outdatedMember(prepared.state), 'this file');
     for (const { after } of prepared.schedules) if (after !== undefined) authorizeJob(call, after.job);
     return prepared;
   }

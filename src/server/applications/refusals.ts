@@ -6,37 +6,21 @@ import { SkepError } from '../../base/core/errors.ts';
 import { type ApplicationSpec, specProblem } from '../../model/application.ts';
 import { applicationLimits } from '../../model/application-names.ts';
 import type { Application } from '../../model/application-record.ts';
-import { capabilities } from '../../model/capabilities.ts';
-import { hasHttpOptions } from '../../model/check.ts';
 import type { DesiredLrp } from '../../model/desired-lrp.ts';
 import type { ProcessGuid } from '../../model/ids.ts';
-import { logLimitOf } from '../../model/log-limit.ts';
-import { hasLaterFields, imagePort, routeName } from '../../model/route.ts';
+import { routeName } from '../../model/route.ts';
 import { secretText } from '../../model/secret-use.ts';
 import { applicationZone } from '../../model/service.ts';
 import { hasMounts } from '../../model/volume-use.ts';
 import { utf8Length } from '../../model/workload.ts';
 import { applicationKey, desiredKey } from '../../store/core/keys.ts';
 import { knownNetworks } from '../../store/core/networks.ts';
-import { refuseOlderHosts } from '../../store/core/older-hosts.ts';
 import type { ClusterState } from '../../store/core/state.ts';
 import type { Versioned } from '../../store/core/versioned.ts';
 import { isOwnRoute } from '../records/applications.ts';
 import type { ComparedSecret } from './secrets.ts';
 
 export function refuseForm(state: ClusterState, name: string, spec: ApplicationSpec): void {
-  refuseOlderHosts(state, capabilities.volumes, 'applications');
-  if (spec.routes.some(({ targets }) => targets.some(({ port }) => port === imagePort)))
-    refuseOlderHosts(state, capabilities.imagePorts);
-  if (spec.localPorts) refuseOlderHosts(state, capabilities.format7, 'migrations from Compose');
-  if (spec.services.some(({ lrp }) => lrp.sharedMounts))
-    refuseOlderHosts(state, capabilities.format7, 'shared mounts');
-  if (spec.services.some(({ lrp }) => logLimitOf(lrp))) refuseOlderHosts(state, capabilities.logLimits);
-  if (spec.services.some(({ lrp }) => hasHttpOptions(lrp)))
-    refuseOlderHosts(state, capabilities.httpCheckOptions);
-  if (spec.volumes.some(({ hostPath }) => hostPath)) refuseOlderHosts(state, capabilities.bindsAsVolumes);
-  if (spec.routes.some(hasLaterFields)) refuseOlderHosts(state, capabilities.routeOptions);
-  if (spec.volumes.some(({ backup }) => backup)) refuseOlderHosts(state, capabilities.clusterBackups);
   const problem =
     spec.name === name
       ? specProblem(spec)

@@ -18,12 +18,11 @@ import { existingApplication, ownLrp, readRevision } from '../records/applicatio
 import { refuseForeignLogins } from '../routes/logins.ts';
 import { basisOf, guidsOf } from './basis.ts';
 import { checkedRoute } from './compare-routes.ts';
-import { withSupportedRestarts } from './dependant-restarts.ts';
 import { withSupportedMirrors } from './failover.ts';
 import { type Kept, keptWarnings, withKept } from './kept.ts';
 import { type KeptImages, keptImages } from './kept-images.ts';
 import { refuseForm, refuseOwned, refuseOwnedSecrets, refuseUnknownNetworks } from './refusals.ts';
-import { asHostsKnowIt } from './rights.ts';
+import { withKnownFailureActions } from './rights.ts';
 import { type ComparedSecret, compareSecrets, withVersions } from './secrets.ts';
 import { withWholeSidecars } from './sidecars.ts';
 
@@ -91,10 +90,9 @@ export async function resolveRequest(
   const digests =
     (earlier ?? request.restored)?.digests ??
     (await resolveDigests(context, spec, images, request.digests, signal));
-  const supported = asHostsKnowIt(state, await withWholeSidecars(context, spec, images, signal), running);
+  const supported = withKnownFailureActions(state, await withWholeSidecars(context, spec, images, signal));
 
-  const restarts = withSupportedRestarts(state, supported.spec);
-  const revision = buildRevision(withSupportedMirrors(state, restarts.spec), (current?.number ?? 0) + 1, {
+  const revision = buildRevision(withSupportedMirrors(state, supported.spec), (current?.number ?? 0) + 1, {
     running,
     secrets,
     digests,
@@ -104,7 +102,6 @@ export async function resolveRequest(
     ...(updated?.warnings ?? []),
     ...keptWarnings(fullSpec, kept, selection, secrets),
     ...supported.warnings,
-    ...restarts.warnings,
   ];
   return { revision, kept, secrets, basis, warnings };
 }

@@ -2,36 +2,18 @@
 
 import { listed } from '../../api/applications/application-text.ts';
 import { type ApplicationSpec, withoutFailureActions } from '../../model/application.ts';
-import { capabilities, cellKnows } from '../../model/capabilities.ts';
 import type { CellPresence } from '../../model/cell.ts';
 import { rawPackets } from '../../model/container-rights.ts';
-import type { DesiredLrp } from '../../model/desired-lrp.ts';
-import { asksDockerDefaults, heldBackText, withoutDockerDefaults } from '../../model/docker-defaults.ts';
-import { hasSteps } from '../../model/step-tree.ts';
-import { olderHost, refuseOlderHosts } from '../../store/core/older-hosts.ts';
 import type { ClusterState } from '../../store/core/state.ts';
+import { outdatedMember } from '../../store/core/version-gate.ts';
 import type { ServiceChange } from './compare-services.ts';
 
-/** Reduces the spec to what every host supports, with a warning if anything was dropped. */
-export function asHostsKnowIt(
-  state: ClusterState,
-  asked: ApplicationSpec,
-  running: ReadonlyMap<string, DesiredLrp>,
-): { readonly spec: ApplicationSpec; readonly warnings: string[] } {
-  if (asked.services.some(({ lrp }) => hasSteps(lrp) && !hasSteps(running.get(lrp.guid))))
-    refuseOlderHosts(state, capabilities.steps);
-  const { spec: known, warnings } = withKnownFailureActions(state, asked);
-  const older = olderHost(state, capabilities.dockerDefaults);
-  if (older === undefined) return { spec: known, warnings };
-  const spec = withoutDockerDefaults(known, (guid) => asksDockerDefaults(running.get(guid)));
-  return { spec, warnings: spec === known ? warnings : [...warnings, heldBackText(older)] };
-}
-
-function withKnownFailureActions(state: ClusterState, spec: ApplicationSpec) {
+/** The previous release ignores the key, so a file that has it must still deploy during the upgrade. */
+export function withKnownFailureActions(state: ClusterState, spec: ApplicationSpec) {
   const isUsed = spec.services.some(({ update }) => update.onFailure !== undefined);
-  const older = isUsed ? olderHost(state, capabilities.format7) : undefined;
-  if (older === undefined) return { spec, warnings: [] };
-  const warning = `update_config.failure_action is ignored until ${older} is upgraded`;
+  const outdated = isUsed ? outdatedMember(state) : undefined;
+  if (outdated === undefined) return { spec, warnings: [] };
+  const warning = `update_config.failure_action is ignored until ${outdated.name} is upgraded`;
   return { spec: withoutFailureActions(spec), warnings: [warning] };
 }
 
@@ -43,11 +25,7 @@ export function rightsWarnings(state: ClusterState, services: readonly ServiceCh
   if (starting.length === 0) return [];
   const cellsThat = (is: (cell: CellPresence) => boolean): string[] =>
     [...state.cells.values()]
-      .flatMap(({ value }) =>
-        cellKnows(value, capabilities.dockerDefaults) && value.rootless === undefined && is(value)
-          ? value.cellId
-          : [],
-      )
+      .flatMap(({ value }) => (value.rootless === undefined && is(value) ? value.cellId : []))
       .sort();
   const isStrict = ({ allowed }: CellPresence): boolean => allowed?.allowDockerRights !== true;
   const strict = cellsThat(isStrict);

@@ -13,12 +13,10 @@ import { anonymousMounts, keptAnonymousText } from '../../model/anonymous-volume
 import type { ApplicationVolume } from '../../model/application.ts';
 import { emptyDigest } from '../../model/application.ts';
 import type { Application, Revision } from '../../model/application-record.ts';
-import { capabilities } from '../../model/capabilities.ts';
 import type { DesiredLrpSpec } from '../../model/desired-lrp.ts';
 import { newVolume, type Volume } from '../../model/volume.ts';
 import { volumeMounts, volumeText } from '../../model/volume-use.ts';
 import { volumeKey } from '../../store/core/keys.ts';
-import { refuseOlderHosts } from '../../store/core/older-hosts.ts';
 import type { ClusterState } from '../../store/core/state.ts';
 import { volumeOf, volumesIn } from '../../store/core/volumes.ts';
 import { coverVolumes } from '../backups/cover.ts';
@@ -96,8 +94,6 @@ function checkFailover(
   const isEnabled = (name: string): boolean =>
     recordsOf(state, target, name).some(({ failover }) => failover);
   const willBeEnabled = (name: string): boolean => Boolean(entries.get(name)?.failover ?? isEnabled(name));
-  if ([target, ...entries.values()].some(({ failover }) => failover !== undefined))
-    refuseOlderHosts(state, capabilities.failover);
 
   const after = { volumes: volumesAfter(state, target) };
   for (const entry of entries.values()) {

@@ -3,10 +3,9 @@
 import type { HeldImage } from '../../api/images/image-shapes.ts';
 import type { ApplicationService } from '../../model/application.ts';
 import type { Revision } from '../../model/application-record.ts';
-import { capabilities } from '../../model/capabilities.ts';
 import { mayBeWorker } from '../../model/compose-service.ts';
 import { serviceNames } from '../../model/service.ts';
-import { olderServer } from '../../store/core/older-hosts.ts';
+import { outdatedServer } from '../../store/core/version-gate.ts';
 import type { ApiContext } from '../context.ts';
 import { ownLrp } from '../records/applications.ts';
 import type { ServiceChange } from './compare-services.ts';
@@ -32,8 +31,8 @@ export async function findWorkers(
   signal: AbortSignal,
 ): Promise<{ readonly revision: Revision; readonly workers: Workers }> {
   const [alone, unrestarted] = [new Set<string>(), new Set<string>()];
-  // An older leader would undo the setting in its next deployment from Git.
-  const isSupported = olderServer(state, capabilities.format7) === undefined;
+  // A leader of the previous release would undo the setting in its next deployment from Git.
+  const isSupported = outdatedServer(state) === undefined;
 
   const settle = async (service: ApplicationService): Promise<ApplicationService> => {
     const { name, lrp, update } = service;

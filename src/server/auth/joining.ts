@@ -7,8 +7,10 @@ import type { IssuedHost } from '../../api/auth/auth-shapes.ts';
 import { admit, checkRenewal, FailedJoins, renewalOf, rolesFor } from '../../api/auth/joining.ts';
 import { messageOf, SkepError } from '../../base/core/errors.ts';
 import type { CellId } from '../../model/ids.ts';
+import { currentRelease } from '../../model/release.ts';
 import type { StoredRecord } from '../../store/bbs.ts';
 import { caSetKey, keyOf, revokedKey } from '../../store/core/keys.ts';
+import { isUpgraded } from '../../store/core/version-gate.ts';
 import type { ApiContext, Call, Handler, HandlerInput } from '../context.ts';
 import { meshTurn, placeInMesh } from '../mesh/admit.ts';
 import { meshListOf } from '../mesh/reports.ts';
@@ -66,6 +68,15 @@ async function letIn(context: ApiContext, body: JoinBody, call: Call): Promise<I
   };
   // Check before signing. The write below checks again, because the records may change in between.
   decide(records);
+  // A server reads the store directly, so nothing could refuse it later.
+  if (role === 'server' && call.hasUnknownRelease && isUpgraded(context.replica.state))
+    throw new SkepError(
+      'InvalidRequest',
+      `a new server must run Skep ${currentRelease}, as the rest of the cluster does`,
+      {
+        hint: `install the ${currentRelease} release on ${name}, or use: skep host add`,
+      },
+    );
   const place = placeInMesh(context, body);
   const addresses = place ? [...new Set([place.address, ...body.addresses])] : body.addresses;
   const authorities = await readCaSet(context, call.signal);

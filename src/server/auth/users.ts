@@ -5,14 +5,12 @@
 
 import { SkepError } from '../../base/core/errors.ts';
 import { type User, userSchema } from '../../model/auth.ts';
-import { capabilities } from '../../model/capabilities.ts';
 import { grantsSchema } from '../../model/grants.ts';
 import { limitedRoles, type Role } from '../../model/identity.ts';
 import type { CellId } from '../../model/ids.ts';
 import type { StoredRecord } from '../../store/bbs.ts';
 import { caSetKey, keyOf, revokedKey, userPrefix } from '../../store/core/keys.ts';
-import { refuseOlderHosts } from '../../store/core/older-hosts.ts';
-import { currentState, type Handler, type HandlerInput } from '../context.ts';
+import { type Handler, type HandlerInput } from '../context.ts';
 import { outerServers } from '../mesh/outer-addresses.ts';
 import { put, putEvent, write } from '../write.ts';
 import { byOf, issueCertificate, makerOf, personal } from './issue.ts';
@@ -46,8 +44,6 @@ const addUser: Handler<'addUser'> = async (context, { body }, call) => {
   const { name, role, console, application, ttlMs } = body;
   const authorities = await readCaSet(context, call.signal);
   const roles = rolesOf(body);
-  if (application !== undefined)
-    refuseOlderHosts(await currentState(context, call.signal), capabilities.applicationUsers);
   const { certificate, record } = await issueCertificate(context, makerOf(context), authorities, {
     name,
     roles,

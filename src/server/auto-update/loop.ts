@@ -3,7 +3,6 @@
 import type { ImageNews } from '../../api/images/image-shapes.ts';
 import { messageOf } from '../../base/core/errors.ts';
 import { someOf } from '../../base/core/text.ts';
-import { capabilities, cellKnows } from '../../model/capabilities.ts';
 import type { DesiredLrp } from '../../model/desired-lrp.ts';
 import { platformText } from '../../model/image-content.ts';
 import { fullImageName, registryHostOf, repositoryOf } from '../../model/image-name.ts';
@@ -147,9 +146,7 @@ async function ask(
 
 /** Prefers a cell that pulled the image, since it can reach the registry. After a failure, picks any cell. */
 function cellFor(context: ApiContext, state: ClusterState, lrp: DesiredLrp, hasFailed: boolean) {
-  const cells = askable(context, state).filter((id) =>
-    cellKnows(state.cells.get(id)?.value, capabilities.imageWatch),
-  );
+  const cells = askable(context, state);
   const [own] = runningImages(state, lrp).find(([cellId]) => cells.includes(cellId)) ?? [];
   return (hasFailed ? undefined : own) ?? cells[Math.floor(context.rng.next() * cells.length)];
 }

@@ -15,7 +15,6 @@ import {
   storeFile,
   storePath,
 } from '../../model/backup-manifest.ts';
-import { capabilities, cellKnows } from '../../model/capabilities.ts';
 import type { BackupFault, TargetContents } from '../../model/restorable.ts';
 import { faultsAffecting, isDamaged, partOfEntry, partsIn, restorableFrom } from '../../model/restorable.ts';
 import type { Backup } from '../../model/volume-backup.ts';
@@ -181,9 +180,6 @@ async function checkOnHost(
 ): Promise<void> {
   const { state } = context.replica;
   const cellId = readerFor(state, entry.home);
-  if (!cellKnows(state.cells.get(cellId)?.value, capabilities.backupChecks))
-    throw new SkepError('Unavailable', `upgrade host ${cellId} to check this repository`);
-
   const repository = repositoryOfVolume(target, login, entry);
   await askAboutBackups({ context, signal }, cellId, { action: 'checkBackups', repository }, z.unknown());
 }

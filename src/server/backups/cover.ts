@@ -5,7 +5,7 @@ import type { Volume } from '../../model/volume.ts';
 import { type VolumeId, volumeText } from '../../model/volume-use.ts';
 import type { ApiContext, Call } from '../context.ts';
 import { changeVolumes } from '../volumes/change.ts';
-import { refuseLosingSettings, withoutBackups } from './core/coverage.ts';
+import { withoutBackups } from './core/coverage.ts';
 
 export async function coverVolumes(
   context: ApiContext,
@@ -26,7 +26,6 @@ export async function coverVolumes(
         },
       );
     if (job?.kind === 'backup' || job?.kind === 'restore') withoutJob(volume);
-    refuseLosingSettings(context.replica.state, volume);
     return { ...withoutBackups(volume), noBackup: true };
   };
   const message = `${isCovered ? 'included in' : 'excluded from'} cluster backups`;

@@ -3,16 +3,13 @@
 import type { ClusterBackupView } from '../../api/backups/cluster-backup-routes.ts';
 import { SkepError } from '../../base/core/errors.ts';
 import { randomName } from '../../base/core/rng.ts';
-import { capabilities } from '../../model/capabilities.ts';
 import { clipReason } from '../../model/workload.ts';
 import { clusterBackupKey, clusterBackupKeysKey } from '../../store/core/keys.ts';
-import { refuseOlderHosts } from '../../store/core/older-hosts.ts';
 import type { ClusterState } from '../../store/core/state.ts';
 import { currentState, type Handler } from '../context.ts';
 import { decodeRecord, putEvent, write } from '../write.ts';
 import { restoreDirectory } from './bind-mounts/restore.ts';
 import { backupRows } from './check.ts';
-import { realVolumes, refuseLosingSettings } from './core/coverage.ts';
 import { lossOf } from './core/problems.ts';
 import { activityText, dueRun } from './core/run.ts';
 import { coverVolumes } from './cover.ts';
@@ -35,10 +32,6 @@ const setClusterBackup: Handler<'setClusterBackup'> = async (context, { body }, 
 };
 
 const removeClusterBackup: Handler<'removeClusterBackup'> = async (context, _input, call) => {
-  const state = await currentState(context, call.signal);
-  for (const volume of realVolumes(state))
-    if (volume.backup?.ofCluster !== undefined) refuseLosingSettings(state, volume);
-
   await write(context, call, [clusterBackupKey], ([record]) => {
     const backup = decodeRecord('clusterBackup', record);
     if (backup === undefined) throw noTarget();
@@ -70,7 +63,6 @@ const listClusterBackups: Handler<'listClusterBackups'> = async (context, _input
 };
 
 const coverVolume: Handler<'coverVolume'> = async (context, { params, body: { isCovered } }, call) => {
-  refuseOlderHosts(await currentState(context, call.signal), capabilities.clusterBackups);
   await coverVolumes(context, call, [params], isCovered);
   return {};
 };

@@ -12,7 +12,7 @@ import {
   shop,
 } from '../../../test/kit/volumes/backed-up-shop.ts';
 import type { BackupWorld } from '../../../test/kit/volumes/backup-world.ts';
-import { wordsOf } from '../../model/capabilities.ts';
+import { featureFields } from '../../model/host-features.ts';
 import type { CellId } from '../../model/ids.ts';
 import { backupDefaults } from '../../model/volume-backup.ts';
 import { presenceKey, volumeKey } from '../../store/core/keys.ts';
@@ -95,7 +95,7 @@ test('a host that does not know the safeguards deletes nothing under the default
   const world = await shop();
   await world.put(presenceKey('a' as CellId), {
     ...knowingCell('a'),
-    knows: wordsOf('cells').filter((word) => word !== 'format-7'),
+    ...featureFields().filter((word) => word !== 'format-7'),
   });
   await ownTarget(world);
   await backUpVolume(world);

@@ -19,7 +19,6 @@ import {
   type TargetLogin,
 } from '../../model/backup-manifest.ts';
 import { parseTarget, targetKey } from '../../model/backup-target.ts';
-import { capabilities } from '../../model/capabilities.ts';
 import type { BindMountSettings, ClusterBackup, ClusterBackupKeys } from '../../model/cluster-backup.ts';
 import { noOwner } from '../../model/recovery.ts';
 import { faultsNote } from '../../model/restorable.ts';
@@ -27,8 +26,8 @@ import { backupDefaults } from '../../model/volume-backup.ts';
 import { volumeText } from '../../model/volume-use.ts';
 import { clipReason } from '../../model/workload.ts';
 import { clusterBackupKey, clusterBackupKeysKey } from '../../store/core/keys.ts';
-import { hasOlderHost, refuseOlderHosts } from '../../store/core/older-hosts.ts';
 import type { ClusterState } from '../../store/core/state.ts';
+import { isUpgraded, outdatedMember, refuseOutdated } from '../../store/core/version-gate.ts';
 import type { ApiContext, Call, Handler, HandlerInput } from '../context.ts';
 import { sealedPut } from '../records/sealed.ts';
 import { readKeyring } from '../secrets/keyring.ts';
@@ -79,7 +78,6 @@ async function tryTarget(
   // Requires the console role, because whoever chooses the target can read every volume.
   if (call.caller) authorize(call.caller, 'console');
   const state = await latestState(context, signal);
-  refuseOlderHosts(state, capabilities.clusterBackups);
   const { target } = given;
   const [old, keys] = [state.clusterBackup?.value, await storedKeys(context, signal)];
   const kept = old !== undefined && targetKey(old.target) === targetKey(target) ? keys?.login : undefined;
@@ -161,7 +159,7 @@ async function planRetention(context: ApiContext, call: Call, found: Found, opti
 /** The bind mounts that backups would include. */
 async function planBindMounts(context: ApiContext, call: Call, target: string, settings: BindMountSettings) {
   const { state } = context.replica;
-  if (hasOlderHost(state, capabilities.format7)) return { gaps: lastingGaps(state) };
+  if (!isUpgraded(state)) return { gaps: lastingGaps(state) };
 
   const rules = { target, bindMounts: settings };
   const mounts = wantedBindMounts(state, rules);
@@ -308,8 +306,7 @@ export async function setTarget(context: ApiContext, call: Call, options: Option
   const old = context.replica.state.clusterBackup?.value;
   const snapshots = await openStore(context, call, found, options);
   const settings = settingsOf(inheritedSettings(context, snapshots), options);
-  if (settings.bindMounts)
-    refuseOlderHosts(context.replica.state, capabilities.format7, 'backups of bind mounts');
+  if (settings.bindMounts) refuseOutdated(outdatedMember(context.replica.state), 'backing up bind mounts');
   const owner = options.takeOver === true ? randomName(context.rng) : ownerFor(context, snapshots);
   if (options.takeOver !== true) refuseForeign(options.target, snapshots, owner, clusterId);
   const lock = await lockToSet(context, call, options.passphrase, found.holds !== 'empty');

@@ -1,8 +1,7 @@
 /** Rejects a callback that could never be sent. */
 import { SkepError } from '../../base/core/errors.ts';
-import { capabilities, cellKnows } from '../../model/capabilities.ts';
+import { hostHas } from '../../model/host-features.ts';
 import type { TaskSpec } from '../../model/task.ts';
-import { refuseOlderHosts } from '../../store/core/older-hosts.ts';
 import type { ClusterState } from '../../store/core/state.ts';
 
 export function admitCallback(state: ClusterState, task: TaskSpec): void {
@@ -11,7 +10,6 @@ export function admitCallback(state: ClusterState, task: TaskSpec): void {
   const refuse = (message: string, hint: string): never => {
     throw new SkepError('InvalidRequest', message, { field: 'completionCallbackUrl', hint });
   };
-  refuseOlderHosts(state, capabilities.callbacks);
   const hasReference = [...secrets, ...files].some(
     ({ ref }) => ref !== undefined && url.includes(`\${${ref}}`),
   );
@@ -25,7 +23,7 @@ export function admitCallback(state: ClusterState, task: TaskSpec): void {
       'enable networking for the task',
     );
   const cells = [...state.cells.values()];
-  if (cells.length > 0 && !cells.some(({ value }) => cellKnows(value, capabilities.stepTools)))
+  if (cells.length > 0 && !cells.some(({ value }) => hostHas(value, 'stepTools')))
     refuse(
       'callbacks require a static busybox, which is not installed on any host',
       'apt-get install busybox-static',

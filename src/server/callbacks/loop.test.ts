@@ -16,9 +16,9 @@ import { withoutValues } from '../../api/workloads/hidden-values.ts';
 import { untilAborted } from '../../base/clock.ts';
 import { seededRng } from '../../base/core/rng.ts';
 import { silentLog } from '../../base/log.ts';
-import { wordsOf } from '../../model/capabilities.ts';
 import type { CellPresence } from '../../model/cell.ts';
 import { defaults } from '../../model/defaults.ts';
+import { featureFields } from '../../model/host-features.ts';
 import type { CellId, TaskGuid } from '../../model/ids.ts';
 import { placementSchema } from '../../model/placement.ts';
 import { type Task, type TaskInput, taskSpecSchema } from '../../model/task.ts';
@@ -241,7 +241,7 @@ test("without the task's cell, prefers a cell that its placement allows and neve
 
 const without = (word: string) => ({
   ...knowingCell('a'),
-  knows: wordsOf('cells').filter((one) => one !== word),
+  ...featureFields().filter((one) => one !== word),
 });
 
 test.each<[string, Partial<TaskInput>, CellPresence?]>([

@@ -1,9 +1,9 @@
 /** Which cells may send the callback of a task. */
-import { capabilities, cellKnows } from '../../model/capabilities.ts';
 import type { CellPresence } from '../../model/cell.ts';
 import { cellLabels } from '../../model/cell-labels.ts';
 import { meets, parseConstraint } from '../../model/constraint.ts';
 import { isAllowed, rightsOf } from '../../model/container-rights.ts';
+import { hostHas } from '../../model/host-features.ts';
 import type { CellId } from '../../model/ids.ts';
 import type { Task } from '../../model/task.ts';
 import type { ClusterState } from '../../store/core/state.ts';
@@ -18,9 +18,8 @@ export function sendersOf({ cells, cellSpecs }: ClusterState, task: Task): CellI
   const rights = rightsOf({ privileged: false, networkMode: task.networkMode });
   const can = (cell: CellPresence): boolean =>
     cell.engine.ok &&
-    cellKnows(cell, capabilities.callbacks) &&
-    cellKnows(cell, capabilities.stepTools) &&
-    (task.service?.egress === undefined || cellKnows(cell, capabilities.services)) &&
+    hostHas(cell, 'stepTools') &&
+    (task.service?.egress === undefined || hostHas(cell, 'serviceNetworking')) &&
     rights.every((right) => cell.allowed !== undefined && isAllowed(right, cell.allowed)) &&
     cell.requiredTags.every((tag) => tags.includes(tag));
   const rankOf = (cell: CellPresence): number => {

@@ -150,7 +150,7 @@ function itemAt(
   return isHere ? taskItem(state, key.guid) : undefined;
 }
 
-/** Includes failed tasks, so that the cell keeps their logs. Older cells ignore them. */
+/** Includes failed tasks, so that the cell keeps their logs. */
 function taskItem(state: ClusterState, guid: TaskGuid): AssignmentItem | undefined {
   const task = state.tasks.get(guid);
   if (task === undefined) return undefined;

@@ -6,7 +6,6 @@ import { SkepError } from '../../base/core/errors.ts';
 import { spanOf } from '../../base/core/words.ts';
 import { type ActualLrp, awaitingHome, crash, start } from '../../model/actual-lrp.ts';
 import { withPort } from '../../model/address.ts';
-import { capabilities } from '../../model/capabilities.ts';
 import { type InstanceGuid, instanceName, type ProcessGuid } from '../../model/ids.ts';
 import { cellWithData } from '../../model/image-data.ts';
 import { takesOver } from '../../model/instance-problem.ts';
@@ -15,7 +14,6 @@ import type { Put } from '../../store/bbs.ts';
 import { encode } from '../../store/core/codec.ts';
 import { lrpOf } from '../../store/core/definitions.ts';
 import { type ActualSlot, actualKey } from '../../store/core/keys.ts';
-import { olderServer } from '../../store/core/older-hosts.ts';
 import type { Versioned } from '../../store/core/versioned.ts';
 import type { CellLine } from '../cell-events.ts';
 import {
@@ -130,13 +128,13 @@ function decideStarted(
   if (move.changed) puts.push({ key: ordinary.key, value: encode('actual', move.next) });
   if (before.state !== 'RUNNING') {
     const line = { type: 'instance.running', subject: name, message: runsWhere(move.next) } as const;
-    const isUnready = !params.routable && hasReadinessEvents(context);
+    const isUnready = !params.routable;
     puts.push(...eventPuts(context, isUnready ? { ...line, cause: { code: 'unready' } } : line));
   } else if (move.next.crashCount !== before.crashCount) {
     const message = `restarted by its host: ${move.next.crashReason ?? 'it exited'}`;
     const cause = briefCause(params.crashCause ?? move.next.crashCause, move.next, { isRestarted: true });
     puts.push(...eventPuts(context, { type: 'instance.crashed', subject: name, message, cause }));
-  } else if (changesReadiness(before, move.next) && hasReadinessEvents(context)) {
+  } else if (changesReadiness(before, move.next)) {
     const { routable, checkOutput = 'its readiness check is failing' } = move.next;
     const line = routable
       ? ({ type: 'instance.ready', message: 'is ready' } as const)
@@ -159,10 +157,6 @@ function decideStarted(
   compare.push({ key: suspect.key, revision: suspect.revision });
   return { kind: 'write', mutation: { compare, puts, deletes: [suspect.key] } };
 }
-
-/** An older server would report readiness events as unreadable records. */
-const hasReadinessEvents = ({ replica }: CellContext): boolean =>
-  olderServer(replica.state, capabilities.readinessEvents) === undefined;
 
 /** Ignores instances that are about to stop: they receive no new traffic, but are not unhealthy. */
 const changesReadiness = (before: ActualLrp, next: ActualLrp): boolean =>

@@ -3,6 +3,7 @@
  * the cell is slow, changes are merged into the next message, so no queue builds up.
  */
 
+import { z } from 'zod';
 import {
   type CellMessage,
   cellMessageSchema,
@@ -17,6 +18,7 @@ import { type TrafficMessage, trafficMessageSchema } from '../../api/routes/edge
 import { type Timer, within } from '../../base/clock.ts';
 import { messageOf, SkepError } from '../../base/core/errors.ts';
 import type { Socket } from '../../base/socket.ts';
+import { isUnsupported, reinstallHint, unsupportedText } from '../../model/release.ts';
 import type { ClusterState } from '../../store/core/state.ts';
 import type { CellContext } from '../cell-report.ts';
 import type { LiveMetrics } from '../live-metrics.ts';
@@ -43,6 +45,8 @@ const busyEchoMs = 30_000;
 export interface LinkOptions {
   readonly context: CellContext;
   readonly socket: Socket;
+  /** Agents before 0.6 report their version only when they register. */
+  readonly hasUnknownRelease: boolean;
   /** Shared by all cells. */
   readonly reports: ReportQueue;
   readonly clusterId: string;
@@ -89,6 +93,12 @@ export class CellLink {
   /** Number of requests still awaiting a response. */
   #openCount = 0;
   #onAnswered: (() => void) | undefined;
+  /** Until then, the cell is told nothing, so that one that is too old leaves its containers and routes as they are. */
+  #isAdmitted: boolean;
+  /** The latest subscriptions that arrived before the cell was admitted. */
+  readonly #deferred = new Map<string, RoutingMessage | TrafficMessage>();
+  /** Set if the cell has registered with a version that is too old. */
+  refusedVersion: string | undefined;
   sinkReport: SinkReport | undefined;
 
   constructor(options: LinkOptions) {
@@ -96,6 +106,24 @@ export class CellLink {
     this.#context = options.context;
     this.#socket = options.socket;
     this.#told = new AssignmentTracker(this.#context.cellId);
+    this.#isAdmitted = !options.hasUnknownRelease;
+  }
+
+  /** Admits the cell once it has registered, through any server, with a supported version. */
+  #admit(): boolean {
+    if (this.#isAdmitted) return true;
+    const presence = this.#context.replica.state.cells.get(this.#context.cellId)?.value;
+    if (presence === undefined || this.refusedVersion !== undefined || isUnsupported(presence.version))
+      return false;
+
+    this.#isAdmitted = true;
+    for (const message of this.#deferred.values()) this.#subscribe(message);
+    return true;
+  }
+
+  /** Call when the cell's presence has changed. */
+  wakeForPresence(): void {
+    if (!this.#hasFull) this.wake();
   }
 
   /** Call when any of the cell's assignments or the server list may have changed. */
@@ -159,12 +187,9 @@ export class CellLink {
         this.#takeFigures(message);
         continue;
       }
-      if (message.type === 'routing') {
-        this.#takeRouting(message);
-        continue;
-      }
-      if (message.type === 'traffic') {
-        this.#options.edge.take(this.#context.cellId, message, this.#sendOrClose);
+      if (message.type === 'routing' || message.type === 'traffic') {
+        if (this.#admit()) this.#subscribe(message);
+        else this.#deferred.set(message.type, message);
         continue;
       }
       if (message.type === 'sinks') {
@@ -183,6 +208,11 @@ export class CellLink {
     const { of = this.#measured } = message;
     if (message.isAll) this.#measured = of;
     this.#options.figures?.take(this.#context.cellId, { ...message, of }, this.#measure);
+  }
+
+  #subscribe(message: RoutingMessage | TrafficMessage): void {
+    if (message.type === 'routing') this.#takeRouting(message);
+    else this.#options.edge.take(this.#context.cellId, message, this.#sendOrClose);
   }
 
   /** The first routing message subscribes the cell to the service list. */
@@ -213,8 +243,27 @@ export class CellLink {
       });
   };
 
+  /** The error is retryable, so the cell keeps its containers, and every server learns its version. */
+  #refusalOf({ method, params }: CellMessage): CellAnswer | undefined {
+    const version =
+      method === 'register' ? versionSchema.safeParse(params).data?.presence.version : undefined;
+    if (version !== undefined && isUnsupported(version))
+      [this.refusedVersion, this.#isAdmitted] = [version, false];
+
+    const { cellId } = this.#context;
+    if (this.refusedVersion !== undefined) {
+      const message = unsupportedText(`host ${cellId}`, this.refusedVersion);
+      return { error: { code: 'Unavailable', message, hint: reinstallHint } };
+    }
+    if (method === 'register' || method === 'heartbeat' || this.#admit()) return undefined;
+    return { error: { code: 'Unavailable', message: `host ${cellId} has not registered yet` } };
+  }
+
   #takeRequest(message: CellMessage): void {
     this.#openCount += 1;
+    const refusal = this.#refusalOf(message);
+    if (refusal !== undefined) return void this.#respond(message, refusal);
+
     const handle = async (waitedMs: number): Promise<void> => {
       const answer = await answerCellRequest(this.#context, message.method, message.params, waitedMs);
       // Not awaited, so a cell that reads responses slowly cannot block other cells' reports.
@@ -244,7 +293,7 @@ export class CellLink {
       while (this.#isDirty && !signal.aborted) {
         this.#isDirty = false;
         await this.#sendWelcome();
-        await this.#sendAssignments();
+        if (this.#admit()) await this.#sendAssignments();
         await clock.sleep(this.#options.gatherMs(), signal);
       }
     } catch (error) {
@@ -261,7 +310,7 @@ export class CellLink {
     const trust = this.#context.replica.state.trust?.value.epoch;
     const sinks = sinkListOf(this.#context.replica.state);
     const text = JSON.stringify([servers, trust ?? 0, sinks.list]);
-    if (text === this.#sentServers && this.#hasFull) return;
+    if (text === this.#sentServers) return;
     this.#sentServers = text;
     const takes = this.#options.figures === undefined ? {} : { figures: true };
     const welcome = {
@@ -304,6 +353,8 @@ export class CellLink {
 
 const restoreOf = ({ restored }: ClusterState): { readonly epoch?: number } =>
   restored === undefined ? {} : { epoch: restored.value.at };
+
+const versionSchema = z.object({ presence: z.object({ version: z.string().max(32) }) });
 
 const schemas = {
   figures: metricsMessageSchema,

@@ -5,8 +5,9 @@ import { cell, cellRequests, crashed, other, presence, web } from '../../../test
 import { virtualClock } from '../../../test/kit/virtual-clock.ts';
 import type { CellRequestParams } from '../../api/cells/cell-protocol.ts';
 import { silentLog } from '../../base/log.ts';
-import { allCapabilities, cellKnows, cellWords, wordsOf } from '../../model/capabilities.ts';
+import { allCapabilities, cellKnows } from '../../model/capabilities.ts';
 import { defaults } from '../../model/defaults.ts';
+import { featureFields, serverWords } from '../../model/host-features.ts';
 import type { CellId } from '../../model/ids.ts';
 import { rolloutRecords } from '../../model/rollout.ts';
 import type { Mutation } from '../../store/bbs.ts';
@@ -32,7 +33,7 @@ describe('presence', () => {
   });
 
   test('preserves the values that release 0.2.0 compares', async () => {
-    const words = cellWords(wordsOf('cells'));
+    const words = featureFields();
     await answerCellRequest(s().contextOf(), 'register', { presence: { ...presence, ...words } });
     await s().clock.settle();
     const stored = s().replica.state.cells.get(cell)?.value;
@@ -66,7 +67,7 @@ describe('presence', () => {
     const cut = { leaseId, revision: s().replica.state.revision };
     await s().put(serverKey('a'), encode('server', { ...server, knows: [rolloutRecords] }));
     expect(await s().ask('heartbeat', cut)).toBe('');
-    await s().put(serverKey('a'), encode('server', { ...server, knows: wordsOf('servers') }));
+    await s().put(serverKey('a'), encode('server', { ...server, knows: serverWords }));
     expect(await s().ask('heartbeat', cut)).toBe('ResourceNotFound');
     expect(await s().ask('heartbeat', await register())).toBe('');
   });

@@ -9,11 +9,11 @@ import {
 import { cellOfConsole } from '../../api/cells/console-shapes.ts';
 import { withDeadline, within } from '../../base/clock.ts';
 import { type ErrorBody, messageOf, SkepError } from '../../base/core/errors.ts';
-import { writerMarks } from '../../model/capabilities.ts';
 import { defaults } from '../../model/defaults.ts';
+import { writerMarks } from '../../model/host-features.ts';
 import { encode } from '../../store/core/codec.ts';
 import { eventKey, presenceKey } from '../../store/core/keys.ts';
-import { mayBeCut } from '../../store/core/older-hosts.ts';
+import { mayLackNewFields } from '../../store/core/version-gate.ts';
 import { unmetDependency } from '../applications/dependencies.ts';
 import { type CellContext, slotOf } from '../cell-report.ts';
 import { changeMirror } from '../failover/mirror/requests.ts';
@@ -205,7 +205,7 @@ async function heartbeat(context: CellContext, params: CellRequestParams<'heartb
   const lives = await extendLease(context, params.leaseId);
   if (lives && isPresentAs(context, params.revision)) return {};
   const what = lives
-    ? 'host registration was written by another request or an older server'
+    ? 'host registration was written by another request or an outdated server'
     : 'lease has expired';
   throw new SkepError('ResourceNotFound', `the ${what}: host ${context.cellId} must register again`);
 }
@@ -231,5 +231,5 @@ async function storedLease({ bbs, cellId, signal }: CellContext): Promise<string
 function isPresentAs({ replica, cellId }: CellContext, revision: number): boolean {
   const { cells, revision: known } = replica.state;
   const stored = cells.get(cellId);
-  return known < revision || (stored?.revision === revision && !mayBeCut(replica.state, stored));
+  return known < revision || (stored?.revision === revision && !mayLackNewFields(replica.state, stored));
 }

@@ -11,8 +11,11 @@ import type { Socket } from '../../base/socket.ts';
 import type { CellPresence } from '../../model/cell.ts';
 import { defaults } from '../../model/defaults.ts';
 import type { CellId } from '../../model/ids.ts';
+import { hasGuardedField } from '../../model/new-fields.ts';
+import { isOutdated } from '../../model/release.ts';
 import type { Bbs } from '../../store/bbs.ts';
 import type { ClusterState, Touched } from '../../store/core/state.ts';
+import { refuseOutdated } from '../../store/core/version-gate.ts';
 import type { Replica } from '../../store/replica.ts';
 import { type CommitQueue, commitQueue, reportsAtOnce } from '../cell-commits.ts';
 import { type CellEvents, createCellEvents } from '../cell-events.ts';
@@ -104,10 +107,11 @@ class CellDispatcher implements Dispatcher, CellContacts {
     if (!touched.all) {
       for (const [cellId, keys] of touched.assignments) this.#links.get(cellId)?.wakeFor(keys);
       for (const cellId of touched.volumeCells) this.#links.get(cellId)?.wakeForVolumes();
+      for (const cellId of touched.cells) this.#links.get(cellId)?.wakeForPresence();
     }
   }
 
-  async serve(cellId: CellId, socket: Socket): Promise<void> {
+  async serve(cellId: CellId, socket: Socket, { hasUnknownRelease = false } = {}): Promise<void> {
     const { replica, bbs, vault, clock, rng, clusterId, server, onPresence, figures } = this.#options;
     const log = this.#options.log.with({ cell: cellId });
     const signal = this.#untilEnd(cellId, socket);
@@ -129,6 +133,7 @@ class CellDispatcher implements Dispatcher, CellContacts {
     const link = new CellLink({
       context: { ...context, dispatcher: this },
       socket,
+      hasUnknownRelease,
       reports: this.#reports,
       clusterId,
       server,
@@ -188,6 +193,14 @@ class CellDispatcher implements Dispatcher, CellContacts {
     return this.#links.has(cellId);
   }
 
+  refusedHosts(): ReadonlyMap<CellId, string> {
+    return new Map(
+      [...this.#links].flatMap(([cellId, { refusedVersion }]) =>
+        refusedVersion ? [[cellId, refusedVersion]] : [],
+      ),
+    );
+  }
+
   unheard(
     present: Iterable<CellId>,
     options: { readonly signal: AbortSignal },
@@ -229,6 +242,10 @@ class CellDispatcher implements Dispatcher, CellContacts {
       const message = `host ${cellId} is not connected to server ${this.#options.server}`;
       throw new SkepError('Unavailable', message, { hint: 'check whether the host is up: skep hosts' });
     }
+    const version = this.#options.replica.state.cells.get(cellId)?.value.version ?? '';
+    if (isOutdated(version) && hasGuardedField('request', request))
+      refuseOutdated({ name: cellId }, 'this request');
+
     const either = AbortSignal.any([signal, this.#lifetime.signal]);
     return await this.#streams.open(cellId, request, (message) => link.send(message), either);
   }

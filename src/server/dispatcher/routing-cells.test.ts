@@ -9,15 +9,13 @@ import { type VirtualClock, virtualClock } from '../../../test/kit/virtual-clock
 import type { ServerMessage } from '../../api/cells/cell-protocol.ts';
 import type { ServicesMessage } from '../../api/networking/service-list.ts';
 import { seededRng } from '../../base/core/rng.ts';
-import { serviceAddresses } from '../../model/cell.ts';
 import type { CellId, ProcessGuid } from '../../model/ids.ts';
 import { actualKey, desiredKey, presenceKey, serviceKey } from '../../store/core/keys.ts';
 import type { CellContacts, Dispatcher } from '../context.ts';
 import { createDispatcher } from './dispatcher.ts';
 
 const db = 'db' as ProcessGuid;
-const routes = (cellId: string) =>
-  buildCell(cellId, { knows: [serviceAddresses], address: `10.0.0.${cellId}` });
+const routes = (cellId: string) => buildCell(cellId, { knows: ['services'], address: `10.0.0.${cellId}` });
 
 let clock: VirtualClock;
 let replica: StateReplica;

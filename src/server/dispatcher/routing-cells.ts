@@ -6,7 +6,7 @@
 import type { RoutingMessage } from '../../api/networking/service-list.ts';
 import type { Clock, Timer } from '../../base/clock.ts';
 import type { Log } from '../../base/log.ts';
-import { serviceAddresses } from '../../model/cell.ts';
+import { hostHas } from '../../model/host-features.ts';
 import type { CellId, Millis } from '../../model/ids.ts';
 import type { Replica } from '../../store/replica.ts';
 import type { LateCell } from '../context.ts';
@@ -91,7 +91,7 @@ export class RoutingCells {
     const graceMs = this.#startedAt + newServerGraceMs - clock.monotonic();
     let least = Number.POSITIVE_INFINITY;
     for (const [cellId, { value }] of replica.state.cells) {
-      if (value.knows?.includes(serviceAddresses) !== true || feed.silent.has(cellId)) continue;
+      if (!hostHas(value, 'serviceNetworking') || feed.silent.has(cellId)) continue;
       const cell = this.#followers.get(cellId);
       if (cell === undefined && graceMs > 0) {
         this.#grace ??= clock.after(graceMs, () => this.#tell());
@@ -114,7 +114,7 @@ export class RoutingCells {
   behind(revision: number): CellId[] {
     const { replica, feed } = this.#options;
     return [...this.#followers].flatMap(([cellId, cell]) => {
-      const counts = replica.state.cells.get(cellId)?.value.knows?.includes(serviceAddresses) === true;
+      const counts = hostHas(replica.state.cells.get(cellId)?.value, 'serviceNetworking');
       return counts && !feed.silent.has(cellId) && this.#followedBy(cell) < revision ? [cellId] : [];
     });
   }

@@ -4,20 +4,17 @@ import { permitMs, syncIntervalMs } from '../../api/failover/rules.ts';
 import { sizeText } from '../../api/volumes/volume-text.ts';
 import { SkepError } from '../../base/core/errors.ts';
 import { spanOf } from '../../base/core/words.ts';
-import { capabilities } from '../../model/capabilities.ts';
 import { type DataUser, dataPlaces } from '../../model/data-places.ts';
 import type { DesiredLrpSpec } from '../../model/desired-lrp.ts';
 import type { Volume } from '../../model/volume.ts';
 import type { FailoverSetting } from '../../model/volume-failover.ts';
 import { type StandbySetting, standbySettingSchema } from '../../model/volume-standby.ts';
-import { refuseOlderHosts } from '../../store/core/older-hosts.ts';
 import type { ClusterState } from '../../store/core/state.ts';
 import type { Workload } from '../mounts/fencing.ts';
 import { whyUnfenceable } from '../mounts/fencing.ts';
 import { addServersHint, serversMin } from './obstacles.ts';
 
 export function refuseUnfitCluster(state: ClusterState): void {
-  refuseOlderHosts(state, capabilities.failover);
   if (state.servers.size >= serversMin) return;
 
   throw new SkepError(

@@ -4,9 +4,7 @@ import { sourceText } from '../../api/gitops/follow-text.ts';
 import { isSameServer, parseGitUrl } from '../../api/gitops/git-url.ts';
 import { SkepError } from '../../base/core/errors.ts';
 import { randomName } from '../../base/core/rng.ts';
-import { capabilities } from '../../model/capabilities.ts';
 import { type Follow, followsMax, shortCommit } from '../../model/follow.ts';
-import { refuseOlderHosts } from '../../store/core/older-hosts.ts';
 import { type ApiContext, type Call, currentState, type Handler, type HandlerInput } from '../context.ts';
 import { followKey, followLine, loginKey, notFollowed, pauseFollowing } from '../records/gitops.ts';
 import { sealedPut } from '../records/sealed.ts';
@@ -88,7 +86,6 @@ const setFollow: Handler<'setFollow'> = async (context, input, call) => {
   const { key: _key, token: _token, hostKeys: _hostKeys, ca: _ca, ...settings } = input.body;
   parseGitUrl(settings.url);
   const state = await latestState(context, call.signal);
-  refuseOlderHosts(state, capabilities.follows);
   if (settings.rehearse) refuseWithoutAddresses(state);
   const before = state.follows.get(name)?.value;
   const same = before && isSameServer(before.url, settings.url) ? before : undefined;

@@ -2,12 +2,10 @@
 
 import type { SettingsChange } from '../../api/cells/cell-shapes.ts';
 import { SkepError } from '../../base/core/errors.ts';
-import { capabilities } from '../../model/capabilities.ts';
 import { type BrainSettings, defaultBrainSettings, requestWaitMsOf } from '../../model/cell-spec.ts';
 import type { Millis } from '../../model/ids.ts';
 import { requestRebalance } from '../../model/rebalance.ts';
 import { rebalanceKey, settingsKey } from '../../store/core/keys.ts';
-import { refuseOlderHosts } from '../../store/core/older-hosts.ts';
 import type { ClusterState } from '../../store/core/state.ts';
 import { currentState, type Handler } from '../context.ts';
 import { planRebalance } from '../mounts/container-files.ts';
@@ -25,8 +23,6 @@ const updateSettings: Handler<'updateSettings'> = async (context, { body }, call
     const before = decodeRecord('settings', record) ?? defaultBrainSettings;
     if (body.serviceRange !== undefined && body.serviceRange !== before.serviceRange)
       refuseOtherRange(state, before.serviceRange);
-    if (body.networks !== undefined) refuseOlderHosts(state, capabilities.definitions, 'shared networks');
-    if (body.requestWaitSeconds !== undefined) refuseOlderHosts(state, capabilities.requestWait);
     const settings = changed(before, body, context.clock.now());
     if (JSON.stringify(settings) === JSON.stringify(before)) return { result: before };
     const message = `set ${Object.entries(body)
@@ -40,7 +36,6 @@ const updateSettings: Handler<'updateSettings'> = async (context, { body }, call
 
 /** Changing the range would change every service address, which programs may have cached. */
 function refuseOtherRange(state: ClusterState, range: string): void {
-  refuseOlderHosts(state, capabilities.definitions, 'a custom address range');
   const [first] = state.services.keys();
   if (first === undefined) return;
   const others = state.services.size - 1;
@@ -56,7 +51,7 @@ function changed(before: BrainSettings, change: SettingsChange, now: Millis): Br
   const { stormConfirmForMs, ...plain } = change;
   const given = Object.fromEntries(Object.entries(plain).filter(([, value]) => value !== undefined));
   const { requestWaitSeconds, ...others } = { ...before, ...given };
-  // Omit the default value, so that older releases can read the record.
+  // Omit the default value, so that a later release can change it.
   const isDefault = requestWaitMsOf({ ...others, requestWaitSeconds }) === requestWaitMsOf(others);
   const next = isDefault ? others : { ...others, requestWaitSeconds };
   return stormConfirmForMs === undefined ? next : { ...next, stormConfirmedUntil: now + stormConfirmForMs };

@@ -11,7 +11,6 @@ import {
 } from '../../../test/kit/builders.ts';
 import { refusal } from '../../../test/kit/refusal.ts';
 import type { ActualLrp } from '../../model/actual-lrp.ts';
-import { newFields } from '../../model/cell.ts';
 import { desiredLrpSpecSchema } from '../../model/desired-lrp.ts';
 import type { CellId } from '../../model/ids.ts';
 import { encode } from '../../store/core/codec.ts';
@@ -238,10 +237,7 @@ describe('labels', () => {
 
   test('are set and removed individually, and survive a cordon', async () => {
     await seed({
-      cells: [
-        buildCell('a', { knows: [newFields], labels: { rack: 'r1' } }),
-        buildCell('b', { knows: [newFields] }),
-      ],
+      cells: [buildCell('a', { labels: { rack: 'r1' } }), buildCell('b')],
     });
     await label({ set: { disk: 'ssd', old: '' } });
     await server.client.call('cordonCell', { params, body: {} }, limits);

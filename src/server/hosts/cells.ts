@@ -2,14 +2,12 @@
 
 import type { CellView } from '../../api/endpoints.ts';
 import { SkepError } from '../../base/core/errors.ts';
-import { capabilities } from '../../model/capabilities.ts';
 import type { CellSpec } from '../../model/cell-spec.ts';
 import type { EventType } from '../../model/event.ts';
 import type { CellId } from '../../model/ids.ts';
 import { clipReason } from '../../model/workload.ts';
 import { movableWork } from '../../store/core/every-cell.ts';
 import { cellSpecKey, rosterKey } from '../../store/core/keys.ts';
-import { refuseOlderHosts } from '../../store/core/older-hosts.ts';
 import type { ClusterState } from '../../store/core/state.ts';
 import { keptForVolumes } from '../../store/core/volumes.ts';
 import { memberKey } from '../auth/records.ts';
@@ -121,7 +119,6 @@ const labelsMax = 64;
 /** Changes nothing when the cell has these labels already. */
 const labelCell: Handler<'labelCell'> = async (context, { params: { id }, body }, call) => {
   const state = await currentState(context, call.signal);
-  refuseOlderHosts(state, capabilities.definitions, 'setting host labels');
   let labels: Record<string, string> = {};
   const { revision } = await changeSpec(context, call, id, ({ labels: before = {}, ...spec }) => {
     const missing = body.remove.find((name) => !Object.hasOwn(before, name));

@@ -4,13 +4,11 @@ import type { Plan } from '../../api/status/plan-shapes.ts';
 import { SkepError } from '../../base/core/errors.ts';
 import { randomName } from '../../base/core/rng.ts';
 import { andMore, plural } from '../../base/core/text.ts';
-import { capabilities } from '../../model/capabilities.ts';
 import type { DrainMove, DrainOrder } from '../../model/cell-spec.ts';
 import { type CellId, instanceName, type ProcessGuid } from '../../model/ids.ts';
 import { isPreparingDrain } from '../../model/pending-drain.ts';
 import { volumeText } from '../../model/volume-use.ts';
 import { moveGroupsOn } from '../../store/core/move-groups.ts';
-import { refuseOlderHosts } from '../../store/core/older-hosts.ts';
 import { mountSetOf } from '../../store/core/recovery-groups.ts';
 import type { ClusterState } from '../../store/core/state.ts';
 import { lrpsMounting } from '../../store/core/volumes.ts';
@@ -66,10 +64,6 @@ export function drainAfterMoves(
   plan: Plan,
   call: Call,
 ): Promise<{ revision: number }> {
-  // Only servers read the record, so an older host can still be drained and removed.
-  const { cells: _any, ...onServers } = capabilities.format7;
-  refuseOlderHosts(context.replica.state, onServers, 'moving volumes for a drain');
-
   return changeSpec(context, call, host, (spec) => {
     const running = isPreparingDrain(spec) ? spec.pendingDrain?.moves : undefined;
     const moves = running ?? movesOff(context, host, plan);

@@ -4,8 +4,6 @@ import { may } from '../../api/access.ts';
 import type { HostDisks } from '../../api/cells/host-inspection.ts';
 import { diskSummary, diskWarnPercent, usedPercent } from '../../api/cells/host-inspection.ts';
 import { poolSummary } from '../../api/volumes/storage-pool.ts';
-import { SkepError } from '../../base/core/errors.ts';
-import { capabilities, cellKnows } from '../../model/capabilities.ts';
 import type { CellId } from '../../model/ids.ts';
 import { isHandedBack } from '../../model/migration.ts';
 import type { ClusterState } from '../../store/core/state.ts';
@@ -22,12 +20,7 @@ const processesDeadlineMs = 17_000;
 const scanWaitMs = { client: 1_000, alert: 22_000 };
 
 function requireInspectable(state: ClusterState, id: CellId): void {
-  const cell = state.cells.get(id)?.value;
-  if (cell === undefined) throw noSuchCell(state, id);
-  if (!cellKnows(cell, capabilities.hostInspection))
-    throw new SkepError('InvalidRequest', `the Skep version on ${id} cannot list disk usage or processes`, {
-      hint: 'to upgrade it: skep upgrade',
-    });
+  if (!state.cells.has(id)) throw noSuchCell(state, id);
 }
 
 async function readDisks(
@@ -66,9 +59,7 @@ const listComposeProjects: Handler<'listComposeProjects'> = async (
   { signal },
 ) => {
   const state = await currentState(context, signal);
-  const cell = state.cells.get(id)?.value;
-  if (cell === undefined) throw noSuchCell(state, id);
-  if (!cellKnows(cell, capabilities.composeProjects)) return { rows: [] };
+  requireInspectable(state, id);
 
   // A migrated project leaves its containers behind for a hand-back. They matter only if they run again.
   const migrated = [...state.migrations.values()].flatMap(({ value }) =>

@@ -2,14 +2,12 @@
 import type { Plan } from '../../api/status/plan-shapes.ts';
 import { SkepError } from '../../base/core/errors.ts';
 import type { ActualLrp } from '../../model/actual-lrp.ts';
-import { capabilities } from '../../model/capabilities.ts';
 import { requestWaitMsOf } from '../../model/cell-spec.ts';
 import { type CellId, instanceName, type ProcessGuid } from '../../model/ids.ts';
 import { instanceProblemOf } from '../../model/instance-problem.ts';
 import { volumesOf, volumeText } from '../../model/volume-use.ts';
 import { lrpOf, runsOnce } from '../../store/core/definitions.ts';
 import { edgeHosts } from '../../store/core/edge-hosts.ts';
-import { refuseOlderHosts } from '../../store/core/older-hosts.ts';
 import type { ActualRef, ClusterState } from '../../store/core/state.ts';
 import { volumeOf, volumesOn } from '../../store/core/volumes.ts';
 import { askCell } from '../ask-cell.ts';
@@ -24,7 +22,6 @@ export async function upkeepState(context: ApiContext, { signal }: Call): Promis
   const state = await currentState(context, signal);
   const { staleReason } = context.replica;
   if (staleReason) throw new SkepError('Unavailable', staleReason, { hint: 'see skep status' });
-  refuseOlderHosts(state, capabilities.upkeep);
   return state;
 }
 

@@ -1,9 +1,7 @@
 /** Finds the in-use images that the cluster would lose along with a host. */
 
 import { askedCopiesMax } from '../../api/images/image-copies.ts';
-import { SkepError } from '../../base/core/errors.ts';
 import { inSlices } from '../../base/slices.ts';
-import { newFields } from '../../model/cell.ts';
 import type { CellId } from '../../model/ids.ts';
 import { imagesToRun } from '../../model/image-name.ts';
 import type { ClusterState } from '../../store/core/state.ts';
@@ -40,10 +38,7 @@ export async function imagesOnlyOn(
   signal: AbortSignal,
 ): Promise<string[]> {
   const { state } = context.replica;
-  const able = [...state.cells].flatMap(([id, { value }]) => (value.knows?.includes(newFields) ? id : []));
-  if (!able.includes(host))
-    throw new SkepError('InvalidStateTransition', 'the host is running an older Skep version');
-  const others = able.filter((id) => id !== host);
+  const others = [...state.cells.keys()].filter((id) => id !== host);
   const used = await inSlices(imagesInUse(state), context.clock, signal);
   const only: string[] = [];
   for (let at = 0; at < used.length; at += askedCopiesMax) {

@@ -13,6 +13,7 @@ import { wayText } from '../../base/core/advice.ts';
 import { plural } from '../../base/core/text.ts';
 import { spanOf } from '../../base/core/words.ts';
 import type { CellId, Millis } from '../../model/ids.ts';
+import { reinstallHint, unsupportedText } from '../../model/release.ts';
 import { stormsOf } from '../../model/roster.ts';
 import { movableWork } from '../../store/core/every-cell.ts';
 import type { ClusterState } from '../../store/core/state.ts';
@@ -43,6 +44,16 @@ export function zoneProblems(state: ClusterState, now: Millis): FoundProblem[] {
       });
     });
 }
+
+export const unsupportedHostProblems = (versions: ReadonlyMap<CellId, string>): FoundProblem[] =>
+  [...versions].map(([host, version]) =>
+    problem('cell.unsupported', {
+      subject: host,
+      short: `${host} is too old`,
+      text: unsupportedText(`host ${host}`, version),
+      hint: reinstallHint,
+    }),
+  );
 
 interface Lost {
   readonly cellId: CellId;

@@ -2,11 +2,9 @@
 
 import type { RebootPlan } from '../../api/hosts/upkeep-routes.ts';
 import { SkepError } from '../../base/core/errors.ts';
-import { capabilities } from '../../model/capabilities.ts';
 import type { CellId } from '../../model/ids.ts';
 import { standbyHostOf, type Volume } from '../../model/volume.ts';
 import { volumeIdOf, volumeText } from '../../model/volume-use.ts';
-import { refuseOlderHosts } from '../../store/core/older-hosts.ts';
 import type { ClusterState } from '../../store/core/state.ts';
 import { volumeOf, volumesIn } from '../../store/core/volumes.ts';
 import type { ApiContext } from '../context.ts';
@@ -63,7 +61,6 @@ export async function planVolumeMoves(
     ].filter((host) => host !== plan.host);
 
     try {
-      if (application !== undefined) refuseOlderHosts(state, capabilities.applicationMoves);
       refuseSources(state, volumes);
       const [left] = await dataBeside(context, volumes, plan.host, signal);
       if (left !== undefined) throw new SkepError('InvalidStateTransition', `after a move, ${left.text}`);

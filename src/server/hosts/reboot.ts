@@ -6,7 +6,6 @@
 import { rebootObstacles } from '../../api/hosts/reboot-question.ts';
 import type { Obstacle, RebootPlan } from '../../api/hosts/upkeep-routes.ts';
 import { messageOf, SkepError } from '../../base/core/errors.ts';
-import { capabilities, cellKnows } from '../../model/capabilities.ts';
 import type { DrainOrder, Upkeep } from '../../model/cell-spec.ts';
 import type { EventType } from '../../model/event.ts';
 import type { CellId } from '../../model/ids.ts';
@@ -100,16 +99,8 @@ async function askHost(
   host: CellId,
   { signal }: Call,
 ): Promise<Pick<RebootPlan, 'hostBoot' | 'uptimeMs' | 'neededFor' | 'refusal'>> {
-  const presence = state.cells.get(host)?.value;
-  if (presence === undefined)
+  if (!state.cells.has(host))
     return { refusal: { text: 'it is down', hint: 'power on the host, or check its network connection' } };
-  if (!cellKnows(presence, capabilities.reboots))
-    return {
-      refusal: {
-        text: 'the host is running an older Skep version',
-        hint: 'upgrade the host first: skep upgrade',
-      },
-    };
   try {
     const { obstacle, ...answer } = await askCell(context, host, 'reboot', {}, signal, answerDeadlineMs);
     return { ...answer, ...(obstacle && { refusal: rebootObstacles[obstacle] }) };

@@ -20,7 +20,7 @@ import { eventually } from '../../../test/kit/wait.ts';
 import type { StreamRequest } from '../../api/cells/cell-protocol.ts';
 import { packFrame } from '../../api/cells/stream-frames.ts';
 import { systemClock } from '../../base/node/system-clock.ts';
-import { cellWords, wordsOf } from '../../model/capabilities.ts';
+import { featureFields } from '../../model/host-features.ts';
 import type { CellId } from '../../model/ids.ts';
 import { encode } from '../../store/core/codec.ts';
 import { leaderKey } from '../../store/core/keys.ts';
@@ -30,8 +30,7 @@ let server: ApiServer;
 let orders: string[];
 let imagesOn: Record<string, boolean>;
 const params = { id: 'a' as CellId };
-const cell = (name: string, hostBoot = 'first') =>
-  buildCell(name, { hostBoot, ...cellWords(wordsOf('cells')) });
+const cell = (name: string, hostBoot = 'first') => buildCell(name, { hostBoot, ...featureFields() });
 
 function answerOf(cellId: string, request: StreamRequest): object {
   if (request.kind === 'imageCopy') {

@@ -1,14 +1,6 @@
 /** Queries cells for their containers' recent resource usage. */
 
-import { type StatsSample } from '../../api/cells/stats-shapes.ts';
-import {
-  byWeight,
-  type KeptUsage,
-  type UsageQuery,
-  type UsageRow,
-  usageEveryMs,
-  usageRowsMax,
-} from '../../api/cells/usage-shapes.ts';
+import { byWeight, type UsageQuery, type UsageRow, usageRowsMax } from '../../api/cells/usage-shapes.ts';
 import { viewQuerySchema } from '../../api/views/view-shapes.ts';
 import { SkepError } from '../../base/core/errors.ts';
 import type { CellId, ProcessGuid, TaskGuid } from '../../model/ids.ts';
@@ -28,28 +20,12 @@ const getUsage: Handler<'getUsage'> = async (context, { query }, call) => {
   const questions = [...wanted].map(([cellId, of]) => ({ cellId, params: of === undefined ? {} : { of } }));
   const { answers, silent } = await askCells(context, 'usage', questions, call.signal);
   const rows = answers.flatMap(({ cellId: cell, answer, at: answeredAt }): UsageRow[] => {
-    const { everyMs, ageMs, kept } = 'kept' in answer ? answer : keptOf(answer, wanted.get(cell));
+    const { everyMs, ageMs, kept } = answer;
     return kept.map((usage) => ({ ...usage, cell, at: answeredAt - ageMs, everyMs }));
   });
   const problems = silent.map(({ cellId, why }) => ({ cell: cellId, reason: why }));
   return { rows: rows.sort(byWeight).slice(0, usageRowsMax), problems };
 };
-
-const megabytes = (bytes: number): number => Math.round((10 * bytes) / 2 ** 20) / 10;
-
-/** Converts a live sample to the usage history format. */
-function keptOf({ containers }: StatsSample, of: readonly string[] | undefined): KeptUsage {
-  const kept = containers
-    .filter(({ instanceGuid }) => of === undefined || of.includes(instanceGuid))
-    .map(({ name, instanceGuid, cpuPercent, memoryBytes, memoryLimitBytes }) => ({
-      name,
-      instanceGuid,
-      cpuPercent: [Math.round(10 * cpuPercent) / 10],
-      memoryMb: [megabytes(memoryBytes)],
-      ...(memoryLimitBytes === undefined ? {} : { memoryLimitMb: Math.round(memoryLimitBytes / 2 ** 20) }),
-    }));
-  return { everyMs: usageEveryMs, ageMs: 0, kept };
-}
 
 /** Throws `ResourceNotFound` for an unknown name, and `InvalidRequest` unless exactly one target is given. */
 async function wantedBy(

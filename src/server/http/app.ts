@@ -26,7 +26,7 @@ import { outerServers } from '../mesh/outer-addresses.ts';
 import { refuseInDrill } from '../recovery/core/drill-routes.ts';
 import { serveBackup } from './backup.ts';
 import { errorAnswers, parseBodies, translate } from './errors.ts';
-import { refuseBrowsers } from './identify.ts';
+import { refuseBrowsers, refuseUnsupported, releaseOf } from './identify.ts';
 import { serveOpenApi } from './openapi.ts';
 import { operations } from './operations.ts';
 import { type ApiOptions, starting } from './options.ts';
@@ -71,6 +71,7 @@ export function createApi(options: ApiOptions): Api {
   app.addHook('onRequest', async (request, reply) => {
     reply.header(requestIdHeader, assignRequestId(request.raw));
     refuseBrowsers(request.raw);
+    refuseUnsupported('this client', releaseOf(request.raw));
     const { right = 'read', limit } = request.routeOptions.config as { right?: Right; limit?: Limit };
     (limit === undefined ? authorize : authorizeLimited)(options.identify(request.raw), right);
   });
@@ -133,6 +134,7 @@ function addRoute(app: FastifyInstance, options: ApiOptions, name: RouteName): v
       const call = {
         actor: caller.actor,
         caller,
+        hasUnknownRelease: releaseOf(request.raw) === undefined,
         requestId: requestIdOf(request.raw),
         signal: disconnected.signal,
       };

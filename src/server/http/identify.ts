@@ -4,13 +4,14 @@ import type { IncomingMessage } from 'node:http';
 import type { Socket } from 'node:net';
 import { TLSSocket } from 'node:tls';
 import type { Caller } from '../../api/access.ts';
-import { ticketHeader } from '../../api/paths.ts';
+import { releaseHeader, ticketHeader } from '../../api/paths.ts';
 import { madeBy } from '../../base/certificates.ts';
 import type { Clock } from '../../base/clock.ts';
 import { SkepError } from '../../base/core/errors.ts';
 import { type Revocation, remainingAccess } from '../../model/auth.ts';
 import { hasHostRole, type Identity, identityOfNames, type Role } from '../../model/identity.ts';
 import { isSignedSince } from '../../model/recovery.ts';
+import { currentRelease, isUnsupported, unsupportedText } from '../../model/release.ts';
 import type { ClusterState } from '../../store/core/state.ts';
 import type { Tickets } from '../context.ts';
 
@@ -23,6 +24,17 @@ export function refuseBrowsers(request: IncomingMessage): void {
   if (origin === undefined && fetchSite === undefined) return;
   throw new SkepError('Unauthorized', 'this API does not accept requests from browsers', {
     hint: 'use the skep CLI, or a client that does not send an Origin header',
+  });
+}
+
+export const releaseOf = ({ headers }: IncomingMessage): string | undefined =>
+  headers[releaseHeader]?.toString().slice(0, 32);
+
+/** A peer that sends no version is accepted: scripts send none, and neither do releases before 0.6. */
+export function refuseUnsupported(peer: string, release: string | undefined): void {
+  if (release === undefined || !isUnsupported(release)) return;
+  throw new SkepError('InvalidRequest', unsupportedText(peer, release), {
+    hint: `install Skep ${currentRelease} there`,
   });
 }
 

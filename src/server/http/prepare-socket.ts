@@ -15,7 +15,6 @@ import type { UpgradeAction } from '../../api/auth/server-shapes.ts';
 import {
   cellLinkPath,
   cellLinkQuerySchema,
-  cellProtocolVersion,
   cellStreamPath,
   type StreamRequest,
 } from '../../api/cells/cell-protocol.ts';
@@ -39,10 +38,10 @@ import type { ViewHub } from '../views/hub.ts';
 import { serveView } from '../views/serve.ts';
 import { noteSeen } from '../workloads/tasks.ts';
 import { putEvent, write } from '../write.ts';
-import { refuseBrowsers } from './identify.ts';
+import { refuseBrowsers, refuseUnsupported, releaseOf } from './identify.ts';
 import { type ApiOptions, starting } from './options.ts';
 import { assignRequestId } from './request-id.ts';
-import { requireExecOptions, streamTarget, withChosenInstance } from './stream-target.ts';
+import { streamTarget, withChosenInstance } from './stream-target.ts';
 import { eventStreamQuerySchema, serveEvents, serveWatch } from './watch.ts';
 
 /** The handler for a WebSocket. `abandon` runs if it never opens. */
@@ -74,6 +73,7 @@ export function callerOfSocket(
   request: IncomingMessage,
 ): { readonly caller: Caller; readonly isCell: boolean } {
   refuseBrowsers(request);
+  refuseUnsupported('this client', releaseOf(request));
   const caller = { ...options.identify(request), requestId: assignRequestId(request) };
   const isCell = isForCells(urlOf(request));
   // Application-scoped users are checked later, by `limitedSocket`.
@@ -136,10 +136,12 @@ export async function prepareSocket(
       return { serve: (socket) => serveCopy(options, checked, socket), maxMessageBytes: reportMaxBytes };
     }
     case cellLinkPath: {
-      const cellId = linkingCell(query);
+      const { cell: cellId, release } = validate(cellLinkQuerySchema, query, 'query');
+      refuseUnsupported(`host ${cellId}`, release);
       authorizeCell(caller, cellId);
       return {
-        serve: (socket) => options.dispatcher.serve(cellId, socket),
+        serve: (socket) =>
+          options.dispatcher.serve(cellId, socket, { hasUnknownRelease: release === undefined }),
         maxMessageBytes: reportMaxBytes,
       };
     }
@@ -232,10 +234,8 @@ async function prepareStream(
     return cellSocket;
   };
   if ((checked.argsFollow || checked.processFollows) && request.kind === 'exec') {
-    const openWith = (process: ExecProcess, inner: AbortSignal) => {
-      if ((process.env ?? process.dir) !== undefined) requireExecOptions(state, cellId);
-      return open({ ...request, ...process }, process.args, inner);
-    };
+    const openWith = (process: ExecProcess, inner: AbortSignal) =>
+      open({ ...request, ...process }, process.args, inner);
     return {
       serve: (socket) => serveWithArguments(options, socket, openWith),
       maxMessageBytes: inputMaxBytes,
@@ -272,18 +272,6 @@ async function noteUpgrade(
   if (message === undefined) return;
   const line = putEvent(options, call, { type: 'cell.upgrading', subject: cellId, message, cellId });
   await write(options, call, [], () => ({ puts: [line], result: undefined }));
-}
-
-/** Throws `InvalidRequest` when the cell uses another version of the protocol. */
-function linkingCell(query: Query): CellId {
-  const { cell, protocol } = validate(cellLinkQuerySchema, query, 'query');
-  if (protocol === cellProtocolVersion) return cell;
-  const message = `host ${cell} uses protocol version ${protocol}, but this server uses ${cellProtocolVersion}`;
-  const older = protocol < cellProtocolVersion ? 'host' : 'server';
-  throw new SkepError('InvalidRequest', message, {
-    field: 'protocol',
-    hint: `install the same Skep version on the host and the server; the ${older} has the older version`,
-  });
 }
 
 /** A parameter that appears several times becomes a list. */

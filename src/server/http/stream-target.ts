@@ -11,7 +11,6 @@ import { explainTask } from '../../api/status/why-task.ts';
 import { requireSidecar } from '../../api/workloads/sidecar-text.ts';
 import { SkepError } from '../../base/core/errors.ts';
 import type { ActualLrp } from '../../model/actual-lrp.ts';
-import { capabilities, cellKnows } from '../../model/capabilities.ts';
 import { mayStartSlowly } from '../../model/compose-service.ts';
 import { type CellId, instanceName, type Millis, type ProcessGuid, type TaskGuid } from '../../model/ids.ts';
 import type { Task } from '../../model/task.ts';
@@ -19,7 +18,7 @@ import { cellWithFiles } from '../../store/core/container-files.ts';
 import { lrpOf } from '../../store/core/definitions.ts';
 import type { ClusterState } from '../../store/core/state.ts';
 import type { ActualSlots } from '../../store/core/versioned.ts';
-import { copyForwardRequest, indexToForwardTo, isCopyOrForward, refuseOlderCell } from '../copy-forward.ts';
+import { copyForwardRequest, indexToForwardTo } from '../copy-forward.ts';
 import { noSuchCell, noSuchInstance, noSuchTask } from '../lookup.ts';
 
 export interface StreamTarget {
@@ -66,9 +65,7 @@ export function streamTarget(
     if (query.kind === 'console') checkHostShell(state, query.cell, caller);
     return cellTarget(state, query.cell, call);
   }
-  const found = query.task ? taskTarget(state, call) : instanceTarget(state, call);
-  if (isCopyOrForward(query.kind)) refuseOlderCell(state, found.cellId);
-  return found;
+  return query.task ? taskTarget(state, call) : instanceTarget(state, call);
 }
 
 function checkQuery(query: StreamQuery): void {
@@ -136,14 +133,6 @@ function checkHostShell(state: ClusterState, cell: string, { mayEnterHost }: Str
   if (presence === undefined) return;
   if (!mayEnterHost) throw mayNotEnterHost(cell);
   if (presence.hostShell !== true) throw hostShellIsOff(cell);
-}
-
-/** An older cell would run the command without its variables, or in another directory. */
-export function requireExecOptions(state: ClusterState, cellId: CellId): void {
-  const { execOptions } = capabilities;
-  if (cellKnows(state.cells.get(cellId)?.value, execOptions)) return;
-  const message = `host ${cellId} is running an older Skep version that does not support ${execOptions.what}`;
-  throw new SkepError('InvalidStateTransition', message, { hint: 'upgrade Skep first: skep upgrade' });
 }
 
 /** Resolves a stream that targets a whole cell. */

@@ -8,7 +8,6 @@ import { pause } from '../../base/clock.ts';
 import { messageOf } from '../../base/core/errors.ts';
 import { someOf } from '../../base/core/text.ts';
 import { inSlices } from '../../base/slices.ts';
-import { capabilities, cellKnows } from '../../model/capabilities.ts';
 import type { CellId } from '../../model/ids.ts';
 import { fullImageName, imagesToRun, repositoryOf } from '../../model/image-name.ts';
 import { historyOf } from '../../store/core/definitions.ts';
@@ -110,7 +109,7 @@ async function lookFor(context: CensusContext, pushes: readonly PushRecord[], si
   const left = new Set(pushes.map(nameOf));
   let isSure = known.size > 0;
   for (const cellId of new Set([...likely, ...known])) {
-    const able = cellKnows(cells.get(cellId)?.value, capabilities.definitions) ? [cellId] : [];
+    const able = cells.has(cellId) ? [cellId] : [];
     const images = [...left];
     while (images.length > 0) {
       const [answer] = await askForCopies(

@@ -10,7 +10,6 @@ import {
 import { messageOf, SkepError } from '../../base/core/errors.ts';
 import { engineDeadlineMs, ImageWire, offered, pieceDeadlineMs } from '../../base/image-wire.ts';
 import type { Socket } from '../../base/socket.ts';
-import { newFields } from '../../model/cell.ts';
 import { defaults } from '../../model/defaults.ts';
 import { type CellId } from '../../model/ids.ts';
 import { platformText } from '../../model/image-content.ts';
@@ -91,7 +90,7 @@ async function* holdersOf(
   const running = await cellsRunning(context, (one) => fullImageName(one) === name, signal);
   const able = [...new Set([...(pushed?.cells ?? []), ...running, ...cells.keys()])].filter((cellId) => {
     const presence = cells.get(cellId)?.value;
-    return presence?.knows?.includes(newFields) && presence.engine.ok && platformText(presence) === platform;
+    return presence?.engine.ok && platformText(presence) === platform;
   });
   for (const batch of batchesOf(able)) {
     const answers = await askForCopies(context, batch, [image], signal, defaults.cellRequestDeadlineMs);

@@ -5,11 +5,9 @@ import { imageTitle, isImageMeant } from '../../api/images/image-rows.ts';
 import { SkepError } from '../../base/core/errors.ts';
 import { plural } from '../../base/core/text.ts';
 import { inSlices } from '../../base/slices.ts';
-import { type Capability, capabilities, cellKnows } from '../../model/capabilities.ts';
 import type { CellId } from '../../model/ids.ts';
 import { fullImageName, imagesToRun } from '../../model/image-name.ts';
 import { historyOf, lrpOf } from '../../store/core/definitions.ts';
-import { refuseOlderHosts } from '../../store/core/older-hosts.ts';
 import type { ClusterState } from '../../store/core/state.ts';
 import { askCells, toEach } from '../ask-cell.ts';
 import { type ApiContext, currentState, type Handler } from '../context.ts';
@@ -49,7 +47,7 @@ async function imagesOfCells(
   signal: AbortSignal,
 ): Promise<ImageList> {
   const state = await currentState(context, signal);
-  const { able, unable } = cellsToAsk(state, only, capabilities.definitions);
+  const { able, unable } = cellsToAsk(state, only);
   const namers = await inSlices(namersOf(state), context.clock, signal);
   const { answers, silent } = await askCells(context, 'images', toEach(able, {}), signal, listDeadlineMs);
   const found = answers.flatMap(({ cellId, answer: stored }) => {
@@ -72,19 +70,17 @@ async function imagesOfCells(
   return { rows: found, silent: [...unable, ...silent].map(withReason) };
 }
 
-function cellsToAsk(state: ClusterState, only: CellId | undefined, capability: Capability) {
+function cellsToAsk(state: ClusterState, only: CellId | undefined) {
   const known = new Set([
     ...state.cells.keys(),
     ...(Object.keys(state.roster?.value.cells ?? {}) as CellId[]),
   ]);
   if (only !== undefined && !known.has(only)) throw noSuchCell(state, only);
   const cells = only === undefined ? [...known].sort() : [only];
-  const unable = cells.flatMap((cellId) => {
-    const cell = state.cells.get(cellId)?.value;
-    if (cell === undefined) return { cellId, why: 'it is down' };
-    return cellKnows(cell, capability) ? [] : { cellId, why: 'the host is running an older Skep version' };
-  });
-  return { able: cells.filter((cellId) => !unable.some((one) => one.cellId === cellId)), unable };
+  return {
+    able: cells.filter((cellId) => state.cells.has(cellId)),
+    unable: cells.flatMap((cellId) => (state.cells.has(cellId) ? [] : { cellId, why: 'it is down' })),
+  };
 }
 
 const withReason = ({ cellId, why }: { cellId: CellId; why: string }) => ({ cellId, reason: why });
@@ -118,7 +114,6 @@ function* namersOf(state: ClusterState): Generator<void, ReadonlyMap<string, Rea
 
 const removeImage: Handler<'removeImage'> = async (context, { body: { image, cell } }, call) => {
   const { signal } = call;
-  refuseOlderHosts(await currentState(context, signal), capabilities.definitions, 'image removal');
   const { rows: all, silent } = await imagesOfCells(context, cell, signal);
   const rows = all.filter((row) => isImageMeant(image, row));
   const names = [...new Set(rows.flatMap((row) => [row.id, ...row.names]))];
@@ -215,7 +210,7 @@ async function askToPrune(
   ids: string[] | undefined,
   signal: AbortSignal,
 ): Promise<ImageList> {
-  const { able, unable } = cellsToAsk(await currentState(context, signal), only, capabilities.imagePrune);
+  const { able, unable } = cellsToAsk(await currentState(context, signal), only);
   const deadlineMs = ids === undefined ? listDeadlineMs : removeDeadlineMs;
   const { answers, silent } = await askCells(
     context,

@@ -2,7 +2,6 @@
 
 import { askedCopiesMax, type ImageCopies } from '../../api/images/image-copies.ts';
 import { inSlices } from '../../base/slices.ts';
-import { newFields } from '../../model/cell.ts';
 import type { CellId } from '../../model/ids.ts';
 import { splitImage } from '../../model/image-name.ts';
 import { imagesOfCell } from '../../store/core/needed-images.ts';
@@ -95,7 +94,7 @@ export async function lastCopies(
   const { state } = context.replica;
   const likely = records.flatMap((record) => record?.cells ?? []);
   const cells = [...new Set([cellId, ...likely, ...state.cells.keys()])].filter((one) =>
-    state.cells.get(one)?.value.knows?.includes(newFields),
+    state.cells.has(one),
   );
   const answers = await askForCopies(
     context,

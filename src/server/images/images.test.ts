@@ -8,7 +8,6 @@ import type { StreamRequest } from '../../api/cells/cell-protocol.ts';
 import { packFrame } from '../../api/cells/stream-frames.ts';
 import type { HeldImage, RegistryImage } from '../../api/images/image-shapes.ts';
 import { SkepError } from '../../base/core/errors.ts';
-import { newFields } from '../../model/cell.ts';
 import type { Defined } from '../../model/definition.ts';
 import type { CellId } from '../../model/ids.ts';
 import type { ApiContext } from '../context.ts';
@@ -62,7 +61,7 @@ function desk(cells: Record<string, FakeCell>, { isOld = false } = {}) {
       return left;
     },
   };
-  const knows = isOld ? {} : { knows: [newFields] };
+  const knows = isOld ? {} : { knows: [] };
   const state = (more: Partial<Parameters<typeof buildState>[0]> = {}) =>
     buildState({ cells: Object.keys(cells).map((id) => buildCell(id, knows)), ...more });
   const replica = { untilCurrent: async () => undefined };

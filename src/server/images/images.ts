@@ -8,7 +8,6 @@ import { type HeldImage, type RegistryImage } from '../../api/images/image-shape
 import type { UpdateRequest } from '../../api/updates/update-shapes.ts';
 import { pause, untilAborted, withDeadline } from '../../base/clock.ts';
 import { messageOf, SkepError } from '../../base/core/errors.ts';
-import { capabilities } from '../../model/capabilities.ts';
 import type { CellPresence } from '../../model/cell.ts';
 import { type Defined } from '../../model/definition.ts';
 import type { DesiredLrp } from '../../model/desired-lrp.ts';
@@ -22,7 +21,6 @@ import {
   repositoryOf,
 } from '../../model/image-name.ts';
 import { lrpOf } from '../../store/core/definitions.ts';
-import { hasOlderHost } from '../../store/core/older-hosts.ts';
 import type { ClusterState } from '../../store/core/state.ts';
 import { askCell } from '../ask-cell.ts';
 import type { ApiContext } from '../context.ts';
@@ -82,7 +80,7 @@ export async function pinImage(
   if (isExact(image)) return undefined;
   images.forget(image);
   const since = clock.monotonic();
-  const mayAsk = pull !== 'always' && pull !== 'never' && !hasOlderHost(state, capabilities.definitions);
+  const mayAsk = pull !== 'always' && pull !== 'never';
   const cells = askable(context, state);
   // Query the cells and the store in parallel, since either can be slow: the store during an election, the cells when a
   // host is down.
@@ -169,7 +167,6 @@ export async function imageWarnings(
   pendingImages: readonly string[] = [],
 ): Promise<string[]> {
   const { images } = context;
-  if (hasOlderHost(state, capabilities.definitions)) return [];
   const platforms = [...state.cells.values()].map(({ value: { os, arch } }) => ({ os, arch }));
   const factsOf = async (named: Pick<Defined, 'image' | 'imageDigest'>) => {
     const isFree = named.imageDigest === undefined && !isExact(named.image);

@@ -5,11 +5,9 @@ import { doubtAbout, type PushCell, type PushQuery, pushTargets } from '../../ap
 import { messageOf, SkepError } from '../../base/core/errors.ts';
 import { engineDeadlineMs, ImageWire, offered, pieceDeadlineMs } from '../../base/image-wire.ts';
 import type { Socket } from '../../base/socket.ts';
-import { capabilities } from '../../model/capabilities.ts';
 import type { CellId } from '../../model/ids.ts';
 import type { ImageContent } from '../../model/image-content.ts';
 import { imageIdOf, isExact, repositoryOf } from '../../model/image-name.ts';
-import { refuseOlderHosts } from '../../store/core/older-hosts.ts';
 import type { ClusterState } from '../../store/core/state.ts';
 import { type ApiContext, type Call, currentState } from '../context.ts';
 import { noSuchCell } from '../lookup.ts';
@@ -125,7 +123,6 @@ async function openSender(
 
 async function pushCells(context: ApiContext, query: PushQuery, signal: AbortSignal): Promise<PushCell[]> {
   const state = await currentState(context, signal);
-  refuseOlderHosts(state, capabilities.definitions, 'pushed images');
   const unknown = [query.cell].flat().find((cellId) => !state.cells.has(cellId));
   if (unknown !== undefined) throw noSuchCell(state, unknown);
   const repository = repositoryOf(query.image);

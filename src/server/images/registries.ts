@@ -2,14 +2,12 @@
 import { X509Certificate } from 'node:crypto';
 import { changedRegistry, registryText } from '../../api/images/registry-change.ts';
 import { messageOf, SkepError } from '../../base/core/errors.ts';
-import { capabilities } from '../../model/capabilities.ts';
 import type { CellId } from '../../model/ids.ts';
 import { hostOfPlace, type Registry, registrySchema, type Source } from '../../model/registry.ts';
 import { loginKey, registryKey, registryPrefix } from '../../store/core/keys.ts';
-import { refuseOlderHosts } from '../../store/core/older-hosts.ts';
 import { askCell } from '../ask-cell.ts';
 import { listRecords, putJson, read } from '../auth/records.ts';
-import { type ApiContext, type Call, currentState, type Handler } from '../context.ts';
+import { type ApiContext, type Call, type Handler } from '../context.ts';
 import { type Decision, putEvent, readBeforeWrite, write } from '../write.ts';
 import { askable } from './images.ts';
 
@@ -24,10 +22,7 @@ const listRegistries: Handler<'listRegistries'> = async (context, _input, call) 
 
 const setRegistry: Handler<'setRegistry'> = async (context, { params: { host }, body }, call) => {
   const { signal } = call;
-  const state = await currentState(context, signal);
-  refuseOlderHosts(state, capabilities.definitions, 'registry credentials');
   const whole = hostOfPlace(host);
-  if (whole !== host) refuseOlderHosts(state, capabilities.pathLogins);
   const { login } = body;
   const change = { ...body, ca: typeof body.ca === 'string' ? certificatesOf(body.ca) : body.ca };
   const keys = [registryKey(host)];

@@ -55,7 +55,6 @@ async function readRegistry({ bbs, vault }: Reading, repository: string, signal:
 
 interface Asked {
   readonly host: string;
-  /** Not sent by older cells. */
   readonly repository?: string | undefined;
 }
 

@@ -7,11 +7,10 @@ import type { Survives } from '../../api/status/plan-shapes.ts';
 import { pause } from '../../base/clock.ts';
 import { messageOf } from '../../base/core/errors.ts';
 import { inSlices } from '../../base/slices.ts';
-import { capabilities } from '../../model/capabilities.ts';
 import type { CellId } from '../../model/ids.ts';
 import { imagesToRun, isExact } from '../../model/image-name.ts';
-import { hasOlderHost } from '../../store/core/older-hosts.ts';
 import type { ClusterState } from '../../store/core/state.ts';
+import { isUpgraded } from '../../store/core/version-gate.ts';
 import { askCell } from '../ask-cell.ts';
 import type { CensusContext } from './census.ts';
 import { copyTargets, type ImageSpread, isSpread, withImageRisks } from './core/image-spread.ts';
@@ -175,7 +174,7 @@ export class SecondCopies {
     const [from, to] = [holders[this.#attempts % holders.length], targets[this.#attempts % targets.length]];
     if (origin !== 'hosts' || from === undefined || to === undefined) return spread;
     // An agent of the previous release would start an outdated copy without asking for the current build.
-    if (!isExact(image) && hasOlderHost(replica.state, capabilities.format7)) return spread;
+    if (!isExact(image) && !isUpgraded(replica.state)) return spread;
 
     try {
       await copyBetweenCells(this.#context, { image, from, to }, signal);

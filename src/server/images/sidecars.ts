@@ -1,14 +1,12 @@
 /** Pins sidecar images in the same way as the main container's image. */
 import type { UpdateRequest } from '../../api/updates/update-shapes.ts';
 import { unkeptText } from '../../api/volumes/kept-data.ts';
-import { capabilities } from '../../model/capabilities.ts';
 import { type DesiredLrp } from '../../model/desired-lrp.ts';
 import { type CellId } from '../../model/ids.ts';
 import { plainDirectory, volumeAbove } from '../../model/image-data.ts';
 import { imageToRun } from '../../model/image-name.ts';
 import type { Sidecar } from '../../model/sidecar.ts';
 import { unmounted } from '../../model/volume-use.ts';
-import { refuseOlderHosts } from '../../store/core/older-hosts.ts';
 import type { ApiContext } from '../context.ts';
 import { cellsWithout, type OfApplication, pinImage, pinNotes } from './images.ts';
 import { pushedId } from './pushed.ts';
@@ -39,7 +37,6 @@ export async function pinSidecars(
 ): Promise<{ sidecars?: Sidecar[] }> {
   if (!sidecars?.length) return {};
   const { state } = context.replica;
-  if (!before?.sidecars) refuseOlderHosts(state, capabilities.sidecars);
   const digestOf = async (sidecar: Sidecar): Promise<string | undefined> => {
     const old = before?.sidecars?.find(({ name }) => name === sidecar.name);
     const isSame = old?.image === sidecar.image && old.pull === sidecar.pull;

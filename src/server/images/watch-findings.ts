@@ -3,7 +3,6 @@ import type { ImageNews } from '../../api/images/image-shapes.ts';
 import { watchText } from '../../api/images/watch-text.ts';
 import { refuseUnclearZone } from '../../api/schedules/time-zone.ts';
 import { SkepError } from '../../base/core/errors.ts';
-import { capabilities } from '../../model/capabilities.ts';
 import type { Definition } from '../../model/definition.ts';
 import type { DesiredLrp } from '../../model/desired-lrp.ts';
 import type { Millis } from '../../model/ids.ts';
@@ -11,7 +10,6 @@ import { isBuiltName, isExact, registryHostOf, splitImage } from '../../model/im
 import { majorOf } from '../../model/image-series.ts';
 import { type ImageWatch, pauseMaxMs, watchEveryMs } from '../../model/image-watch.ts';
 import { historyOf } from '../../store/core/definitions.ts';
-import { refuseOlderHosts } from '../../store/core/older-hosts.ts';
 import type { ClusterState } from '../../store/core/state.ts';
 
 const retryMs = { least: 60_000, most: 3_600_000 };
@@ -22,8 +20,6 @@ export function refuseWatch(
   { guid, watchImage }: Pick<DesiredLrp, 'guid' | 'watchImage'>,
 ): void {
   if (watchImage === undefined) return;
-  refuseOlderHosts(state, capabilities.imageWatch);
-  if (watchImage.rehearse === true) refuseOlderHosts(state, capabilities.rehearsals);
   if (watchImage.rehearse === true && watchImage.autoUpdate === undefined)
     throw new SkepError(
       'InvalidRequest',

@@ -1,13 +1,11 @@
 /** Adds, lists, tests and removes sinks. */
 import { isDeepStrictEqual } from 'node:util';
 import type { SinkView } from '../../api/log-sinks/sink-routes.ts';
-import { linesText, olderText } from '../../api/log-sinks/sink-text.ts';
+import { linesText } from '../../api/log-sinks/sink-text.ts';
 import { parseSinkUrl } from '../../api/log-sinks/sink-url.ts';
 import { SkepError } from '../../base/core/errors.ts';
 import { randomName } from '../../base/core/rng.ts';
-import { capabilities, cellKnows } from '../../model/capabilities.ts';
 import { type Sink, sinksMax } from '../../model/sink.ts';
-import { olderServer } from '../../store/core/older-hosts.ts';
 import type { ClusterState } from '../../store/core/state.ts';
 import { isApplication } from '../alerts/mutes.ts';
 import { askCells, toEach } from '../ask-cell.ts';
@@ -26,11 +24,9 @@ const testDeadlineMs = 15_000;
 const notFound = (name: string): SkepError =>
   new SkepError('ResourceNotFound', `sink "${name}" not found`, { hint: 'to list sinks: skep sink ls' });
 
-/** Writes no event while an older server is running, because it would report the event as unreadable. */
-const auditEvents = (context: ApiContext, call: Call, subject: string, message: string) =>
-  olderServer(context.replica.state, capabilities.sinks) === undefined
-    ? [putEvent(context, call, { type: 'sink.changed', subject, message })]
-    : [];
+const auditEvents = (context: ApiContext, call: Call, subject: string, message: string) => [
+  putEvent(context, call, { type: 'sink.changed', subject, message }),
+];
 
 export const sinksSeen = ({ dispatcher }: Pick<ApiContext, 'dispatcher'>, state: ClusterState): SinkView[] =>
   sinkViews(state, (cellId) => dispatcher.sinkReport?.(cellId));
@@ -38,9 +34,6 @@ export const sinksSeen = ({ dispatcher }: Pick<ApiContext, 'dispatcher'>, state:
 const listSinks: Handler<'listSinks'> = async (context, _input, call) => ({
   sinks: sinksSeen(context, await currentState(context, call.signal)),
 });
-
-const olderCells = ({ cells }: ClusterState) =>
-  [...cells.values()].flatMap(({ value }) => (cellKnows(value, capabilities.sinks) ? [] : value));
 
 /** Rejects a duplicate sink, so that rerunning the command does not send every line twice. */
 async function refuseTwin(context: ApiContext, state: ClusterState, body: NewSink, { signal }: Call) {
@@ -76,12 +69,6 @@ const addSink: Handler<'addSink'> = async (context, { body }, call) => {
   const { kind, shown } = parseSinkUrl(url, body);
   const ca = body.ca === undefined ? undefined : readCertificates(body.ca, 'CA').join('');
   const state = await latestState(context, call.signal);
-  // Only servers must be upgraded. An older cell just sends no logs, and the response says so.
-  const older = olderServer(state, capabilities.sinks);
-  if (older !== undefined) {
-    const message = `server ${older} is running an older Skep version that does not support log sinks`;
-    throw new SkepError('InvalidStateTransition', message, { hint: 'upgrade Skep first: skep upgrade' });
-  }
   const name = nameOf(state, body, kind);
   await refuseTwin(context, state, body, call);
   const before = state.sinks.get(name)?.value;
@@ -100,13 +87,14 @@ const addSink: Handler<'addSink'> = async (context, { body }, call) => {
       throw new SkepError('InvalidRequest', `a cluster can have at most ${sinksMax} sinks`, { hint });
     }
     const message = `${before ? 'replaced' : 'added'} the sink ${shown} for ${linesText(applications)}`;
-    const events = auditEvents(context, call, name, message);
-    return { puts: [put(sinkKey(name), sink), sealed, ...events], result: undefined };
+    return {
+      puts: [put(sinkKey(name), sink), sealed, ...auditEvents(context, call, name, message)],
+      result: undefined,
+    };
   });
   const notes = applications.flatMap((one) =>
     isApplication(state, one) ? [] : `application ${one} does not exist yet`,
   );
-  if (olderCells(state).length > 0) notes.push(`${olderText(olderCells(state))}; run \`skep upgrade\``);
   return { revision, sink: shownSink(sink), notes };
 };
 
@@ -115,9 +103,7 @@ const testSink: Handler<'testSink'> = async (context, { params: { name } }, call
   const sink = state.sinks.get(name)?.value;
   if (sink === undefined) throw notFound(name);
   const target = await targetOf(context, sink, call.signal);
-  const older = new Set(olderCells(state).map(({ cellId }) => cellId));
-  const asked = [...state.cells.keys()].filter((cellId) => !older.has(cellId));
-  const questions = toEach(asked, {
+  const questions = toEach(state.cells.keys(), {
     target,
     text: `test message for log sink ${name}, sent by ${call.actor}`,
   });
@@ -125,10 +111,6 @@ const testSink: Handler<'testSink'> = async (context, { params: { name } }, call
   const cells = [
     ...answers.map(({ cellId, answer }) => ({ cellId, ...answer })),
     ...silent.map(({ cellId, why }) => ({ cellId, failure: `no result from the host: ${why}` })),
-    ...[...older].map((cellId) => ({
-      cellId,
-      failure: 'the host is running an older Skep version. To upgrade: skep upgrade',
-    })),
   ].sort((a, b) => (a.cellId < b.cellId ? -1 : 1));
   const arrived = cells.filter(({ failure }) => failure === undefined).length;
   const message = `tested the sink: succeeded on ${arrived} of ${cells.length} hosts`;

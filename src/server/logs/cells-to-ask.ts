@@ -1,9 +1,9 @@
 /** Selects the cells to query in a log search, and lists those that may have logs but cannot be queried. */
 import { isNamed, type LogOwner } from '../../api/logs/log-filter.ts';
 import type { LogSearch, MissingLogs } from '../../api/logs/log-search.ts';
-import { capabilities, cellKnows } from '../../model/capabilities.ts';
 import { defaults } from '../../model/defaults.ts';
 import type { ClusterEvent } from '../../model/event.ts';
+import { hostHas } from '../../model/host-features.ts';
 import type { CellId, ProcessGuid, TaskGuid } from '../../model/ids.ts';
 import type { ClusterState } from '../../store/core/state.ts';
 import { awayCells } from '../away-cells.ts';
@@ -31,9 +31,9 @@ export function cellsToAsk(state: ClusterState, query: LogSearch): CellsToAsk {
   for (const [cellId, { value }] of state.cells) {
     if (!isWanted(cellId)) continue;
     const text =
-      'the host is running an older Skep version that does not keep logs from previous containers. To upgrade: skep upgrade';
-    if (cellKnows(value, capabilities.logSearch)) asked.push({ cellId, present: present.get(cellId) ?? [] });
-    else if (mayHaveLines(cellId)) missing.push({ reason: 'older', cellId, from, to, text });
+      'the host does not keep logs from previous containers. For the cause, run on it: skep doctor';
+    if (hostHas(value, 'logFiles')) asked.push({ cellId, present: present.get(cellId) ?? [] });
+    else if (mayHaveLines(cellId)) missing.push({ reason: 'unsaved', cellId, from, to, text });
   }
   const away = awayCells(state);
   for (const { cellId, lostAt } of away) {

@@ -68,11 +68,9 @@ export async function metricHistory(
       code: 'silent',
       text: `metrics from ${cell} are missing: ${why}`,
     })),
-    ...answers.flatMap(({ cellId, answer, at }) =>
-      'series' in answer ? missingOn(cellId, answer, at) : older(cellId),
-    ),
+    ...answers.flatMap(({ cellId, answer, at }) => missingOn(cellId, answer, at)),
   ];
-  const known = answers.flatMap(({ cellId, answer }) => ('series' in answer ? { cellId, ...answer } : []));
+  const known = answers.map(({ cellId, answer }) => ({ cellId, ...answer }));
   const all = joined(known, period).sort(inOrder(sort));
   const series = all.slice(0, limit);
   const more = known.reduce((sum, one) => sum + one.more, all.length - series.length);
@@ -154,12 +152,6 @@ const forgottenSince = ({ events, cells }: ClusterState, { since }: Period): Mis
       code: 'lost',
       text: `${cell} was removed from the host list ${atText(at)}, so its metrics are unavailable`,
     }));
-
-const older = (cell: CellId): Missing => ({
-  cell,
-  code: 'older',
-  text: `${cell} is running an older Skep version that does not store metrics. To upgrade: skep upgrade`,
-});
 
 function missingOn(cell: CellId, { gaps, now }: CellHistory, answeredAt: Millis): Missing[] {
   const skew = `${spanOf(Math.abs(now - answeredAt))} ${now > answeredAt ? 'ahead' : 'behind'}`;

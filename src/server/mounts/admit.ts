@@ -1,13 +1,11 @@
 /** Pure validation of LRP and task mounts, and of volume requests. */
 
 import { SkepError } from '../../base/core/errors.ts';
-import { capabilities } from '../../model/capabilities.ts';
 import type { DesiredLrp } from '../../model/desired-lrp.ts';
 import { boundDirectory } from '../../model/host-mounts.ts';
 import type { Mount } from '../../model/mount.ts';
 import { newVolume, type Volume } from '../../model/volume.ts';
 import { type Mounting, type VolumeId, volumeMounts, volumesOf, volumeText } from '../../model/volume-use.ts';
-import { refuseOlderHosts } from '../../store/core/older-hosts.ts';
 import type { ClusterState } from '../../store/core/state.ts';
 import { usersOf, volumeOf } from '../../store/core/volumes.ts';
 import type { Unique } from '../write.ts';
@@ -45,7 +43,6 @@ function admitOwnMounts<T extends Mounting>(state: ClusterState, work: T, made: 
   const { mounts, ...rest } = work;
   if (mounts.length === 0) return rest as T;
 
-  refuseOlderHosts(state, capabilities.volumes);
   return { ...work, mounts: mounts.map((mount) => admitMount(state, work, mount, made)) };
 }
 

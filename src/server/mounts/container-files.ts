@@ -3,10 +3,10 @@
 import type { Plan } from '../../api/status/plan-shapes.ts';
 import { leavesText } from '../../api/volumes/kept-data.ts';
 import type { InstanceFiles } from '../../api/workloads/container-files.ts';
-import { capabilities, cellKnows } from '../../model/capabilities.ts';
 import { keepsFiles } from '../../model/container-files.ts';
 import { type CellId, instanceName, type ProcessGuid } from '../../model/ids.ts';
 import { pathIn } from '../../model/image-data.ts';
+import { isOutdated } from '../../model/release.ts';
 import { cellWithFiles } from '../../store/core/container-files.ts';
 import { askCells } from '../ask-cell.ts';
 import { type ApiContext, type Call, planOf } from '../context.ts';
@@ -47,9 +47,8 @@ export async function surveyFiles(
       only ??
       state.actual.get(lrp.guid)?.get(index)?.ordinary?.value.cellId ??
       cellWithFiles(state, guid, index);
-    return cellId && cellKnows(state.cells.get(cellId)?.value, capabilities.format7)
-      ? { guid, index, cellId }
-      : [];
+    const version = cellId && state.cells.get(cellId)?.value.version;
+    return cellId && version && !isOutdated(version) ? { guid, index, cellId } : [];
   });
   const questions = [...Map.groupBy(placed, ({ cellId }) => cellId)].map(([cellId, own]) => ({
     cellId,

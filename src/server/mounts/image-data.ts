@@ -3,14 +3,11 @@
 import { leavesText, unkeptText } from '../../api/volumes/kept-data.ts';
 import { refuseUncheckedData } from '../../api/volumes/unchecked-data.ts';
 import type { VolumeProblem } from '../../api/volumes/volume-routes.ts';
-import { SkepError } from '../../base/core/errors.ts';
 import { andMore } from '../../base/core/text.ts';
 import type { ActualLrp } from '../../model/actual-lrp.ts';
-import { capabilities, cellKnows } from '../../model/capabilities.ts';
-import type { CellPresence } from '../../model/cell.ts';
 import { containerOf, placeText } from '../../model/data-places.ts';
 import type { DesiredLrp } from '../../model/desired-lrp.ts';
-import { type CellId, instanceName, type ProcessGuid } from '../../model/ids.ts';
+import { instanceName, type ProcessGuid } from '../../model/ids.ts';
 import {
   directoriesAt,
   type ImageDirectories,
@@ -21,7 +18,7 @@ import {
   writesAlone,
 } from '../../model/image-data.ts';
 import type { Volume } from '../../model/volume.ts';
-import { isSameVolume, unmounted, volumesOf, volumeText } from '../../model/volume-use.ts';
+import { isSameVolume, unmounted, volumesOf } from '../../model/volume-use.ts';
 import { lrpOf } from '../../store/core/definitions.ts';
 import { parseKey } from '../../store/core/keys.ts';
 import type { ClusterState } from '../../store/core/state.ts';
@@ -33,9 +30,6 @@ import { keptPlaces } from './kept-places.ts';
 import { type UnmountedVolumes, unmountedVolumes } from './running-images.ts';
 
 const shownMax = 5;
-
-export const keepsImageData = (presence: CellPresence | undefined): boolean =>
-  cellKnows(presence, capabilities.imageData);
 
 const instancesOf = ({ actual }: ClusterState, guid: ProcessGuid): ActualLrp[] =>
   [...(actual.get(guid)?.values() ?? [])].flatMap(({ ordinary }) => ordinary?.value ?? []);
@@ -235,21 +229,4 @@ export function outsideProblems(state: ClusterState, volume: Volume): VolumeProb
         ]
       : undefined;
   return [{ severity: 'warning', text, hint, ways, isPartial: true }];
-}
-
-/**
- * Throws if the cell runs an older release, which would mount an empty directory over a `VOLUME` that was merged into
- * the volume.
- */
-export function refuseOlderHome(state: ClusterState, volumes: readonly Volume[], cellId: CellId): void {
-  if (keepsImageData(state.cells.get(cellId)?.value)) return;
-  for (const volume of volumes) {
-    const joined = foldersBelow(state, volume).find(({ place }) => place !== 'container');
-    if (joined === undefined) continue;
-    throw new SkepError(
-      'InvalidStateTransition',
-      `host ${cellId} is running an older Skep version, so on that host ${joined.of} would not find its data for ${joined.path} in volume ${volumeText(volume)}`,
-      { hint: 'upgrade Skep first: skep upgrade' },
-    );
-  }
 }

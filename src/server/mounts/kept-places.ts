@@ -1,7 +1,6 @@
 /** Finds the `VOLUME` data of stopped LRPs by querying the cells, because no record lists it. */
 
 import { SkepError } from '../../base/core/errors.ts';
-import { capabilities, cellKnows } from '../../model/capabilities.ts';
 import { type DesiredLrp, definitionOf } from '../../model/desired-lrp.ts';
 import { askCells, toEach } from '../ask-cell.ts';
 import type { ApiContext } from '../context.ts';
@@ -22,9 +21,7 @@ export async function keptPlaces(
   const keepers = [...state.cells].flatMap(([cellId, { value }]) => (value.keptData ? cellId : []));
 
   // Presence records lag behind container removal, so query the other cells too.
-  const others = askable(context, state).filter((cellId) =>
-    cellKnows(state.cells.get(cellId)?.value, capabilities.imageData),
-  );
+  const others = askable(context, state);
   const questions = toEach(new Set([...keepers, ...others]), { action: 'list' } as const);
   const { answers, silent } = await askCells(context, 'keptData', questions, signal);
   const unknown = silent.find(({ cellId }) => keepers.includes(cellId));

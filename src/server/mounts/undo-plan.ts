@@ -6,7 +6,6 @@ import type { UndoPlan } from '../../api/volumes/undo-routes.ts';
 import { type Advice, advice, wayText } from '../../base/core/advice.ts';
 import { SkepError } from '../../base/core/errors.ts';
 import { someOf } from '../../base/core/text.ts';
-import { capabilities, cellKnows } from '../../model/capabilities.ts';
 import type { DesiredLrp } from '../../model/desired-lrp.ts';
 import type { Millis } from '../../model/ids.ts';
 import type { Rollout } from '../../model/rollout.ts';
@@ -258,10 +257,8 @@ export function snapshotOutlook(
 
   const byReason = Map.groupBy(volumes, (volume) => whyNoSnapshots(state, volume));
   const kept = byReason.get(undefined) ?? [];
-  // Cells on older releases take the snapshot only after stopping the instance.
   const isEarly = (volume: Volume): boolean =>
-    mountersOf(state, volume).some(({ guid }) => guid === desired.guid) &&
-    cellKnows(volume.home && state.cells.get(volume.home)?.value, capabilities.preparations);
+    mountersOf(state, volume).some(({ guid }) => guid === desired.guid);
   return {
     ...(kept.length > 0 && { snapshots: kept.map(volumeText), snapshotsEarly: kept.every(isEarly) }),
     warnings: [...byReason].flatMap(([why, some]) =>

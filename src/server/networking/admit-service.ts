@@ -2,11 +2,9 @@
 
 import { dnsLimits, isInDns } from '../../api/volumes/name-clashes.ts';
 import { SkepError } from '../../base/core/errors.ts';
-import { capabilities } from '../../model/capabilities.ts';
-import { serviceAddresses } from '../../model/cell.ts';
+import { hostHas } from '../../model/host-features.ts';
 import { hasPorts, serviceNames } from '../../model/service.ts';
 import { takenNames } from '../../store/core/networks.ts';
-import { refuseOlderHosts } from '../../store/core/older-hosts.ts';
 import { type ApiContext, currentState } from '../context.ts';
 import { refuseRoutedPorts } from '../routes/ports.ts';
 import { refuseListeners } from './listeners.ts';
@@ -32,15 +30,13 @@ export async function admitService(
     return isNameless ? { notes: ofName } : {};
   const state = await currentState(context, signal);
   refuseReached(state, lrp);
-  if (lrp.service?.publish?.some(({ mode }) => mode))
-    refuseOlderHosts(state, capabilities.format7, 'port modes');
   const known = (before?.service?.publish ?? []).map(({ hostPort, protocol }) => `${hostPort}/${protocol}`);
   const fresh = (lrp.service?.publish ?? []).filter(
     ({ hostPort, protocol }) => !known.includes(`${hostPort}/${protocol}`),
   );
   const cells = [...state.cells.values()].map(({ value }) => value);
   // Hosts without service addresses cannot report listeners or serve published ports.
-  const routing = cells.filter(({ knows }) => knows?.includes(serviceAddresses) === true);
+  const routing = cells.filter((cell) => hostHas(cell, 'serviceNetworking'));
   const isReached = (lrp.service ?? lrp.expose ?? lrp.networks) !== undefined;
   if (isReached && cells.length > 0 && routing.length === 0) return { notes: [noAddresses] };
   const ids = routing.map(({ cellId }) => cellId);
@@ -69,7 +65,7 @@ export function refuseSwarmPorts(
     .map(({ hostPort, protocol }) => ({ hostPort, protocol: protocol ?? ('tcp' as const) }));
   if (fresh.length === 0) return Promise.resolve([]);
   const inSwarm = [...context.replica.state.cells.values()].flatMap(({ value }) =>
-    value.swarm && value.knows?.includes(serviceAddresses) ? value.cellId : [],
+    value.swarm && hostHas(value, 'serviceNetworking') ? value.cellId : [],
   );
   return refuseListeners(context, inSwarm, fresh, signal, {
     onlySwarm: true,

@@ -6,11 +6,10 @@ import { virtualClock } from '../../../test/kit/virtual-clock.ts';
 import type { StreamRequest } from '../../api/cells/cell-protocol.ts';
 import { packFrame } from '../../api/cells/stream-frames.ts';
 import { SkepError } from '../../base/core/errors.ts';
-import { serviceAddresses } from '../../model/cell.ts';
 import type { CellId } from '../../model/ids.ts';
 import { withConnections } from './connections.ts';
 
-const knows = [serviceAddresses];
+const knows = ['services'];
 const { cells } = buildState({
   cells: [
     buildCell('a', { knows }),

@@ -1,7 +1,7 @@
 /** Queries cells on demand for a service's open connections and listening ports. */
 
 import type { ServiceView } from '../../api/networking/service-shapes.ts';
-import { serviceAddresses } from '../../model/cell.ts';
+import { hostHas } from '../../model/host-features.ts';
 import type { ClusterState } from '../../store/core/state.ts';
 import { type Asking, askCells, toEach } from '../ask-cell.ts';
 
@@ -18,9 +18,7 @@ export async function withConnections(
   signal: AbortSignal,
 ): Promise<ServiceView[]> {
   const concerned = new Set(services.flatMap((one) => readyOf(one).map(({ cell }) => cell)));
-  const asked = [...concerned].filter(
-    (cell) => cells.get(cell)?.value.knows?.includes(serviceAddresses) === true,
-  );
+  const asked = [...concerned].filter((cell) => hostHas(cells.get(cell)?.value, 'serviceNetworking'));
   const { answers } = await askCells(asking, 'connections', toEach(asked, {}), signal, deadlineMs);
   const counts = new Map(answers.flatMap(({ answer }) => Object.entries(answer.instances)));
   return services.map((service) => {

@@ -2,8 +2,8 @@
 
 import type { ServiceView, TraceStep } from '../../api/networking/service-shapes.ts';
 import { SkepError } from '../../base/core/errors.ts';
-import { serviceAddresses } from '../../model/cell.ts';
 import type { DesiredLrp } from '../../model/desired-lrp.ts';
+import { hostHas } from '../../model/host-features.ts';
 import type { ProcessGuid } from '../../model/ids.ts';
 import { edgeHosts } from '../../store/core/edge-hosts.ts';
 import { recordsOf } from '../../store/core/lookups.ts';
@@ -82,9 +82,7 @@ const traceConnection: Handler<'traceConnection'> = async (context, { query }, c
 
 const withoutAddresses = (state: ClusterState) =>
   new Set(
-    [...state.cells]
-      .filter(([, { value }]) => value.knows?.includes(serviceAddresses) !== true)
-      .map(([cell]) => cell),
+    [...state.cells].filter(([, { value }]) => !hostHas(value, 'serviceNetworking')).map(([cell]) => cell),
   );
 
 /** The last steps of a TCP connection: from the address of an LRP to its instances. */

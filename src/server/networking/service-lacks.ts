@@ -4,8 +4,9 @@ import type { Lack } from '../../api/status/in-force.ts';
 import { type FoundProblem, problem } from '../../api/status/problem.ts';
 import { hostProblemText, loopbackText } from '../../api/status/status-text.ts';
 import { isLoopback } from '../../model/address.ts';
-import { type CellPresence, serviceAddresses } from '../../model/cell.ts';
+import { type CellPresence } from '../../model/cell.ts';
 import type { DesiredLrp } from '../../model/desired-lrp.ts';
+import { hostHas } from '../../model/host-features.ts';
 import type { ClusterState } from '../../store/core/state.ts';
 import type { Dispatcher } from '../context.ts';
 import { noAddresses } from './admit-service.ts';
@@ -19,7 +20,7 @@ export function serviceLacks(
     lrps.flatMap(({ service }) => service?.publish ?? []).map(({ hostPort }) => hostPort),
   );
   const cells = [...state.cells.values()].map(({ value }) => value);
-  if (!cells.some(({ knows }) => knows?.includes(serviceAddresses)))
+  if (!cells.some((cell) => hostHas(cell, 'serviceNetworking')))
     return ports.size > 0 && cells.length > 0 ? [{ text: noAddresses, isUnderWay: false }] : [];
   const guids = new Set<string>(lrps.map(({ guid }) => guid));
   const outside = cells.flatMap(({ cellId, troubles = [] }) =>
@@ -49,8 +50,8 @@ export function serviceLacks(
 export function loopbackProblems({ cells, desired, edge }: ClusterState): FoundProblem[] {
   const hosts = [...cells.values()].map(({ value }) => value);
   const [first] = hosts;
-  const isOff = ({ address, knows }: CellPresence): boolean =>
-    isLoopback(address) && knows?.includes(serviceAddresses) !== true;
+  const isOff = (host: CellPresence): boolean =>
+    isLoopback(host.address) && !hostHas(host, 'serviceNetworking');
   if (first === undefined || !hosts.every(isOff)) return [];
   const isNeeded =
     edge.routes.size > 0 || [...desired.values()].some(({ value }) => value.service?.publish?.length);

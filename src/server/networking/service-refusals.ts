@@ -2,7 +2,6 @@
 
 import { dnsLimits, isInDns, sharedName } from '../../api/volumes/name-clashes.ts';
 import { SkepError } from '../../base/core/errors.ts';
-import { capabilities } from '../../model/capabilities.ts';
 import type { DesiredLrp } from '../../model/desired-lrp.ts';
 import { chosenPorts, isChosen, whyReserved } from '../../model/reserved-ports.ts';
 import {
@@ -12,7 +11,6 @@ import {
   type ServiceSettings,
   serviceNames,
 } from '../../model/service.ts';
-import { refuseOlderHosts } from '../../store/core/older-hosts.ts';
 import type { ClusterState } from '../../store/core/state.ts';
 import { refuseRoutedPorts } from '../routes/ports.ts';
 import type { Unique } from '../write.ts';
@@ -24,8 +22,6 @@ export type Reached = Pick<
 
 /** Throws if an LRP's names or ports are invalid or already in use. */
 export function refuseReached(state: ClusterState, lrp: Reached): void {
-  if ((lrp.service ?? lrp.expose) !== undefined)
-    refuseOlderHosts(state, capabilities.definitions, 'service names and ports');
   refuseTwice(lrp);
   refuseContradiction(lrp);
   refuseRoutedPorts(state, lrp);

@@ -6,7 +6,6 @@ import { refusal } from '../../../test/kit/refusal.ts';
 import { eventually } from '../../../test/kit/wait.ts';
 import { packFrame } from '../../api/cells/stream-frames.ts';
 import type { ListenersAnswer } from '../../api/networking/listener-shapes.ts';
-import { newFields, serviceAddresses } from '../../model/cell.ts';
 import { defaultPorts } from '../../model/defaults.ts';
 import type { DesiredLrp, DesiredLrpInput } from '../../model/desired-lrp.ts';
 import type { ProcessGuid } from '../../model/ids.ts';
@@ -149,7 +148,7 @@ describe('refuses', () => {
   });
 
   test('a fixed port that Swarm publishes, checking only Swarm hosts', async () => {
-    const knows = [newFields, serviceAddresses];
+    const knows = ['services'];
     await seed({ cells: [buildCell('a', { knows }), buildCell('b', { knows, swarm: { memoryMb: 0 } })] });
     const fixedPorts = [79, 80].map((port) => ({ hostPort: port, containerPort: port }));
     const refused = refusal(run({ fixedPorts }));
@@ -161,7 +160,7 @@ describe('refuses', () => {
   });
 
   test('a port that a process listens on, naming the process', async () => {
-    await seed({ cells: ['a', 'b'].map((id) => buildCell(id, { knows: [newFields, serviceAddresses] })) });
+    await seed({ cells: ['a', 'b'].map((id) => buildCell(id, { knows: ['services'] })) });
     const refused = refusal(run({ service: { publish: [tcp(80)] } }));
     await answer('a', []);
     await answer('b', [{ port: 80, protocol: 'tcp', program: 'nginx (pid 812)' }]);
@@ -181,7 +180,7 @@ test("allows a name used in another application, as a renamed LRP's guid or by a
 });
 
 test('adds a note when no host can serve a published port', async () => {
-  await seed({ cells: [buildCell('a', { knows: [newFields] })] });
+  await seed({ cells: [buildCell('a')] });
   const { notes } = await run({ service: { publish: [tcp(80)] } });
   expect(notes).toEqual([expect.stringContaining('service networking is not available on any host')]);
   expect(server.opened).toEqual([]);
@@ -189,7 +188,7 @@ test('adds a note when no host can serve a published port', async () => {
 });
 
 test('adds a note when a cell does not respond to the port check', async () => {
-  await seed({ cells: [buildCell('a', { knows: [newFields, serviceAddresses] })] });
+  await seed({ cells: [buildCell('a', { knows: ['services'] })] });
   const done = run({ service: { publish: [tcp(80)] } });
   await answer('a', undefined);
   expect((await done).notes).toEqual(['could not check whether port 80 is in use on a']);
@@ -212,7 +211,7 @@ test('a service that already publishes a reserved port can still be changed', as
 });
 
 test('publishing a port on a host with IPv6 warns that it is IPv4 only', async () => {
-  await seed({ cells: [buildCell('a', { knows: [newFields, serviceAddresses] })] });
+  await seed({ cells: [buildCell('a', { knows: ['services'] })] });
   const done = run({ service: { publish: [tcp(8080)] } });
   await answer('a', [], true);
   expect((await done).notes).toEqual([expect.stringMatching(/IPv4 only.*8080.*IPv6/)]);
@@ -224,7 +223,7 @@ test('changes names and published ports without creating a new definition', asyn
       buildDesired({ service: { name: 'db', publish: [tcp(80)] } }),
       buildDesired({ guid: 'other', service: { name: 'pg' } }),
     ],
-    cells: [buildCell('a', { knows: [newFields] })],
+    cells: [buildCell('a')],
   });
   expect((await refusal(changed('web', { name: 'pg' }))).message).toContain('"pg" is already in use');
   // The cells are asked about new ports only.

@@ -91,7 +91,7 @@ export function handoverProgress(
   if (kind === 'mirror') return blocked('a mirror does not take over while the host is still up');
   if (volume.job?.kind === 'move' && blockedPairOf(volume)) return { phase: 'activating', to: volume.job.to };
   if (to === undefined) return blocked('no standby host is ready to take over');
-  if (!canHandOver(state, [volume], host)) return blocked('a host runs an older Skep version');
+  if (!canHandOver(state, [volume], host)) return blocked('the volume is not paired with its standby host');
   if (!state.cells.has(to)) return blocked(`the standby host ${to} is down`);
   if (isEngineDown(state, to)) return blocked(`Docker is also down on the standby host ${to}`);
   if (failover.obstacle && !failover.obstacle.isPending) return blocked(failover.obstacle.text);

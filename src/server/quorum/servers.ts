@@ -176,7 +176,7 @@ export async function seenServers(context: ApiContext, state: ClusterState, { si
     .sort((a, b) => (a.server < b.server ? -1 : 1));
 
   const rows = await withUnreachablePeers(context, sorted, isHealthyVoter, signal);
-  // An unchecked server still votes. Otherwise one older agent would block the removal of a dead server.
+  // An unchecked server still votes. Otherwise one unresponsive agent would block the removal of a dead server.
   const connected = fullyConnected(rows.filter(isHealthyVoter));
   const voters = rows
     .filter(({ role }) => role === 'voter')

@@ -5,7 +5,6 @@ import type { RecoveryView, VolumeOrder } from '../../api/recovery/recovery-rout
 import { SkepError } from '../../base/core/errors.ts';
 import { randomName } from '../../base/core/rng.ts';
 import type { ActualLrp } from '../../model/actual-lrp.ts';
-import { capabilities } from '../../model/capabilities.ts';
 import { type DesiredLrp, wantedIndexes } from '../../model/desired-lrp.ts';
 import { noOwner } from '../../model/recovery.ts';
 import { isHeldBack } from '../../model/refusal-cause.ts';
@@ -14,7 +13,6 @@ import { skippedKeptDays } from '../../model/retention.ts';
 import type { Volume } from '../../model/volume.ts';
 import { volumesOf, volumeText } from '../../model/volume-use.ts';
 import { backupKeysKey, recoveryKey } from '../../store/core/keys.ts';
-import { refuseOlderHosts } from '../../store/core/older-hosts.ts';
 import { awaitedService, isOnItsWay } from '../../store/core/recovery.ts';
 import type { ClusterState } from '../../store/core/state.ts';
 import { volumeOf } from '../../store/core/volumes.ts';
@@ -85,7 +83,6 @@ async function protectSkipped(context: ApiContext, order: VolumeOrder, call: Cal
   const { skipped = [] } = order;
   if (skipped.length === 0) return;
 
-  refuseOlderHosts(context.replica.state, capabilities.skippedBackups);
   await changeVolumes(context, call, [order], {
     change: (volume) => ({
       ...volume,

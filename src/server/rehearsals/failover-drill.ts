@@ -3,13 +3,11 @@
 import { secondsText, standbyCopyOf } from '../../api/volumes/standby.ts';
 import { SkepError } from '../../base/core/errors.ts';
 import type { ApplicationService } from '../../model/application.ts';
-import { capabilities } from '../../model/capabilities.ts';
 import type { CellId } from '../../model/ids.ts';
 import type { DataSource, Rehearsal } from '../../model/rehearsal.ts';
 import { type DataSet, standbyHostOf, type Volume, wasActive } from '../../model/volume.ts';
 import { isMirrored, periodicSyncOf, protectionOf } from '../../model/volume-protection.ts';
 import { volumeMounts, volumeText } from '../../model/volume-use.ts';
-import { refuseOlderHosts } from '../../store/core/older-hosts.ts';
 import type { ClusterState } from '../../store/core/state.ts';
 import { lrpsMounting, volumesIn } from '../../store/core/volumes.ts';
 import { type ApiContext, currentState } from '../context.ts';
@@ -30,7 +28,6 @@ export async function failoverSubject(
 ): Promise<Subject> {
   const state = await currentState(context, signal);
   existingApplication(state, name);
-  refuseOlderHosts(state, capabilities.failoverDrills);
 
   const used = volumesIn(state, name).filter(
     (one) => one.home !== undefined && one.isNew !== true && lrpsMounting(state, [one]).length > 0,

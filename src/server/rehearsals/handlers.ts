@@ -5,12 +5,10 @@ import { calendarToStore, nextRun } from '../../api/schedules/calendar.ts';
 import { refuseUnclearZone } from '../../api/schedules/time-zone.ts';
 import { personOf } from '../../api/status/event-text.ts';
 import { SkepError } from '../../base/core/errors.ts';
-import { capabilities } from '../../model/capabilities.ts';
 import type { Rehearsal } from '../../model/rehearsal.ts';
 import type { Volume } from '../../model/volume.ts';
 import { volumeText } from '../../model/volume-use.ts';
 import { clipReason } from '../../model/workload.ts';
-import { refuseOlderHosts } from '../../store/core/older-hosts.ts';
 import type { ClusterState } from '../../store/core/state.ts';
 import { type ApiContext, type Call, currentState, type Handler, type HandlerInput } from '../context.ts';
 import { changeVolumes } from '../volumes/change.ts';
@@ -100,7 +98,6 @@ const startFailoverDrill: Handler<'startFailoverDrill'> = async (context, input,
   await beginRehearsal(context, call, await plannedFailover(context, input, call), { purpose: 'failover' });
 
 const setDrill: Handler<'setDrill'> = async (context, { params, body: { schedule, timeZone } }, call) => {
-  refuseOlderHosts(await currentState(context, call.signal), capabilities.rehearsals, 'drills');
   const since = context.clock.now();
   let nextAt: number | undefined;
   const change = ({ drill: before, ...volume }: Volume): Volume => {

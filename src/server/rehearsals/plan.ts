@@ -7,15 +7,14 @@ import { withDeadline } from '../../base/clock.ts';
 import { SkepError } from '../../base/core/errors.ts';
 import { randomName } from '../../base/core/rng.ts';
 import { withParts } from '../../base/core/with-parts.ts';
-import { capabilities, cellKnows } from '../../model/capabilities.ts';
 import { desireLrp } from '../../model/desired-lrp.ts';
+import { hostHas } from '../../model/host-features.ts';
 import type { CellId } from '../../model/ids.ts';
 import { type CopiedVolume, type DataSource, rehearsalLimits } from '../../model/rehearsal.ts';
 import { newVolume, type Volume } from '../../model/volume.ts';
 import { backupDefaults } from '../../model/volume-backup.ts';
 import { isMirrored } from '../../model/volume-protection.ts';
 import { volumeKey } from '../../store/core/keys.ts';
-import { refuseOlderHosts } from '../../store/core/older-hosts.ts';
 import type { ClusterState } from '../../store/core/state.ts';
 import { mountersOf } from '../../store/core/volumes.ts';
 import { homeWithData } from '../backups/volumes/repository.ts';
@@ -55,7 +54,7 @@ export function refuseMore(state: ClusterState, application: string): void {
 }
 
 export function refuseWithoutAddresses({ cells }: ClusterState): void {
-  if ([...cells.values()].some(({ value }) => cellKnows(value, capabilities.services))) return;
+  if ([...cells.values()].some(({ value }) => hostHas(value, 'serviceNetworking'))) return;
   throw new SkepError(
     'InvalidStateTransition',
     'service networking is not available on any host, so a test copy cannot be isolated from the live services',
@@ -73,7 +72,6 @@ export async function planFor(
 ): Promise<Planned> {
   const { clock, rng, replica } = context;
   const { application } = subject;
-  refuseOlderHosts(replica.state, capabilities.rehearsals);
   refuseMore(replica.state, application);
   const draft = draftOf(subject, subject.restored?.name ?? drawnName(context, application));
   if (draft.services.length === 0 && subject.drilled === undefined)

@@ -2,12 +2,10 @@
 
 import { SkepError } from '../../base/core/errors.ts';
 import { outerOf } from '../../model/address.ts';
-import { capabilities } from '../../model/capabilities.ts';
 import { publicAddressesMax, type WantedAddress } from '../../model/public-address.ts';
 import { defaultServiceRange } from '../../model/service.ts';
 import { edgeHosts } from '../../store/core/edge-hosts.ts';
 import { publicAddressesKey } from '../../store/core/keys.ts';
-import { refuseOlderHosts } from '../../store/core/older-hosts.ts';
 import type { ClusterState } from '../../store/core/state.ts';
 import { askCells, toEach } from '../ask-cell.ts';
 import { type ApiContext, currentState, type Handler } from '../context.ts';
@@ -24,7 +22,6 @@ const listAddresses: Handler<'listAddresses'> = async (context, _input, call) =>
 
 const addAddress: Handler<'addAddress'> = async (context, { params: { address }, body }, call) => {
   const state = await currentState(context, call.signal);
-  refuseOlderHosts(state, capabilities.definitions, 'floating IPs');
   refuseTaken(state, address);
   const wanted = { address, interface: body.interface };
   const isKnown = state.edge.addresses?.value.all.some((one) => one.address === address);

@@ -5,7 +5,6 @@ import { stateReplica } from '../../../test/kit/store/state-replica.ts';
 import { virtualClock } from '../../../test/kit/virtual-clock.ts';
 import { type EdgeLinks, followEdge } from '../../agent/cell-edge.ts';
 import { type EdgeGap, type EdgeMessage, edgeGapsMax } from '../../api/routes/edge-shapes.ts';
-import { serviceAddresses } from '../../model/cell.ts';
 import type { CellId } from '../../model/ids.ts';
 import { edgeSettingsSchema, routeSchema } from '../../model/route.ts';
 import { routeCertificateSchema } from '../../model/route-certificate.ts';
@@ -29,7 +28,7 @@ async function start(edgeHost: string) {
   const clock = virtualClock();
   const serve = () => {
     const replica = stateReplica({
-      cells: [buildCell(cellId, { knows: [serviceAddresses], serving: { can: true, is: true } })],
+      cells: [buildCell(cellId, { knows: ['services'], serving: { can: true, is: true } })],
     });
     replica.write({ ...chosen(edgeHost), ...to('blue') });
     const feed = new EdgeFeed({ replica, clock });

@@ -4,14 +4,12 @@ import type { RouteChange } from '../../api/routes/edge-routes.ts';
 import { changedRoute, type RoutePlace } from '../../api/routes/route-change.ts';
 import { targetsText } from '../../api/routes/route-text.ts';
 import { SkepError } from '../../base/core/errors.ts';
-import { capabilities } from '../../model/capabilities.ts';
 import type { CellId } from '../../model/ids.ts';
 import { whyReserved } from '../../model/reserved-ports.ts';
 import { type EdgeSettings, needsCertificate, type Route, routeName } from '../../model/route.ts';
 import { sourceFor } from '../../model/route-certificate.ts';
 import { canBeEdge, chosenEdgeHosts, edgeHosts } from '../../store/core/edge-hosts.ts';
 import { edgeSettingsKey } from '../../store/core/keys.ts';
-import { refuseOlderHosts } from '../../store/core/older-hosts.ts';
 import { httpsSettingsOf } from '../../store/core/route-certificates.ts';
 import type { ClusterState } from '../../store/core/state.ts';
 import { type ApiContext, type Call, currentState, type Handler } from '../context.ts';
@@ -82,7 +80,6 @@ export async function admitRoute(
   signal: AbortSignal,
 ): Promise<string[]> {
   const state = await currentState(context, signal);
-  refuseOlderHosts(state, capabilities.definitions, 'routes');
   const { listen = 0, host } = place;
   const isWeb = listen === 80 || (listen === 443 && host === undefined);
   const why = isWeb ? 'it is reserved for HTTP routes' : whyReserved(listen);
@@ -168,7 +165,6 @@ const removeRoute: Handler<'removeRoute'> = async (context, { query }, call) => 
 
 const setEdge: Handler<'setEdge'> = async (context, { body }, call) => {
   const state = await currentState(context, call.signal);
-  refuseOlderHosts(state, capabilities.definitions, 'edge hosts');
   const next =
     body.hosts === null ? ([...state.servers.keys()] as CellId[]) : [...new Set(body.hosts)].sort();
   const fresh = next.filter((cellId) => !chosenEdgeHosts(state).includes(cellId));

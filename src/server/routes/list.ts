@@ -1,6 +1,6 @@
 /** Builds the route list that servers send to a host. */
 
-import { closedForOlder, type EdgeList } from '../../api/routes/edge-shapes.ts';
+import { type EdgeList } from '../../api/routes/edge-shapes.ts';
 import type { CellId, ProcessGuid } from '../../model/ids.ts';
 import type { Route, RouteSpec } from '../../model/route.ts';
 import { chosenEdgeHosts } from '../../store/core/edge-hosts.ts';
@@ -15,7 +15,7 @@ export function edgeListOf(state: ClusterState, cellId: CellId): EdgeList {
     return { routes: [], certificates: [], proxyFrom: [], ...addresses };
   const { proxyFrom = [], front } = state.edge.settings?.value ?? {};
   return {
-    routes: sortedRoutes(state).map((route) => closedForOlder(served(state, route))),
+    routes: sortedRoutes(state).map((route) => served(state, route)),
     ...edgeCertificates(state),
     proxyFrom,
     ...(front && { front }),

@@ -5,7 +5,6 @@ import { stateReplica } from '../../../test/kit/store/state-replica.ts';
 import { virtualClock } from '../../../test/kit/virtual-clock.ts';
 import { packFrame } from '../../api/cells/stream-frames.ts';
 import { SkepError } from '../../base/core/errors.ts';
-import { serviceAddresses } from '../../model/cell.ts';
 import { defaultBrainSettings } from '../../model/cell-spec.ts';
 import type { CellId, ProcessGuid } from '../../model/ids.ts';
 import { edgeSettingsSchema, routeSchema } from '../../model/route.ts';
@@ -16,7 +15,7 @@ import { requestsForCell } from './open-requests.ts';
 function fixture() {
   const clock = virtualClock();
   const replica = stateReplica({
-    cells: ['a', 'b'].map((id) => buildCell(id, { knows: [serviceAddresses] })),
+    cells: ['a', 'b'].map((id) => buildCell(id, { knows: ['services'] })),
     desired: ['web', 'api'].map((guid) => buildDesired({ guid, domain: 'shop' })),
   });
   const route = { v: 1, host: 'x.test', targets: [{ guid: 'web', port: 80 }], at: 0, by: '' };

@@ -17,7 +17,7 @@ import type { ApiContext } from '../context.ts';
 import { portAliasesOf } from '../networking/core/client-ports.ts';
 import { listedInstance } from '../networking/core/listed-service.ts';
 import type { EdgeReport } from './feed.ts';
-import { hostState, tooOld } from './host-state.ts';
+import { hostState } from './host-state.ts';
 import { certificateViews } from './https/views.ts';
 import { isLiving, served } from './list.ts';
 import { instancesOf } from './ports.ts';
@@ -64,8 +64,6 @@ function whyClosed(
   for (const [cellId, own] of gaps) {
     const gap = own.find((one) => closes(one, route));
     if (gap === undefined) continue;
-    if (gap.reason === tooOld)
-      return `the route is disabled on ${cellId} because its options require a newer Skep version`;
     return gap.port === undefined
       ? `HAProxy on ${cellId} rejected the route's configuration`
       : `port ${gap.port} is already in use on ${cellId}`;

@@ -1,6 +1,5 @@
 /** Pure helpers that determine why a run cannot start, and which instance a job runs inside. */
 import type { ActualLrp } from '../../model/actual-lrp.ts';
-import { capabilities, cellKnows } from '../../model/capabilities.ts';
 import { defaults } from '../../model/defaults.ts';
 import { wantedInstances } from '../../model/desired-lrp.ts';
 import type { Millis, ProcessGuid } from '../../model/ids.ts';
@@ -33,7 +32,7 @@ export function instanceFor(state: ClusterState, service: ProcessGuid): ActualLr
     .flatMap((slot) => all.flatMap(([, slots]) => slots[slot]?.value ?? []))
     .find(({ state: stage, routable, retire, cellId }) => {
       const cell = cellId && state.cells.get(cellId)?.value;
-      const isUsable = cell?.engine.ok === true && cellKnows(cell, capabilities.tasksInside);
+      const isUsable = cell?.engine.ok === true;
       return stage === 'RUNNING' && routable && retire === undefined && isUsable;
     });
 }

@@ -5,7 +5,6 @@ import { runText, scheduleText } from '../../api/schedules/schedule-text.ts';
 import { refuseUnclearZone } from '../../api/schedules/time-zone.ts';
 import { SkepError } from '../../base/core/errors.ts';
 import { didYouMean } from '../../base/core/words.ts';
-import { capabilities } from '../../model/capabilities.ts';
 import type { TaskGuid } from '../../model/ids.ts';
 import {
   type Run,
@@ -17,7 +16,6 @@ import {
 import { isOpenTask, type Task } from '../../model/task.ts';
 import { clipReason } from '../../model/workload.ts';
 import { keyOf, taskKey } from '../../store/core/keys.ts';
-import { refuseOlderHosts } from '../../store/core/older-hosts.ts';
 import type { ClusterState } from '../../store/core/state.ts';
 import type { ApiContext, Call } from '../context.ts';
 import { catchUp, decodeRecord, put, putEvent, readBeforeWrite, type Written, write } from '../write.ts';
@@ -97,8 +95,6 @@ export function refuseTooMany({ schedules }: ClusterState, added: number): void 
 /** Throws if the cluster could never run the schedule. */
 export function refuseUnusable(state: ClusterState, name: string, spec: ScheduleSpec, now: number): void {
   refuseUnclearZone(spec.timeZone, state.schedules.get(name)?.value.timeZone);
-  refuseOlderHosts(state, capabilities.schedules);
-  if (spec.job.kind === 'in') refuseOlderHosts(state, capabilities.tasksInside);
   if (nextRun(calendarOf(spec), now) !== undefined) return;
   throw new SkepError('InvalidRequest', `invalid schedule ${JSON.stringify(spec.cron)}: it would never run`, {
     field: 'cron',

@@ -53,7 +53,7 @@ export function unclearBackupTimes(volume: Volume): FoundProblem[] {
     const calendar = volume[job];
     if (calendar === undefined) return [];
     const name = volumeText(volume);
-    const command = ['volume', 'backup', name, ...(job === 'drill' ? ['--drill'] : []), '--schedule'];
+    const command = ['volume', job === 'drill' ? job : 'backup-config', name, '--schedule'];
     const choice = choiceOf(calendar, {
       schedule: (text, times) => ({ text, command: [...command, times] }),
       timeZone: (text, zone) => ({ text, command: [...command, calendar.schedule, '--time-zone', zone] }),

@@ -4,12 +4,10 @@ import type { RouteOutput } from '../../api/endpoints.ts';
 import { inUse } from '../../api/secrets/secret-text.ts';
 import { refusePastLimit } from '../../api/status/cluster-limits.ts';
 import { SkepError } from '../../base/core/errors.ts';
-import { capabilities } from '../../model/capabilities.ts';
 import type { Secret, SecretVersion } from '../../model/secret.ts';
 import { personalVersion } from '../../model/secret-origin.ts';
 import { type SecretId, secretMaxBytes, secretText, secretVersionsKept } from '../../model/secret-use.ts';
 import { secretKey, secretValueKey } from '../../store/core/keys.ts';
-import { refuseOlderHosts } from '../../store/core/older-hosts.ts';
 import { firstVersion, type Need, needsOf, secretOf } from '../../store/core/secrets.ts';
 import type { ClusterState } from '../../store/core/state.ts';
 import { type ApiContext, type Call, currentState, type Handler, type HandlerInput } from '../context.ts';
@@ -52,7 +50,6 @@ const readFile: Handler<'readFile'> = async (context, { params, query }, { signa
 
 const setSecret: Handler<'setSecret'> = async (context, { params, query, body }, call) => {
   const id = { ...query, ...params };
-  refuseOlderHosts(await currentState(context, call.signal), capabilities.definitions, 'secrets and files');
   const skips: Storing['skips'] = (needs, number) =>
     needs.flatMap(({ guid, lrp }) =>
       lrp ? [{ guid, why: `version ${number} was stored with --no-update` }] : [],

@@ -1,7 +1,6 @@
 /** Checks the secrets and files that an LRP or a task names, and fills in their versions. */
 import { SkepError } from '../../base/core/errors.ts';
 import { didYouMean } from '../../base/core/words.ts';
-import { capabilities } from '../../model/capabilities.ts';
 import type { SecretUse } from '../../model/secret.ts';
 import {
   type KnownUse,
@@ -13,7 +12,6 @@ import {
 } from '../../model/secret-use.ts';
 import { withoutSidecars } from '../../model/sidecar-use.ts';
 import type { EnvVar } from '../../model/workload.ts';
-import { refuseOlderHosts } from '../../store/core/older-hosts.ts';
 import { secretOf } from '../../store/core/secrets.ts';
 import type { ClusterState } from '../../store/core/state.ts';
 
@@ -37,8 +35,6 @@ interface Work extends SecretUser {
 /** Throws if a secret or file cannot be provided to its container. Empty lists are omitted. */
 export function pinSecrets<T extends Work>(state: ClusterState, work: T): T {
   const { secrets = [], files = [], sidecars = [], ...rest } = work;
-  if (secrets.length + files.length > 0)
-    refuseOlderHosts(state, capabilities.definitions, 'secrets and files');
   refuseClash(withoutSidecars(work));
   return {
     ...(rest as T),

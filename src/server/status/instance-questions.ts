@@ -22,13 +22,7 @@ export async function askWhatCellsDo(
   });
   const { answers, silent } = await askCells(asking, 'doing', asked, signal);
   const told = new Map<string, ActivityAnswer>();
-  for (const { cellId, instanceGuid, isStarting, answer } of answers) {
-    if ('phase' in answer) told.set(instanceGuid, { doing: answer });
-    else if (isStarting)
-      told.set(instanceGuid, {
-        silence: `host ${cellId} is running an older Skep version that cannot report details`,
-      });
-  }
+  for (const { instanceGuid, answer } of answers) told.set(instanceGuid, { doing: answer });
   for (const { cellId, instanceGuid, crashed, why } of silent) {
     if (crashed === undefined)
       told.set(instanceGuid, { silence: `could not get details from host ${cellId}: ${why}` });

@@ -12,7 +12,13 @@ import { clusterBackupProblems } from '../backups/core/problems.ts';
 import type { ApiContext } from '../context.ts';
 import { followProblems } from '../gitops/core/problems.ts';
 import { diskProblems, hostProblems } from '../hosts/core/host-problems.ts';
-import { drainProblems, lostCellProblems, reachProblems, zoneProblems } from '../hosts/problems.ts';
+import {
+  drainProblems,
+  lostCellProblems,
+  reachProblems,
+  unsupportedHostProblems,
+  zoneProblems,
+} from '../hosts/problems.ts';
 import { failedDrainProblems, upkeepProblems } from '../hosts/upkeep-problems.ts';
 import { sinkProblems } from '../log-sinks/core/problems.ts';
 import { sinksSeen } from '../log-sinks/handlers.ts';
@@ -66,6 +72,7 @@ function allProblems(
     }),
     ...formerServerProblems(state, now),
     ...meshProblems(state, mesh),
+    ...unsupportedHostProblems(dispatcher.refusedHosts?.() ?? new Map()),
     ...zoneProblems(state, now),
     ...loopbackProblems(state),
     ...addressProblems(state),

@@ -11,12 +11,10 @@ import { uncheckedDataText } from '../../api/volumes/unchecked-data.ts';
 import { autoscaleDifferences } from '../../api/workloads/autoscale-text.ts';
 import { hiddenDifference, hiddenWords } from '../../api/workloads/hidden-values.ts';
 import { SkepError } from '../../base/core/errors.ts';
-import { capabilities } from '../../model/capabilities.ts';
 import type { DesiredLrp } from '../../model/desired-lrp.ts';
 import type { ProcessGuid } from '../../model/ids.ts';
 import { type Rollout, watchEndOf } from '../../model/rollout.ts';
 import { type Sidecar } from '../../model/sidecar.ts';
-import { refuseOlderHosts } from '../../store/core/older-hosts.ts';
 import { activeRollout } from '../../store/core/rollouts.ts';
 import type { ClusterState } from '../../store/core/state.ts';
 import { unfinishedTask } from '../../store/core/unfinished-task.ts';
@@ -124,7 +122,6 @@ async function planUpdate(
   { guid, ...request }: Extract<PlanRequest, { kind: 'update' }>,
   call: Call,
 ): Promise<Plan> {
-  refuseOlderHosts(state, capabilities.definitions);
   const desired = refuseRemoved(state, guid, state.desired.get(guid)?.value);
   const running = activeRollout(state, guid);
   const imageDigest = await pinRequested(context, state, desired, request, call.signal);

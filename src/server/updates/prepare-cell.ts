@@ -1,7 +1,6 @@
 /** Has a cell fetch and check what an LRP needs before the current instance is stopped. */
 
 import { messageOf } from '../../base/core/errors.ts';
-import { capabilities, cellKnows } from '../../model/capabilities.ts';
 import type { DesiredLrp } from '../../model/desired-lrp.ts';
 import type { CellId } from '../../model/ids.ts';
 import { imageToRun } from '../../model/image-name.ts';
@@ -31,8 +30,6 @@ export async function prepareCell(
   skipsImages = false,
 ): Promise<string | undefined> {
   const { replica, clock } = context;
-  const presence = replica.state.cells.get(cellId)?.value;
-  if (presence !== undefined && !cellKnows(presence, capabilities.preparations)) return undefined;
   const containers = skipsImages ? [] : [lrp, ...(lrp.sidecars ?? [])];
   const images = containers.map((one) => ({ image: imageToRun(one), pull: one.pull }));
   const hostPaths = hostPathsOf(replica.state, lrp);

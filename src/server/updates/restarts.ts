@@ -4,7 +4,6 @@ import { leavesText } from '../../api/volumes/kept-data.ts';
 import type { InstanceFiles } from '../../api/workloads/container-files.ts';
 import { SkepError } from '../../base/core/errors.ts';
 import { randomName } from '../../base/core/rng.ts';
-import { capabilities } from '../../model/capabilities.ts';
 import { dataPlaces } from '../../model/data-places.ts';
 import { type DesiredLrp, indexesText, isWanted, wantedInstances } from '../../model/desired-lrp.ts';
 import { instanceName } from '../../model/ids.ts';
@@ -13,7 +12,6 @@ import { endRollout, openRollout, type Rollout, watchEndOf } from '../../model/r
 import type { Put, StoredRecord } from '../../store/bbs.ts';
 import { isOpen } from '../../store/core/claims.ts';
 import { desiredKey, rolloutKey } from '../../store/core/keys.ts';
-import { olderServer } from '../../store/core/older-hosts.ts';
 import { rolloutCounts } from '../../store/core/rollouts.ts';
 import type { ClusterState } from '../../store/core/state.ts';
 import { currentState, type Handler, type HandlerInput } from '../context.ts';
@@ -29,7 +27,6 @@ type RestartRequest = HandlerInput<'restart'>['body']['lrps'][number];
 /** Starts all of the requested restarts, or none. */
 const restart: Handler<'restart'> = async (context, { body }, call) => {
   const state = await currentState(context, call.signal);
-  refuseOldServers(state);
   const { lrps, atOnce, timeoutMs, recreate } = body;
   refuseTwice(lrps);
   const restarted = lrps.flatMap(({ guid }) => state.desired.get(guid)?.value ?? []);
@@ -106,15 +103,6 @@ function filesNote(state: ClusterState, lrp: DesiredLrp, files: readonly Instanc
 function describe({ indexes }: RestartRequest, desired: DesiredLrp, atOnce: number): string {
   const count = new Set(indexes).size || wantedInstances(desired);
   return `restart of ${count === 1 ? 'one instance' : `${count} instances, ${atOnce} at a time`}`;
-}
-
-function refuseOldServers(state: ClusterState): void {
-  const older = olderServer(state, capabilities.rollouts);
-  if (older === undefined) return;
-  const message = `server ${older} is running an older Skep version that would undo the restart`;
-  throw new SkepError('InvalidStateTransition', message, {
-    hint: "upgrade the server first with 'skep upgrade'. Until then, use 'skep stop NAME/INDEX' to replace one instance at a time",
-  });
 }
 
 function refuseTwice(lrps: readonly RestartRequest[]): void {

@@ -6,7 +6,6 @@ import { sharedMountDifferences } from '../../api/updates/definition-diff.ts';
 import type { UpdateRequest } from '../../api/updates/update-shapes.ts';
 import { autoscaleDifferences, isAsleep } from '../../api/workloads/autoscale-text.ts';
 import { SkepError } from '../../base/core/errors.ts';
-import { capabilities } from '../../model/capabilities.ts';
 import { type Defined, definedBy } from '../../model/definition.ts';
 import {
   type DesiredLrp,
@@ -26,7 +25,6 @@ import { refuseAutoscale } from '../../store/core/autoscale.ts';
 import { historyOf, newNumber } from '../../store/core/definitions.ts';
 import { refuseScaling } from '../../store/core/every-cell.ts';
 import { recordsOf } from '../../store/core/lookups.ts';
-import { refuseOlderHosts } from '../../store/core/older-hosts.ts';
 import { rolloutCounts } from '../../store/core/rollouts.ts';
 import type { ClusterState } from '../../store/core/state.ts';
 import { refuseWatch } from '../images/watch-findings.ts';
@@ -70,7 +68,6 @@ export function requestedUpdate(
   now: Millis,
 ): RequestedUpdate {
   refuseOther(desired, request);
-  if (request.noSnapshot === true) refuseOlderHosts(state, capabilities.waivedSnapshots);
   const { defined: named, number, isKnown } = targetOf(state, desired, request);
   const scaled = scaledAs(desired, request, now);
   const { domain, everyCell } = scaled;
@@ -93,7 +90,6 @@ export function requestedUpdate(
   const known = running?.change?.from ?? desired.generation;
   if (running !== undefined && !isWatched && !request.takeOver && !isDone) throw goesOn(state, running);
   const tenth = Math.min(rolloutAtOnceMax, Math.max(1, Math.floor(wantedInstances(next) / 10)));
-  // Older releases cannot read the waiver, so only an LRP with volumes gets it.
   const isWaived = request.noSnapshot === true && volumeMounts(next).length > 0;
   return {
     next: isDone ? next : withSnapshotWaiver(next, isWaived),

@@ -1,6 +1,5 @@
 /** The command that runs once before an update, such as the migration of a database. */
 
-import { capabilities } from '../../model/capabilities.ts';
 import { optionsOf } from '../../model/container-options.ts';
 import type { DesiredLrp } from '../../model/desired-lrp.ts';
 import type { Millis, TaskGuid } from '../../model/ids.ts';
@@ -8,7 +7,6 @@ import { imageToRun } from '../../model/image-name.ts';
 import type { Mount } from '../../model/mount.ts';
 import { desireTask, type Task, taskSpecSchema } from '../../model/task.ts';
 import { networkRulesOf } from '../../model/task-like.ts';
-import { refuseOlderHosts } from '../../store/core/older-hosts.ts';
 import type { ClusterState } from '../../store/core/state.ts';
 import { refuseOlderTask } from '../workloads/missed-starts.ts';
 import { refuseBypass, sidecarsLeftOut } from '../workloads/without-sidecars.ts';
@@ -52,7 +50,6 @@ export function taskBefore(
   });
   refuseOlderTask(state, next, now);
   const service = networkRulesOf(next);
-  if (service !== undefined) refuseOlderHosts(state, capabilities.likeTasks);
   const { domain, action, env, memoryMb, diskMb, cpuWeight, cpuMilli, maxPids, privileged, placement } = next;
   const [program = '', ...rest] = args;
   const { sticky: _sticky, maxPerCell: _max, sameCellAs: _same, spreadBy: _spread, ...rules } = placement;

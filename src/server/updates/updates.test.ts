@@ -4,8 +4,7 @@ import { type ApiServer, startApiServer } from '../../../test/kit/api-server.ts'
 import { buildActual, buildCell, buildDesired, clusterRecords } from '../../../test/kit/builders.ts';
 import { refusal } from '../../../test/kit/refusal.ts';
 import type { RouteInput } from '../../api/endpoints.ts';
-import { cellWords, wordsOf } from '../../model/capabilities.ts';
-import { newFields } from '../../model/cell.ts';
+import { featureFields } from '../../model/host-features.ts';
 import type { ProcessGuid, TaskGuid } from '../../model/ids.ts';
 import { rolloutRecords } from '../../model/rollout.ts';
 import { encode, encodeAt, type RecordValue } from '../../store/core/codec.ts';
@@ -29,7 +28,7 @@ beforeEach(async () => {
   const records = clusterRecords({
     desired: [buildDesired({ instances: 2, image: 'web:1' })],
     actual: [buildActual(running), buildActual({ ...running, index: 1 })],
-    cells: [buildCell('a', { knows: [newFields] })],
+    cells: [buildCell('a')],
   });
   await server.seed({ puts: records.map(([key, value]) => ({ key, value })) });
 });
@@ -126,7 +125,7 @@ describe('rejects an update without changing anything', () => {
         message: expect.stringMatching(/^host b is running an older Skep version that does not support /),
       });
     }
-    await seed(presenceKey('b' as never), buildCell('b', { knows: [newFields] }));
+    await seed(presenceKey('b' as never), buildCell('b'));
     const record = {
       v: 1,
       server: 'host-b',
@@ -360,7 +359,7 @@ test("the pre-update command gets its service's network rules, and is rejected i
   await server.seed({ puts: records.map(([key, value]) => ({ key, value })) });
   const body = { ...second, before: ['migrate'] };
   for (const ask of [planned, begin]) await expect(ask(body)).rejects.toThrow("a service's network rules");
-  const cells = clusterRecords({ cells: [buildCell('a', cellWords(wordsOf('cells')))] });
+  const cells = clusterRecords({ cells: [buildCell('a', featureFields())] });
   await server.seed({ puts: cells.map(([key, value]) => ({ key, value })) });
   await begin(body);
   expect(server.replica.state.tasks.get('web-before-2' as TaskGuid)?.value.service).toEqual(service);

@@ -9,20 +9,15 @@ import type { UpdateRequest } from '../../api/updates/update-shapes.ts';
 import { autoscaleChanges } from '../../api/workloads/autoscale-text.ts';
 import { SkepError } from '../../base/core/errors.ts';
 import { randomName } from '../../base/core/rng.ts';
-import { capabilities } from '../../model/capabilities.ts';
-import { hasHttpOptions } from '../../model/check.ts';
 import type { DesiredLrp } from '../../model/desired-lrp.ts';
-import { asksDockerDefaults } from '../../model/docker-defaults.ts';
 import { scaledCause } from '../../model/event-facts.ts';
-import { logLimitOf } from '../../model/log-limit.ts';
 import { openRollout, type Rollout, type RolloutChange, rolloutAtOnceMax } from '../../model/rollout.ts';
-import { hasSteps } from '../../model/step-tree.ts';
 import { changedDataOf } from '../../store/core/changed-data.ts';
 import { lrpAt, newNumber } from '../../store/core/definitions.ts';
 import { definitionKey, desiredKey, rolloutKey, taskKey } from '../../store/core/keys.ts';
-import { refuseOlderHosts } from '../../store/core/older-hosts.ts';
 import type { ClusterState } from '../../store/core/state.ts';
 import { unfinishedTask } from '../../store/core/unfinished-task.ts';
+import { outdatedMember, refuseOutdated } from '../../store/core/version-gate.ts';
 import { withNotes } from '../autoscale/explain.ts';
 import { type ApiContext, type Call, currentState, type Handler } from '../context.ts';
 import { pinNotes, pinRequested } from '../images/images.ts';
@@ -49,8 +44,7 @@ interface Begun {
 
 export const startUpdate: Handler<'startUpdate'> = async (context, { params: { guid }, body }, call) => {
   const state = await currentState(context, call.signal);
-  refuseOlderHosts(state, capabilities.definitions);
-  if (body.onFailure === 'pause') refuseOlderHosts(state, capabilities.format7, 'pausing failed updates');
+  if (body.onFailure === 'pause') refuseOutdated(outdatedMember(state), 'pausing a failed update');
   const shown = state.desired.get(guid)?.value;
   if (shown === undefined) throw noSuchLrp(state, guid);
   const requested = {
@@ -82,7 +76,6 @@ export async function beginUpdate(
 ): Promise<RouteOutput<'startUpdate'>> {
   const { state } = context.replica;
   const { guid } = shown;
-  refuseUnsupported(state, shown, body);
 
   const service = body.service ?? undefined;
   const reached = body.service === undefined ? shown : { service };
@@ -155,14 +148,6 @@ function inheritedChanges(
 ): RolloutChange['changedData'] {
   if (running?.change?.from !== from || from === next.generation) return undefined;
   return changedDataOf(state, desired, running, true);
-}
-
-function refuseUnsupported(state: ClusterState, shown: DesiredLrp, { change }: UpdateRequest): void {
-  if (asksDockerDefaults(change) && !asksDockerDefaults(shown))
-    refuseOlderHosts(state, capabilities.dockerDefaults);
-  if (logLimitOf(change) && !logLimitOf(shown)) refuseOlderHosts(state, capabilities.logLimits);
-  if (hasHttpOptions(change)) refuseOlderHosts(state, capabilities.httpCheckOptions);
-  if (hasSteps(change)) refuseOlderHosts(state, capabilities.steps);
 }
 
 const changedMeanwhile = (guid: string): SkepError =>

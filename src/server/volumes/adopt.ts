@@ -4,11 +4,10 @@ import type { Adoption } from '../../api/applications/adoption.ts';
 import { foundText } from '../../api/applications/adoption.ts';
 import { SkepError } from '../../base/core/errors.ts';
 import { randomName } from '../../base/core/rng.ts';
-import { capabilities } from '../../model/capabilities.ts';
 import type { Volume } from '../../model/volume.ts';
 import { volumeText } from '../../model/volume-use.ts';
 import { discardKey, volumeKey } from '../../store/core/keys.ts';
-import { hasOlderHost } from '../../store/core/older-hosts.ts';
+import { isUpgraded } from '../../store/core/version-gate.ts';
 import { askCell } from '../ask-cell.ts';
 import type { ApiContext, Call } from '../context.ts';
 import { decodeRecord, put, putEvent, write } from '../write.ts';
@@ -38,7 +37,7 @@ export async function adoptVolumes(
   adoptions: readonly Adoption[],
 ): Promise<void> {
   const draw = (): string => randomName(context.rng);
-  const isExclusive = !hasOlderHost(context.replica.state, capabilities.format7);
+  const isExclusive = isUpgraded(context.replica.state);
   for (const adoption of adoptions) {
     const { name, cellId, volume } = adoption;
     const requested = { id: draw(), volumeId: draw(), domain, name };

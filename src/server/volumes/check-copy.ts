@@ -1,7 +1,6 @@
 /** Checks a copy just before it is activated. */
 
 import { checkTimeoutMs, withCheck } from '../../api/volumes/copy-checks.ts';
-import { capabilities, cellKnows } from '../../model/capabilities.ts';
 import type { DataSet, Volume } from '../../model/volume.ts';
 import { askCell } from '../ask-cell.ts';
 import { whileHostIsUp } from '../away-cells.ts';
@@ -15,10 +14,6 @@ export async function checkCopy(
   volume: Volume,
   copy: DataSet,
 ): Promise<string | undefined> {
-  // Failover must keep working on hosts that have not been upgraded yet.
-  const host = context.replica.state.cells.get(copy.cellId)?.value;
-  if (host !== undefined && !cellKnows(host, capabilities.copyChecks)) return copy.damage;
-
   const ask = { volumeId: volume.id, setId: copy.id, expected: copy.fingerprint };
   const check = await whileHostIsUp(context, copy.cellId, call.signal, (signal) =>
     askCell(context, copy.cellId, 'checkCopy', ask, signal, checkTimeoutMs),

@@ -7,7 +7,6 @@ import { withDeadline } from '../../base/clock.ts';
 import { SkepError } from '../../base/core/errors.ts';
 import { spanOf } from '../../base/core/words.ts';
 import type { Socket } from '../../base/socket.ts';
-import { capabilities, cellKnows } from '../../model/capabilities.ts';
 import type { CellId } from '../../model/ids.ts';
 import type { Volume } from '../../model/volume.ts';
 import type { ClusterState } from '../../store/core/state.ts';
@@ -30,7 +29,7 @@ export async function compareCopy(
 ): Promise<Difference> {
   if (home === undefined || isNew === true)
     throw new SkepError('InvalidStateTransition', 'the volume has no active data');
-  for (const host of [cellId, home]) requireCapableHost(replica.state, host);
+  for (const host of [cellId, home]) requireOnline(replica.state, host);
 
   const late = () => new SkepError('Timeout', `the comparison took longer than ${spanOf(scanTimeoutMs)}`);
   const sockets: Socket[] = [];
@@ -52,14 +51,9 @@ export async function compareCopy(
   }
 }
 
-function requireCapableHost({ cells }: ClusterState, host: CellId): void {
-  const presence = cells.get(host)?.value;
-  if (presence === undefined)
+function requireOnline({ cells }: ClusterState, host: CellId): void {
+  if (!cells.has(host))
     throw new SkepError('InvalidStateTransition', `host ${host} is down`, { hint: 'bring it back online' });
-  if (!cellKnows(presence, capabilities.copyChecks))
-    throw new SkepError('InvalidStateTransition', `host ${host} is running an older release`, {
-      hint: 'upgrade it first: skep upgrade',
-    });
 }
 
 async function relayIndex(from: Socket, to: Socket): Promise<void> {

@@ -5,7 +5,6 @@ import { withDeadline } from '../../base/clock.ts';
 import { SkepError } from '../../base/core/errors.ts';
 import { someOf } from '../../base/core/text.ts';
 import { withParts } from '../../base/core/with-parts.ts';
-import { capabilities, cellKnows } from '../../model/capabilities.ts';
 import type { CellId } from '../../model/ids.ts';
 import type { Volume } from '../../model/volume.ts';
 import { volumeText } from '../../model/volume-use.ts';
@@ -37,8 +36,7 @@ export async function measureVolumes(
   const sizes = new Map<string, number | undefined>();
   await Promise.all(
     [...Map.groupBy(measurable, ({ home }) => home)].map(async ([home, group]) => {
-      // The `measure` request is part of the rehearsals capability.
-      if (home === undefined || !cellKnows(state.cells.get(home)?.value, capabilities.rehearsals)) return;
+      if (home === undefined || !state.cells.has(home)) return;
       // On failure, the plan uses the recorded size.
       const answer = await askSizes(asking, home, group, signal).catch(() => undefined);
       for (const [place, { id }] of group.entries()) sizes.set(id, answer?.sets[place]?.bytes);

@@ -3,7 +3,6 @@
 import { refusePastLimit } from '../../api/status/cluster-limits.ts';
 import { SkepError } from '../../base/core/errors.ts';
 import { randomName } from '../../base/core/rng.ts';
-import { capabilities } from '../../model/capabilities.ts';
 import type { CellId } from '../../model/ids.ts';
 import { partOfVolume } from '../../model/restorable.ts';
 import { isFull } from '../../model/volume-disk.ts';
@@ -15,7 +14,6 @@ import {
   presenceKey,
   volumeKey,
 } from '../../store/core/keys.ts';
-import { refuseOlderHosts } from '../../store/core/older-hosts.ts';
 import type { ClusterState } from '../../store/core/state.ts';
 import { volumeOf } from '../../store/core/volumes.ts';
 import { withDeletedVolumes } from '../backups/core/deleted-volumes.ts';
@@ -55,8 +53,6 @@ const getVolume: Handler<'getVolume'> = async (context, { params }, call) => {
 
 const createVolume: Handler<'createVolume'> = async (context, { params, body }, call) => {
   const state = await currentState(context, call.signal);
-  refuseOlderHosts(state, capabilities.volumes);
-  if (body.empty === true) refuseOlderHosts(state, capabilities.knownData);
   const key = volumeKey(params);
   const now = context.clock.now();
   const { revision, result } = await write(context, call, [key], ([record]) => {

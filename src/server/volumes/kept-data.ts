@@ -5,11 +5,10 @@ import { SkepError } from '../../base/core/errors.ts';
 import type { CellId } from '../../model/ids.ts';
 import { volumeText } from '../../model/volume-use.ts';
 import { volumeOf } from '../../store/core/volumes.ts';
-import { askCell, askCells } from '../ask-cell.ts';
+import { askCell, askCells, toEach } from '../ask-cell.ts';
 import { awayCells } from '../away-cells.ts';
 import { type ApiContext, type Call, currentState, type Handler } from '../context.ts';
 import { noSuchCell } from '../lookup.ts';
-import { keepsImageData } from '../mounts/image-data.ts';
 import { endDryRun, latestState, putEvent, write } from '../write.ts';
 import { adoptVolumes } from './adopt.ts';
 
@@ -26,9 +25,8 @@ async function ask(context: ApiContext, cellId: CellId, kept: KeptAsk, call: Cal
 const listKeptData: Handler<'listKeptData'> = async (context, _input, call) => {
   const state = await currentState(context, call.signal);
   const away = awayCells(state).map(({ cellId }) => ({ cellId, why: 'it is down' }));
-  // Presence records lag behind container removal, so query every capable cell.
-  const able = [...state.cells.values()].filter(({ value }) => keepsImageData(value));
-  const questions = able.map(({ value: { cellId } }) => ({ cellId, params: { action: 'list' } as const }));
+  // Presence records lag behind container removal, so query every cell.
+  const questions = toEach(state.cells.keys(), { action: 'list' } as const);
   const { answers, silent } = await askCells(context, 'keptData', questions, call.signal, deadlineMs);
   const rows = answers.flatMap(({ cellId, answer }) => answer.map((entry) => ({ ...entry, cellId })));
 

@@ -5,7 +5,6 @@
 import { withDeadline } from '../../base/clock.ts';
 import { SkepError } from '../../base/core/errors.ts';
 import { spanOf } from '../../base/core/words.ts';
-import { capabilities, cellKnows } from '../../model/capabilities.ts';
 import { requestWaitMsOf } from '../../model/cell-spec.ts';
 import { defaults } from '../../model/defaults.ts';
 import type { CellId, ProcessGuid } from '../../model/ids.ts';
@@ -131,7 +130,7 @@ async function workBefore(job: Job, lease: Lease): Promise<string | undefined> {
   const { state } = context.replica;
   const cells = mounters(state, volumes)
     .map(({ cellId }) => cellId)
-    .filter((cellId) => cellKnows(state.cells.get(cellId)?.value, capabilities.preparations));
+    .filter((cellId) => state.cells.has(cellId));
   const questions = toEach(new Set(cells), { volumeIds: volumes.map(({ id }) => id) });
   const { answers } = await askCells(context, 'isCopying', questions, signal, askDeadlineMs);
   const copy = answers.some(({ answer }) => answer) ? "'skep cp' to finish" : undefined;

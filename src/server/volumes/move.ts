@@ -15,7 +15,6 @@ import { blockedPairOf } from '../../store/core/failover.ts';
 import type { ClusterState } from '../../store/core/state.ts';
 import { lrpsMounting } from '../../store/core/volumes.ts';
 import type { ApiContext } from '../context.ts';
-import { refuseOlderHome } from '../mounts/image-data.ts';
 import { updatesBeforePause } from '../updates/at-risk.ts';
 import { askToBlock, requireBlock } from './home-block.ts';
 import type { JobKind } from './jobs.ts';
@@ -61,7 +60,6 @@ export function refuseTarget(
       hint: `for details: skep host show ${to}`,
     });
 
-  refuseOlderHome(replica.state, volumes, to);
   const [owners] = volumes.flatMap((volume) => whyOtherOwners(replica.state, volume, to) ?? []);
   if (owners !== undefined)
     throw new SkepError('InvalidStateTransition', owners, {

@@ -1,12 +1,11 @@
 /** Tracks whether Skep or Docker Compose has the current data of a migrated volume. */
 
 import { SkepError } from '../../base/core/errors.ts';
-import { capabilities } from '../../model/capabilities.ts';
 import { isHandedBack } from '../../model/migration.ts';
 import { movedToPool, type Volume } from '../../model/volume.ts';
 import { volumeText } from '../../model/volume-use.ts';
-import { hasOlderHost } from '../../store/core/older-hosts.ts';
 import type { ClusterState } from '../../store/core/state.ts';
+import { isUpgraded } from '../../store/core/version-gate.ts';
 import { mountersOf, volumesIn } from '../../store/core/volumes.ts';
 
 /** Whether the active copy is the adopted Docker volume itself, which both sides can use in turn. */
@@ -60,14 +59,13 @@ export function mayDetach(state: ClusterState, volume: Volume, { isPlannedStop, 
   // Swarm tasks and one-off containers have no project, but are named after it.
   const isOriginal = ({ name, project }: Detaching['mountedBy'][number]): boolean =>
     project === undefined ? ['_', '-'].some((joint) => name.startsWith(domain + joint)) : project === domain;
-  return isPlannedStop && mountedBy.every(isOriginal) && !hasOlderHost(state, capabilities.format7);
+  return isPlannedStop && mountedBy.every(isOriginal) && isUpgraded(state);
 }
 
 /** The copies that a running original makes outdated. While the application runs, that is a problem to report instead. */
 export function outdatedBy(state: ClusterState, cellId: string, project: string, service: string): Volume[] {
   const migration = state.migrations.get(project)?.value;
-  if (migration?.host !== cellId || isDeployed(state, project) || hasOlderHost(state, capabilities.format7))
-    return [];
+  if (migration?.host !== cellId || isDeployed(state, project) || !isUpgraded(state)) return [];
 
   const mounts = migration.containers.flatMap((one) => (one.service === service ? one.mounts : []));
   return volumesIn(state, project).filter(

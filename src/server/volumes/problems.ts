@@ -173,7 +173,7 @@ function lateBackupProblems(volume: Volume, now: Millis): VolumeProblem[] {
 function drillProblems(volume: Volume): VolumeProblem[] {
   const { backup, lastDrill } = volume;
   if (backup === undefined || lastDrill?.hasPassed !== false) return [];
-  const ways: Way[] = [{ text: 'try again', command: ['volume', 'backup', volumeText(volume), '--drill'] }];
+  const ways: Way[] = [{ text: 'try again', command: ['volume', 'drill', volumeText(volume)] }];
   if (lastDrill.rehearsal !== undefined)
     ways.unshift({
       text: 'view the report',

@@ -1,9 +1,7 @@
 /** Renames a volume in one transaction. Cells update the labels of its sets when they receive the change. */
 import { SkepError } from '../../base/core/errors.ts';
-import { capabilities } from '../../model/capabilities.ts';
 import { isSameVolume, volumeText } from '../../model/volume-use.ts';
 import { backupKeysKey, discardKey, volumeKey } from '../../store/core/keys.ts';
-import { refuseOlderHosts } from '../../store/core/older-hosts.ts';
 import { storedRepository } from '../backups/volumes/repository.ts';
 import type { Handler } from '../context.ts';
 import { entryOf } from '../mounts/docker-names.ts';
@@ -22,7 +20,6 @@ const renameVolume: Handler<'renameVolume'> = async (context, { params: from, bo
   const newText = volumeText(to);
   if (isSameVolume(from, to))
     throw new SkepError('InvalidRequest', `volume ${oldText} already has that name`, { field: 'name' });
-  refuseOlderHosts(state, capabilities.knownData, 'renamed volumes');
 
   const application = state.applications.get(from.domain)?.value;
   const file =

@@ -3,12 +3,10 @@
 import { SkepError } from '../../base/core/errors.ts';
 import { shellWord, someOf } from '../../base/core/text.ts';
 import type { Revision } from '../../model/application-record.ts';
-import { capabilities } from '../../model/capabilities.ts';
 import { isWithin } from '../../model/host-mounts.ts';
 import type { CellId } from '../../model/ids.ts';
 import { volumeText } from '../../model/volume-use.ts';
 import { lrpOf } from '../../store/core/definitions.ts';
-import { refuseOlderHosts } from '../../store/core/older-hosts.ts';
 import type { ClusterState } from '../../store/core/state.ts';
 import { hostDirectoriesOf, volumeOf } from '../../store/core/volumes.ts';
 import { askCells, toEach } from '../ask-cell.ts';
@@ -87,7 +85,6 @@ function writerOf(state: ClusterState, cellId: CellId, path: string): string | u
 }
 
 export function refuseHostImport(state: ClusterState, cellId: CellId, path: string): void {
-  refuseOlderHosts(state, capabilities.bindsAsVolumes, 'importing a host directory');
   const writer = writerOf(state, cellId, path);
   if (writer === undefined) return;
   throw new SkepError(

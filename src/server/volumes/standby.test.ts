@@ -2,7 +2,7 @@ import { expect, test } from 'vitest';
 import { lostHosts } from '../../../test/kit/alerts/unhealthy-cluster.ts';
 import { buildState, builtAt } from '../../../test/kit/builders.ts';
 import { buildVolume, volumeCell, volumeTexts } from '../../../test/kit/volumes/volume-play.ts';
-import { wordsOf } from '../../model/capabilities.ts';
+import { featureFields } from '../../model/host-features.ts';
 import { standbySchema } from '../../model/volume-standby.ts';
 import { standbyKind, standbyProblems } from './standby.ts';
 
@@ -43,7 +43,7 @@ test('a sync that is dated in the future does not delay the next one', () => {
   const sets = [{ id: 'copy', kind: 'standby', cellId: volumeCell('b').cellId, epoch: 1, at } as const];
   const volume = buildVolume('data', 'a', { standby, sets });
   const cells = ['a', 'b'].map((id) =>
-    volumeCell(id, { knows: wordsOf('cells'), volumeDisk: { folder: '/v', canSnapshot: false } }),
+    volumeCell(id, { ...featureFields(), volumeDisk: { folder: '/v', canSnapshot: false } }),
   );
   const state = buildState({ cells, raw: volumeTexts(volume) });
   expect(standbyKind.due?.(state, volume, now)?.at).toBeLessThanOrEqual(now);

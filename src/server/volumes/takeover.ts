@@ -15,7 +15,6 @@ import { failoverGroupOf } from '../../store/core/recovery-groups.ts';
 import type { ClusterState } from '../../store/core/state.ts';
 import { askCell } from '../ask-cell.ts';
 import { type ApiContext, type Call, currentState, type Handler } from '../context.ts';
-import { refuseOlderHome } from '../mounts/image-data.ts';
 import { latestState } from '../write.ts';
 import { changeVolumes } from './change.ts';
 import { checkCopy } from './check-copy.ts';
@@ -161,7 +160,6 @@ const takeOverVolume: Handler<'takeOverVolume'> = async (context, { params, body
   const { from, to } = takeover;
   const volumes = pairs.map(({ volume }) => volume);
 
-  refuseOlderHome(context.replica.state, volumes, to);
   const copyIds = pairs.map(({ copy }) => copy.id);
   if (copyIds.toSorted().join() !== body.copies.toSorted().join()) throw copiesChanged(params);
   for (const pair of pairs) await confirmCopy(context, call, pair, body.acceptDamage);

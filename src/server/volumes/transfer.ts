@@ -9,11 +9,9 @@ import { free } from '../../base/buffers.ts';
 import { type CopyMessage, type CopyMessageOf, CopyWire, oneOf } from '../../base/copy-wire.ts';
 import { messageOf, SkepError } from '../../base/core/errors.ts';
 import { randomName } from '../../base/core/rng.ts';
-import { capabilities, cellKnows } from '../../model/capabilities.ts';
 import type { CellId } from '../../model/ids.ts';
 import type { DataSet, Volume } from '../../model/volume.ts';
 import type { Spare } from '../../model/volume-standby.ts';
-import type { ClusterState } from '../../store/core/state.ts';
 import type { RunningJob } from './running-job.ts';
 
 /** A failure attributed to one of the two cells. */
@@ -26,9 +24,6 @@ export class CellFault extends SkepError {
     this.cellId = cellId;
   }
 }
-
-const cellProves = ({ cells }: ClusterState, cellId: CellId): boolean =>
-  cellKnows(cells.get(cellId)?.value, capabilities.provedCopies);
 
 export interface Route {
   readonly from: CellId;
@@ -163,12 +158,9 @@ export class Transfer {
       spares.filter((spare) => spare.cellId !== to || spare.id === id),
     );
 
-    // Older cells would miss a replaced directory or an externally modified copy, so compare all content for them.
-    const { state } = this.#job.context.replica;
-    const mayContinue = cellProves(state, from) && cellProves(state, to);
     const targets = this.#sets.map(({ volume }, place) => {
       const { origin, hasLinks = true } = ready.sets[place] ?? {};
-      return { since: mayContinue ? completeUntil(volume, origin) : 0, hasLinks };
+      return { since: completeUntil(volume, origin), hasLinks };
     });
     const direct = ready.direct && address ? { ...ready.direct, address } : undefined;
     await this.#with(from, (wire) => wire.send({ kind: 'targets', sets: targets, direct }));

@@ -6,12 +6,10 @@ import { setText } from '../../api/volumes/volume-text.ts';
 import { SkepError } from '../../base/core/errors.ts';
 import { randomName } from '../../base/core/rng.ts';
 import { spanOf } from '../../base/core/words.ts';
-import { capabilities } from '../../model/capabilities.ts';
 import type { Volume } from '../../model/volume.ts';
 import { latestEpoch } from '../../model/volume-disk.ts';
 import { isSameVolume, type VolumeId, volumeText } from '../../model/volume-use.ts';
 import { discardKey, volumeKey } from '../../store/core/keys.ts';
-import { refuseOlderHosts } from '../../store/core/older-hosts.ts';
 import type { ClusterState } from '../../store/core/state.ts';
 import { usersOf, volumeOf } from '../../store/core/volumes.ts';
 import { currentState, type Handler } from '../context.ts';
@@ -33,7 +31,6 @@ const planUndo: Handler<'planUndo'> = async (context, { params: { guid }, query 
 /** Begins the undo that the operator was shown. Throws when the plan has changed since. */
 const startUndo: Handler<'startUndo'> = async (context, { params: { guid }, body }, call) => {
   const state = await currentState(context, call.signal);
-  refuseOlderHosts(state, capabilities.volumes);
   const desired = refuseRemoved(state, guid, state.desired.get(guid)?.value);
 
   const { from, to, volumes } = undoPlan(state, desired, body.to);
@@ -122,7 +119,6 @@ function foundText({ cellId, folder, hasCounted, replacedIn, at }: Found, now: n
  */
 const useVolumeSet: Handler<'useVolumeSet'> = async (context, { params, body }, call) => {
   const state = await currentState(context, call.signal);
-  refuseOlderHosts(state, capabilities.volumes);
   const now = context.clock.now();
   const subject = volumeText(params);
   const set = usableSet(state, params, body.set, now);

@@ -10,7 +10,6 @@ import {
 } from '../../../test/kit/builders.ts';
 import { refusal } from '../../../test/kit/refusal.ts';
 import type { RouteInput } from '../../api/endpoints.ts';
-import { newFields } from '../../model/cell.ts';
 import type { CellId, ProcessGuid } from '../../model/ids.ts';
 import { desiredKey } from '../../store/core/keys.ts';
 
@@ -30,7 +29,7 @@ const seed = (records: ClusterRecords) =>
   server.seed({ puts: clusterRecords(records).map(([key, value]) => ({ key, value })) });
 
 test('stores a per-host LRP with a version that older releases leave alone', async () => {
-  await seed({ cells: [buildCell('a', { knows: [newFields] })] });
+  await seed({ cells: [buildCell('a')] });
   const { desired } = await server.client.call('desireLrp', { body: spec }, limits);
   expect(desired).toMatchObject({ everyCell: true, instances: 0, v: 1 });
   const { records } = await server.bbs.read([desiredKey(shipper)], limits);
@@ -44,7 +43,7 @@ test('rejects a per-host LRP with an older cell present or with an instance coun
     message:
       'host a is running an older Skep version that does not support services with one instance per host',
   });
-  await seed({ cells: [buildCell('a', { knows: [newFields] })] });
+  await seed({ cells: [buildCell('a')] });
   const three = server.client.call('desireLrp', { body: { ...spec, instances: 3 } }, limits);
   expect(await refusal(three)).toMatchObject({ code: 'InvalidRequest', field: 'instances' });
   expect(server.replica.state.desired.size).toBe(0);
@@ -66,7 +65,7 @@ test('cannot be scaled, but its routes can change', async () => {
 });
 
 test('an update switches between a fixed count and per-host mode without restarts', async () => {
-  const cells = [a, b].map((id) => buildCell(id, { knows: [newFields] }));
+  const cells = [a, b].map((id) => buildCell(id));
   const runs = (index: number) => buildActual({ index, cellId: 'a', state: 'RUNNING', routable: true });
   await seed({ desired: [buildDesired({ instances: 2 })], actual: [runs(0), runs(1)], cells });
   const params = { guid: 'web' as ProcessGuid };

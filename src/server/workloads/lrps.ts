@@ -5,8 +5,6 @@ import { watchChanges } from '../../api/images/watch-text.ts';
 import { autoscaleChanges } from '../../api/workloads/autoscale-text.ts';
 import { SkepError } from '../../base/core/errors.ts';
 import { randomName } from '../../base/core/rng.ts';
-import { capabilities } from '../../model/capabilities.ts';
-import { hasHttpOptions } from '../../model/check.ts';
 import {
   updateLrp as applyUpdate,
   type DesiredLrp,
@@ -15,17 +13,12 @@ import {
   desireLrp as freshLrp,
   removeLrp as markRemoved,
 } from '../../model/desired-lrp.ts';
-import { asksDockerDefaults } from '../../model/docker-defaults.ts';
 import { scaledCause } from '../../model/event-facts.ts';
-import { laterOptionOf } from '../../model/later-options.ts';
-import { logLimitOf } from '../../model/log-limit.ts';
-import { hasSteps } from '../../model/step-tree.ts';
 import { volumeText } from '../../model/volume-use.ts';
 import type { StoredRecord } from '../../store/bbs.ts';
 import { refuseAutoscale } from '../../store/core/autoscale.ts';
 import { refuseScaling } from '../../store/core/every-cell.ts';
 import { desiredKey, strayEndKey } from '../../store/core/keys.ts';
-import { refuseOlderHosts } from '../../store/core/older-hosts.ts';
 import { keepsStrays, straysOfLrp } from '../../store/core/restore-plan.ts';
 import type { ClusterState } from '../../store/core/state.ts';
 import { volumesKept } from '../../store/core/volumes.ts';
@@ -89,21 +82,11 @@ export async function createLrp(
   pin: () => Promise<string | undefined>,
   call: Call,
 ): Promise<RouteOutput<'desireLrp'>> {
-  const later = laterOptionOf(body);
-  if (later !== undefined) refuseOlderHosts(context.replica.state, capabilities.definitions, later);
-  if (asksDockerDefaults(body)) refuseOlderHosts(context.replica.state, capabilities.dockerDefaults);
-  if (hasHttpOptions(body)) refuseOlderHosts(context.replica.state, capabilities.httpCheckOptions);
-  if (logLimitOf(body)) refuseOlderHosts(context.replica.state, capabilities.logLimits);
-  if (body.entrypoint !== undefined)
-    refuseOlderHosts(context.replica.state, capabilities.definitions, 'custom entrypoints');
-  if (hasSteps(body)) refuseOlderHosts(context.replica.state, capabilities.steps);
-  if (body.autoscale) refuseOlderHosts(context.replica.state, capabilities.definitions, 'autoscaling');
   refuseWatch(context.replica.state, body);
-  if (body.everyCell === true) await allowEveryCell(context, body, call);
+  if (body.everyCell === true) refuseCountOnEveryCell(body);
   const notes = await admitService(context, body, undefined, call.signal);
   const key = desiredKey(body.guid);
   const { state } = context.replica;
-  if (body.pull !== undefined) refuseOlderHosts(state, capabilities.definitions, 'pull policies');
   const imageDigest = state.desired.has(body.guid) ? undefined : await pin();
   const uniques = [...uniquesOf(body), ...storageUniques(state, body)];
   const written = await write(context, call, [key, ...uniques], ([record]) => {
@@ -132,16 +115,7 @@ export async function createLrp(
   return { revision: written.revision, desired: written.result, ...told };
 }
 
-async function allowEveryCell(
-  context: ApiContext,
-  { instances }: HandlerInput<'desireLrp'>['body'],
-  { signal }: Call,
-): Promise<void> {
-  refuseOlderHosts(
-    await currentState(context, signal),
-    capabilities.definitions,
-    'services with one instance per host',
-  );
+function refuseCountOnEveryCell({ instances }: HandlerInput<'desireLrp'>['body']): void {
   // Accept 1, because it is the default instance count.
   if (instances === 1) return;
   throw new SkepError(
@@ -163,7 +137,6 @@ function refuseExisting(guid: string, record: StoredRecord | undefined): void {
 
 export const updateLrp: Handler<'updateLrp'> = async (context, { params, query, body }, call) => {
   const key = desiredKey(params.guid);
-  if (body.autoscale) refuseOlderHosts(context.replica.state, capabilities.definitions, 'autoscaling');
   refuseWatch(context.replica.state, { guid: params.guid, watchImage: body.watchImage ?? undefined });
   const shown = context.replica.state.desired.get(params.guid)?.value;
   const scaled = { instances: body.instances, autoscale: body.autoscale ?? undefined };

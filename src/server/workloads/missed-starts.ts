@@ -8,7 +8,6 @@ import { type FoundProblem, problem } from '../../api/status/problem.ts';
 import { type Advice, advice } from '../../base/core/advice.ts';
 import { SkepError } from '../../base/core/errors.ts';
 import type { ActualLrp } from '../../model/actual-lrp.ts';
-import { capabilities } from '../../model/capabilities.ts';
 import { type DesiredLrp, definitionOf, wantedInstances } from '../../model/desired-lrp.ts';
 import type { Millis } from '../../model/ids.ts';
 import { pathIn } from '../../model/image-data.ts';
@@ -19,7 +18,6 @@ import { withSidecarName } from '../../model/sidecar-use.ts';
 import { hasMounts } from '../../model/volume-use.ts';
 import { historyOf, lrpAt, lrpOf } from '../../store/core/definitions.ts';
 import { recordsOf } from '../../store/core/lookups.ts';
-import { olderServer } from '../../store/core/older-hosts.ts';
 import type { ClusterState } from '../../store/core/state.ts';
 import { volumeOf } from '../../store/core/volumes.ts';
 import type { CellContext } from '../cell-report.ts';
@@ -35,9 +33,7 @@ const isRestored = ({ restored }: ClusterState, lrp: DesiredLrp): boolean =>
 
 /** A definition without mounts may have gained one since the backup. That is rare, so it is checked for only a day. */
 export const mustAskFirst = (state: ClusterState, lrp: DesiredLrp, { since }: ActualLrp): boolean =>
-  isRestored(state, lrp) &&
-  (hasMounts(lrp) || since < (state.restored?.value.keepUntil ?? 0)) &&
-  olderServer(state, capabilities.lastStarts) === undefined;
+  isRestored(state, lrp) && (hasMounts(lrp) || since < (state.restored?.value.keepUntil ?? 0));
 
 /** Returns the starts recorded by present cells, newest last. */
 const lastStarts = ({ cells }: ClusterState): LastStart[] =>

@@ -3,13 +3,9 @@
 import { authorize } from '../../api/access.ts';
 import { messageOf, SkepError } from '../../base/core/errors.ts';
 import { randomName } from '../../base/core/rng.ts';
-import { capabilities } from '../../model/capabilities.ts';
 import { defaults } from '../../model/defaults.ts';
-import { asksDockerDefaults } from '../../model/docker-defaults.ts';
 import type { TaskGuid } from '../../model/ids.ts';
 import { imageToRun } from '../../model/image-name.ts';
-import { laterOptionOf } from '../../model/later-options.ts';
-import { hasSteps } from '../../model/step-tree.ts';
 import {
   cancelReason,
   failTask,
@@ -22,7 +18,6 @@ import {
   type TaskSpec,
 } from '../../model/task.ts';
 import { taskKey } from '../../store/core/keys.ts';
-import { refuseOlderHosts } from '../../store/core/older-hosts.ts';
 import { admitCallback } from '../callbacks/admit.ts';
 import { type ApiContext, type Call, currentState, type Handler } from '../context.ts';
 import { taskWithPull } from '../images/pulls.ts';
@@ -67,23 +62,10 @@ function refuseInputToSteps({ interactive, main }: TaskSpec): void {
 
 /** Validates a task and returns it with its image pinned, if the image was pushed. */
 export async function admitTask(context: ApiContext, body: TaskSpec, signal: AbortSignal): Promise<TaskSpec> {
-  if (body.anonymousVolumes) refuseOlderHosts(context.replica.state, capabilities.anonymousVolumes);
-  if ((body.service ?? body.interactive) !== undefined)
-    refuseOlderHosts(context.replica.state, capabilities.likeTasks);
-  const later = laterOptionOf(body);
-  if (later !== undefined) refuseOlderHosts(context.replica.state, capabilities.definitions, later);
-  if (asksDockerDefaults(body)) refuseOlderHosts(context.replica.state, capabilities.dockerDefaults);
-  if (body.entrypoint !== undefined)
-    refuseOlderHosts(context.replica.state, capabilities.definitions, 'custom entrypoints');
-  if (hasSteps(body)) refuseOlderHosts(context.replica.state, capabilities.steps);
-  if (body.timeLimitMs !== undefined)
-    refuseOlderHosts(context.replica.state, capabilities.schedules, 'time limits');
   refuseInputToSteps(body);
   admitCallback(context.replica.state, body);
   refuseSignals(body);
   refuseLostResult(body);
-  if (body.pull !== undefined)
-    refuseOlderHosts(context.replica.state, capabilities.definitions, 'pull policies');
   await admitNewVolumes(context, body, undefined, signal);
   const image = imageToRun({
     ...body,

@@ -1,7 +1,6 @@
 /** Decides whether an update may have changed data, in which case the old version must not start automatically. */
 
 import type { ActualLrp } from '../../model/actual-lrp.ts';
-import { capabilities } from '../../model/capabilities.ts';
 import { hasStarted } from '../../model/crash-cause.ts';
 import { type DataPlace, dataPlaces, overlaps, placeText, writtenPlaces } from '../../model/data-places.ts';
 import { type DesiredLrp, wantedInstances } from '../../model/desired-lrp.ts';
@@ -10,9 +9,9 @@ import type { Rollout, RolloutChange } from '../../model/rollout.ts';
 import type { Volume } from '../../model/volume.ts';
 import { historyOf, lrpAt } from './definitions.ts';
 import { recordsOf } from './lookups.ts';
-import { olderServer } from './older-hosts.ts';
 import { activeRollout } from './rollouts.ts';
 import type { ClusterState } from './state.ts';
+import { outdatedServer } from './version-gate.ts';
 import { mountersOf, volumesIn } from './volumes.ts';
 
 type ChangedData = RolloutChange['changedData'];
@@ -156,9 +155,9 @@ export function restorableVolumes(state: ClusterState, rollout: Rollout): Volume
   const { id, guid, change } = rollout;
   const desired = state.desired.get(guid)?.value;
   if (desired === undefined || change === undefined || wantedInstances(desired) !== 1) return undefined;
-  // After a resume, the operator has chosen to go forward. An older server would drop `wasHealthy`.
+  // After a resume, the operator has chosen to go forward. A server of the previous release would drop `wasHealthy`.
   if (change.wasHealthy ?? change.onFailure ?? change.before ?? change.round) return undefined;
-  if (olderServer(state, capabilities.format7) !== undefined) return undefined;
+  if (outdatedServer(state) !== undefined) return undefined;
 
   const volumes = volumesIn(state, desired.domain).filter(({ writers = [] }) =>
     writers.some(({ update }) => update === id),

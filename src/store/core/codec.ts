@@ -1,11 +1,8 @@
 /** Encodes and decodes records. Decoding never throws, and returns a reason for invalid input. */
 
-import { allCapabilities, newestFormat } from '../../model/capabilities.ts';
-import type { DesiredLrp } from '../../model/desired-lrp.ts';
-import { imageToRun } from '../../model/image-name.ts';
 import { parseReasons } from '../../model/quoted-options.ts';
-import type { Route } from '../../model/route.ts';
-import { formatsOf } from './formats.ts';
+import { currentFormat } from '../../model/release.ts';
+import { formatOf } from './formats.ts';
 import { type Key, parseKey } from './keys.ts';
 import { type Kind, kindRows, type RecordOf } from './kinds.ts';
 import { quickReads } from './quick-records.ts';
@@ -17,34 +14,10 @@ export type Decoded<K extends Kind> =
   | { readonly ok: true; readonly value: RecordValue<K> }
   | { readonly ok: false; readonly reason: string };
 
-export const formatOf = formatsOf(allCapabilities);
+export const encode = <K extends Kind>(kind: K, value: Readonly<RecordValue<K>>): string =>
+  JSON.stringify({ ...value, v: formatOf(kind, value) });
 
-export function encode<K extends Kind>(kind: K, value: Readonly<RecordValue<K>>): string {
-  const stored = kind === 'desired' ? withExactImage(value as DesiredLrp) : value;
-  const v = formatOf(kind, value);
-  if (v === 1) return JSON.stringify(stored);
-  const whole = { ...stored, v };
-  return JSON.stringify(kind === 'route' ? { ...closedRoute(value as Route), whole } : whole);
-}
-
-/**
- * The deny-all route that older releases see instead of one in a later format. If they skipped the record, a route with
- * a shorter path would serve its requests and bypass authentication.
- */
-const closedRoute = ({ protocol, host, path, listen, https, endsTls, targets, at, by }: Route): Route => ({
-  v: 1,
-  protocol,
-  host,
-  path,
-  listen,
-  https,
-  endsTls,
-  at,
-  by,
-  targets: targets.map((target) => ({ ...target, weight: 0 })),
-  allowFrom: ['0.0.0.0/32'],
-});
-
+/** Releases up to 0.5.0 stored some routes inside a deny-all route. */
 function wholeRoute(json: unknown): unknown {
   const whole = (json as { whole?: unknown } | null)?.whole;
   return whole === undefined || laterFormatOf(whole) !== undefined ? json : whole;
@@ -57,13 +30,7 @@ export function encodeAt(key: string, value: RecordValue): string {
   return encode(kind, value);
 }
 
-/**
- * Releases that only support format 1 drop `imageDigest` when they rewrite an LRP. Embedding it in the image name keeps
- * them on the same image.
- */
-const withExactImage = (lrp: DesiredLrp): DesiredLrp =>
-  lrp.imageDigest === undefined ? lrp : { ...lrp, image: imageToRun(lrp) };
-
+/** Releases up to 0.5.0 also stored the digest in the image name. */
 function withShortImage(json: unknown): void {
   const record = json as { image?: unknown; imageDigest?: unknown } | null;
   if (typeof record?.image !== 'string' || typeof record.imageDigest !== 'string') return;
@@ -75,7 +42,7 @@ function withShortImage(json: unknown): void {
 function laterFormatOf(json: unknown): number | undefined {
   const record = json as { v?: unknown } | null;
   if (typeof record?.v !== 'number' || !Number.isInteger(record.v) || record.v <= 1) return undefined;
-  if (record.v > newestFormat) return record.v;
+  if (record.v > currentFormat) return record.v;
   record.v = 1;
   return undefined;
 }

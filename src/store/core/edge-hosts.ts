@@ -1,7 +1,7 @@
 /**
  * Selects the edge hosts, which accept incoming traffic. Only operators choose them, so a cell cannot appoint itself.
  */
-import { serviceAddresses } from '../../model/cell.ts';
+import { hostHas } from '../../model/host-features.ts';
 import type { CellId } from '../../model/ids.ts';
 import type { ClusterState } from './state.ts';
 
@@ -11,7 +11,7 @@ export const chosenEdgeHosts = ({ edge, servers }: ClusterState): CellId[] =>
 
 /** Requires service addresses, through which HAProxy reaches instances. False for an offline host. */
 export const canBeEdge = (state: ClusterState, cellId: CellId): boolean =>
-  state.cells.get(cellId)?.value.knows?.includes(serviceAddresses) === true;
+  hostHas(state.cells.get(cellId)?.value, 'serviceNetworking');
 
 /**
  * Returns the edge hosts, sorted. A host whose agent is offline is included, because its HAProxy may still be running.

@@ -1,10 +1,8 @@
 /** Whether a volume is protected by automatic failover, for the status and for plans. */
 
-import { capabilities, cellKnows } from '../../model/capabilities.ts';
 import type { CellId } from '../../model/ids.ts';
 import type { Volume } from '../../model/volume.ts';
 import { isAutomatic, protectionOf } from '../../model/volume-protection.ts';
-import { olderServer } from './older-hosts.ts';
 import type { ClusterState } from './state.ts';
 import { lrpsMounting } from './volumes.ts';
 
@@ -44,7 +42,4 @@ export function pairIdOf(volume: Volume): string | undefined {
 
 /** Whether Docker is down on the home, and the volumes can leave without it. */
 export const canHandOver = (state: ClusterState, volumes: readonly Volume[], home: CellId): boolean =>
-  isEngineDown(state, home) &&
-  volumes.every((volume) => pairIdOf(volume) !== undefined) &&
-  cellKnows(state.cells.get(home)?.value, capabilities.handovers) &&
-  olderServer(state, capabilities.handovers) === undefined;
+  isEngineDown(state, home) && volumes.every((volume) => pairIdOf(volume) !== undefined);

@@ -90,6 +90,8 @@ export const quorumKey = keyOf('quorum', {});
 export const strayPrefix = `${root}stray/`;
 export const straysKey = (cellId: CellId): string => keyOf('strays', { cellId });
 export const strayEndKey = (guid: ProcessGuid): string => keyOf('strayEnd', { guid });
+export const serverPrefix = `${root}server/`;
+export const cellPrefix = `${root}cell/`;
 export const serverKey = (server: string): string => keyOf('server', { server });
 
 /** Certificates, tokens and users. The replica reads only the revocations: `parseKey` does not know the other keys. */

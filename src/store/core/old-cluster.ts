@@ -15,7 +15,7 @@ import { certificatePrefix, parseKey, quorumKey, rosterKey, straysKey } from './
 import type { Put } from './records.ts';
 
 export class OldCluster {
-  readonly #zones = new Map<CellId, string>();
+  readonly #present = new Map<CellId, Pick<RosterMember, 'zone' | 'version'>>();
   readonly #servers: string[] = [];
   /** Instance guids and task attempts, by cell. */
   readonly #known = new Map<CellId, string[]>();
@@ -50,7 +50,7 @@ export class OldCluster {
       }
       case 'presence': {
         const presence = decode('presence', value);
-        if (presence.ok) this.#zones.set(key.cellId, presence.value.zone);
+        if (presence.ok) this.#present.set(key.cellId, presence.value);
         return;
       }
       case 'server':
@@ -73,7 +73,7 @@ export class OldCluster {
   /** @param server the only server of the new store */
   heritage(server: string, at: Millis): Put[] {
     const others = this.#servers.filter((name) => name !== server);
-    const cellIds = new Set([...this.#zones.keys(), ...this.#known.keys()]);
+    const cellIds = new Set([...this.#present.keys(), ...this.#known.keys()]);
     const quorum = { ...quorumAwaiting(others, at), formerServers: this.#formerServers };
     return [
       { key: rosterKey, value: encode('roster', this.#awaitedRoster(at)) },
@@ -103,16 +103,21 @@ export class OldCluster {
   }
 
   #awaitedRoster(at: Millis): Roster {
-    const awaited = (zone: string): RosterMember => ({ zone, lostAt: at, awaitedSince: 0 });
+    const awaited = ({ zone, version }: Pick<RosterMember, 'zone' | 'version'>): RosterMember => ({
+      zone,
+      version,
+      lostAt: at,
+      awaitedSince: 0,
+    });
     const cells: Record<CellId, RosterMember> = {};
     // Include cells known only from their instances, which must still be accounted for.
-    for (const cellId of this.#known.keys()) cells[cellId] = awaited(defaultZone);
+    for (const cellId of this.#known.keys()) cells[cellId] = awaited({ zone: defaultZone });
     for (const [name, member] of Object.entries(this.#roster?.cells ?? {})) {
-      cells[name as CellId] = member.settled === true ? member : awaited(member.zone);
+      cells[name as CellId] = member.settled === true ? member : awaited(member);
     }
 
     // A cell with a presence was not lost, even if the roster says so.
-    for (const [cellId, zone] of this.#zones) cells[cellId] = awaited(zone);
+    for (const [cellId, presence] of this.#present) cells[cellId] = awaited(presence);
     return { v: 1, cells };
   }
 }

@@ -3,13 +3,11 @@
  * stored on the copies, so it changes in the same transaction as the data. See docs/internals/failover.md.
  */
 
-import { capabilities } from '../../model/capabilities.ts';
 import type { CellId } from '../../model/ids.ts';
 import { standbyHostOf, type Volume } from '../../model/volume.ts';
 import type { FailoverObstacle } from '../../model/volume-failover.ts';
 import { isMirrored, periodicSyncOf, protectionOf } from '../../model/volume-protection.ts';
 import { type VolumeId, volumeMounts, volumeText } from '../../model/volume-use.ts';
-import { olderServer } from './older-hosts.ts';
 import type { ClusterState } from './state.ts';
 import { linkedVolumes, volumeOf, volumesOn } from './volumes.ts';
 
@@ -41,10 +39,6 @@ export function isReplicaVolume(state: ClusterState, { domain, name }: VolumeId)
 
 /** Why these volumes cannot be in any group. */
 function whyExcluded(state: ClusterState, set: MountSet): FailoverObstacle | undefined {
-  const older = olderServer(state, capabilities.recoveryGroups);
-  if (older !== undefined)
-    return { text: `server ${older} is running an older Skep version`, hint: 'to upgrade it: skep upgrade' };
-
   const uncopied = set.find((volume) => !isCopied(volume));
   if (uncopied !== undefined)
     return {

@@ -49,7 +49,7 @@ export function waysWithoutHome(
   if (cell !== undefined && volume.backup?.isNew !== true)
     ways.push({
       text: 'restore a backup',
-      command: ['volume', 'restore', name, ...(cell === volume.home ? [] : ['--cell', cell])],
+      command: ['volume', 'restore', name, ...(cell === volume.home ? [] : ['--host', cell])],
       loses: `data written since the backup${last === undefined ? '' : ` from ${whenText(last.at)}`}`,
     });
   const command = ['volume', 'rm', '--lost', name];

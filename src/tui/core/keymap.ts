@@ -11,47 +11,6 @@ export interface Keymap {
 /** The content of keys.yaml: new keys for an action, by its id. `[]` removes its keys. */
 export type KeyChanges = Readonly<Record<string, readonly string[]>>;
 
-/** The keys that release 0.2.0 had for these actions, and that mean something else now. */
-export const formerKeys: Readonly<Partial<Record<ActionId, string>>> = {
-  addRoute: 'n',
-  appDown: 'z',
-  cancelJob: 'x',
-  copy: 'c',
-  drain: 'r',
-  fold: 'space',
-  follow: 's',
-  hostShell: 's',
-  logFive: '3',
-  logHour: '6',
-  logInstances: 'A',
-  logMark: 'm',
-  logMinute: '2',
-  logPrefix: 'P',
-  logQuarter: '4',
-  logStderr: 'E',
-  logTail: '0',
-  logTimes: 't',
-  metricSpan: 'm',
-  moveVolume: 'm',
-  muteAlerts: 'm',
-  newChannel: 'n',
-  newSecret: 'n',
-  paneHide: 'b',
-  pauseJob: 'p',
-  pauseUpdate: 'space',
-  refreshCopy: 'r',
-  routes: 'o',
-  runJob: 'r',
-  setImage: 'u',
-  shell: 's',
-  sortName: 'N',
-  standbyOff: 'S',
-  standbyOn: 's',
-  testChannel: 't',
-  undoData: 'D',
-  volumeMetrics: 'M',
-};
-
 const acts = (action: ActionId, page: PageKind): boolean => actions[action].pages?.includes(page) ?? true;
 
 /** When two actions share a key, the page-specific one takes precedence over the global one. */
@@ -105,13 +64,6 @@ function clashOf(keys: ReadonlyMap<ActionId, readonly string[]>, action: ActionI
 
 const isChosen = (action: ActionId, key: string): boolean => !actions[action].keys.includes(key);
 
-/**
- * These two actions already won their keys on their rows in release 0.2.0, even though its printed keymap also lists
- * `shell: [s]`.
- */
-export const hasKeptKey = (action: ActionId | undefined): boolean =>
-  action === 'scale' || action === 'backUp';
-
 /** Maps keys to the offered actions. On a tie, the earlier action wins. */
 export function bind(offered: Iterable<ActionId>, keysOf: Keymap['keysOf']): ReadonlyMap<string, ActionId> {
   const bound = new Map<string, ActionId>();
@@ -121,7 +73,7 @@ export function bind(offered: Iterable<ActionId>, keysOf: Keymap['keysOf']): Rea
       const beats =
         other === undefined ||
         (isChosen(action, key) && !isChosen(other, key) && rank(action) <= rank(other));
-      if (beats && !(hasKeptKey(other) && formerKeys[action] === key)) bound.set(key, action);
+      if (beats) bound.set(key, action);
     }
   }
   return bound;

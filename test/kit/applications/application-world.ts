@@ -19,9 +19,9 @@ import { seededRng } from '../../../src/base/core/rng.ts';
 import { silentLog } from '../../../src/base/log.ts';
 import type { ActualLrp } from '../../../src/model/actual-lrp.ts';
 import type { ApplicationInput } from '../../../src/model/application.ts';
-import { wordsOf } from '../../../src/model/capabilities.ts';
 import type { CellPresence } from '../../../src/model/cell.ts';
 import type { DesiredLrp } from '../../../src/model/desired-lrp.ts';
+import { featureFields, serverWords } from '../../../src/model/host-features.ts';
 import type { CellId, ProcessGuid } from '../../../src/model/ids.ts';
 import type { ImageDirectories } from '../../../src/model/image-data.ts';
 import { createBrain } from '../../../src/scheduler/brain.ts';
@@ -80,7 +80,7 @@ export const buildSecret = (name: string, value: string) =>
 
 export const knowingCell = (cellId: string) =>
   buildCell(cellId, {
-    knows: wordsOf('cells'),
+    ...featureFields(),
     capacity: { memoryMb: 2_048 },
     allowed: { allowPrivileged: false, allowDockerRights: true },
     bindsAddresses: true,
@@ -278,7 +278,7 @@ export class ApplicationWorld {
     return this.state.actual.get(`shop_${service}` as ProcessGuid)?.get(0)?.[slot]?.value;
   }
 
-  async addServers(servers = 3, knows = wordsOf('servers')): Promise<void> {
+  async addServers(servers = 3, knows = serverWords): Promise<void> {
     for (const server of ['host-a', 'host-b', 'host-c'].slice(0, servers)) {
       const record = {
         server,

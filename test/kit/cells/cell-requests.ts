@@ -37,7 +37,7 @@ export const presence = {
   os: 'linux',
   arch: 'x64',
   address: '10.0.0.1',
-  version: '0.1.0',
+  version: '0.6.0',
   engine: { ok: true, name: 'docker' },
   registeredAt: 1,
 };

@@ -72,7 +72,7 @@ export async function cellWorld(options: CellWorldOptions = {}): Promise<CellWor
       zone: 'z1',
       address: '192.0.2.7',
       servers: servers.addresses,
-      version: '0.0.0',
+      version: '0.6.0',
       allowPrivileged: false,
       ...options.config,
     };

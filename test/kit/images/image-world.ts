@@ -14,9 +14,8 @@ import { silentLog as log } from '../../../src/base/log.ts';
 import { systemClock } from '../../../src/base/node/system-clock.ts';
 import { wsDial } from '../../../src/base/node/ws-socket.ts';
 import type { Socket } from '../../../src/base/socket.ts';
-import { cellWords, wordsOf } from '../../../src/model/capabilities.ts';
-import { newFields } from '../../../src/model/cell.ts';
 import type { CrashCode } from '../../../src/model/crash-cause.ts';
+import { featureFields } from '../../../src/model/host-features.ts';
 import type { CellId } from '../../../src/model/ids.ts';
 import type { Dispatcher } from '../../../src/server/context.ts';
 import { confirmClaims } from '../../../src/server/dispatcher/cell-confirm.ts';
@@ -133,7 +132,7 @@ export async function imageWorld() {
   });
   const puts = Object.keys(cells).map((name) => ({
     key: presenceKey(name as CellId),
-    value: encode('presence', buildCell(name, { ...cellWords(wordsOf('cells')), arch: 'x64' })),
+    value: encode('presence', buildCell(name, { ...featureFields(), arch: 'x64' })),
   }));
   await server.seed({ puts });
   async function assign(cellId: Name, image: string): Promise<void> {

@@ -11,7 +11,7 @@ import type { StreamRequest } from '../../../src/api/cells/cell-protocol.ts';
 import type { Clock } from '../../../src/base/clock.ts';
 import { systemClock } from '../../../src/base/node/system-clock.ts';
 import type { Socket } from '../../../src/base/socket.ts';
-import { cellWords, wordsOf } from '../../../src/model/capabilities.ts';
+import { featureFields } from '../../../src/model/host-features.ts';
 import { buildCell } from '../builders.ts';
 import { FakeLogStore } from './fake-log-store.ts';
 
@@ -28,7 +28,7 @@ export function searchingCell(cellId: string, search = searchHere, clock: Clock 
   const service = searchService({ store, clock, cellId }, search);
   return {
     store,
-    presence: buildCell(cellId, cellWords(wordsOf('cells'))),
+    presence: buildCell(cellId, featureFields()),
     /** Serves a stream request the way `serveStreams` does. */
     async serve(socket: Socket, request: StreamRequest): Promise<void> {
       const ending = new AbortController();

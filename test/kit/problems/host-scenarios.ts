@@ -1,7 +1,7 @@
 /** A scenario for each host, server, mesh and store problem. */
 import { vi } from 'vitest';
 import type { FoundProblem } from '../../../src/api/status/problem.ts';
-import { wordsOf } from '../../../src/model/capabilities.ts';
+import { serverWords } from '../../../src/model/host-features.ts';
 import type { HostProblem } from '../../../src/model/host-problem.ts';
 import type { CellId, ProcessGuid } from '../../../src/model/ids.ts';
 import {
@@ -45,7 +45,7 @@ export const servers = names.map((server) =>
     memberId: `id-${server}`,
     version: '0',
     startedAt: 0,
-    knows: wordsOf('servers'),
+    knows: serverWords,
   }),
 );
 

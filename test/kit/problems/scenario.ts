@@ -3,7 +3,7 @@ import { expect, onTestFinished } from 'vitest';
 import { packFrame } from '../../../src/api/cells/stream-frames.ts';
 import type { ProblemCode } from '../../../src/api/status/problem-codes.ts';
 import { systemClock } from '../../../src/base/node/system-clock.ts';
-import { wordsOf } from '../../../src/model/capabilities.ts';
+import { featureFields } from '../../../src/model/host-features.ts';
 import type { ApiContext } from '../../../src/server/context.ts';
 import { sealedPut } from '../../../src/server/records/sealed.ts';
 import { backupKeysKey } from '../../../src/store/core/keys.ts';
@@ -34,7 +34,7 @@ export const backupTarget = '/backups';
 export const cell = (name: string, disk: object = {}) =>
   volumeCell(name, {
     address: '192.0.2.1',
-    knows: wordsOf('cells'),
+    ...featureFields(),
     volumeDisk: { folder: '/v', canSnapshot: false, ...disk },
   });
 

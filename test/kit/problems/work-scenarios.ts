@@ -287,7 +287,7 @@ export const workScenarios = {
         server: 'b',
         apiAddress: '',
         memberId: '2',
-        version: '0.1.0',
+        version: '0.6.0',
         startedAt: 0,
       }),
     ],

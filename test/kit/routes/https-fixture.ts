@@ -7,10 +7,8 @@ import { silentLog } from '../../../src/base/log.ts';
 import { systemClock } from '../../../src/base/node/system-clock.ts';
 import { systemRng } from '../../../src/base/node/system-rng.ts';
 import { x509Maker } from '../../../src/base/node/x509-maker.ts';
-import { newFields, serviceAddresses } from '../../../src/model/cell.ts';
 import type { CellId } from '../../../src/model/ids.ts';
 import { edgeSettingsSchema, routeSchema } from '../../../src/model/route.ts';
-import { volumeRecords } from '../../../src/model/volume.ts';
 import { certificateForCell } from '../../../src/server/records/sealed.ts';
 import type { Acme } from '../../../src/server/routes/https/acme.ts';
 import { certificateKeeper } from '../../../src/server/routes/https/keeper.ts';
@@ -52,9 +50,7 @@ export function httpsFixture(acme: () => Acme) {
   beforeEach(async () => {
     gaps.length = 0;
     await scene.seed({
-      cells: ['edge', 'inner'].map((id) =>
-        buildCell(id, { knows: [newFields, serviceAddresses, volumeRecords] }),
-      ),
+      cells: ['edge', 'inner'].map((id) => buildCell(id, { knows: ['services', 'volumes'] })),
     });
     const leader = put(leaderKey, { v: 1, server: 'host-a', raftTerm: 1, since: 0 });
     await scene.api.seed({

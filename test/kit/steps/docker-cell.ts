@@ -25,7 +25,7 @@ export async function dockerCell() {
   const servers = new FakeServers({ clock, cellId });
   const { log } = recordingLog();
   const runtime = dockerRuntime({ clock, log });
-  const config = { cellId, zone: 'z1', address: '127.0.0.1', servers: servers.addresses, version: '0.0.0' };
+  const config = { cellId, zone: 'z1', address: '127.0.0.1', servers: servers.addresses, version: '0.6.0' };
   const start = () => {
     const stop = new AbortController();
     const host = stepHost({ directory, runtime, clock }, async () => dockerCommands({ clock, log }));

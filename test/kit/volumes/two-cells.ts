@@ -15,7 +15,6 @@ import { silentLog as log } from '../../../src/base/log.ts';
 import { directSockets } from '../../../src/base/node/direct-sockets.ts';
 import { systemClock as clock } from '../../../src/base/node/system-clock.ts';
 import { systemRng as rng } from '../../../src/base/node/system-rng.ts';
-import { wordsOf } from '../../../src/model/capabilities.ts';
 import type { CellId } from '../../../src/model/ids.ts';
 import type { Volume } from '../../../src/model/volume.ts';
 import { withTransfer } from '../../../src/server/volumes/transfer.ts';
@@ -58,7 +57,6 @@ export async function twoCells(disk = tmpdir(), engine: Partial<Runtime> = {}, s
   await cells.a.folders.begin({ ...volume, id: volume.data, volumeId: volume.id });
   await cells.a.folders.complete(volume.data, { signal });
   const home = () => cells.a.folders.pathOf(volume.data);
-  const knows = { a: wordsOf('cells'), b: wordsOf('cells') };
   const progress = vi.fn<(text: string, bytes?: number) => void>();
 
   /** @param between runs before the last pass */
@@ -77,7 +75,7 @@ export async function twoCells(disk = tmpdir(), engine: Partial<Runtime> = {}, s
       return left;
     };
     const state = buildState({
-      cells: (['a', 'b'] as const).map((id) => volumeCell(id, { knows: knows[id], address: '127.0.0.1' })),
+      cells: (['a', 'b'] as const).map((id) => volumeCell(id, { address: '127.0.0.1' })),
     });
     const context = { rng, clock, dispatcher: { openStream }, replica: { state } };
     const save = async (change: (one: Volume) => Volume) => void (volume = change(volume));
@@ -104,5 +102,5 @@ export async function twoCells(disk = tmpdir(), engine: Partial<Runtime> = {}, s
     if (isCompared) expect(shell(listing, copied())).toBe(shell(listing, home()));
   }
   const copied = () => cells.b.folders.pathOf(standbyCopyOf(volume)?.id ?? '');
-  return { ...cells, knows, progress, copy, home, copied, data: volume.data, volumeId: volume.id };
+  return { ...cells, progress, copy, home, copied, data: volume.data, volumeId: volume.id };
 }

@@ -2,13 +2,12 @@
 
 import { expect, onTestFinished } from 'vitest';
 import type { ActualLrp } from '../../../src/model/actual-lrp.ts';
-import { capabilities } from '../../../src/model/capabilities.ts';
 import type { CellPresence } from '../../../src/model/cell.ts';
 import { type Defined, definedBy } from '../../../src/model/definition.ts';
 import { redefineLrp } from '../../../src/model/desired-lrp.ts';
 import type { CellId, ProcessGuid } from '../../../src/model/ids.ts';
 import type { Mount } from '../../../src/model/mount.ts';
-import { newVolume, type Volume, volumeRecords } from '../../../src/model/volume.ts';
+import { newVolume, type Volume } from '../../../src/model/volume.ts';
 import { volumeIdOf } from '../../../src/model/volume-use.ts';
 import { encode, encodeAt, type RecordValue } from '../../../src/store/core/codec.ts';
 import { inlineDefinition } from '../../../src/store/core/definitions.ts';
@@ -31,7 +30,7 @@ export const mountOf = (volume: string, change: object = {}): Mount => ({
 });
 
 export const volumeCell = (cellId: string, change: Parameters<typeof buildCell>[1] = {}): CellPresence =>
-  buildCell(cellId, { knows: ['definitions', volumeRecords, capabilities.knownData.cells], ...change });
+  buildCell(cellId, { knows: ['volumes'], ...change });
 
 /** A volume that holds data on `home`, or one with a driver. */
 export function buildVolume(text: string, home: string | undefined, change: Partial<Volume> = {}): Volume {

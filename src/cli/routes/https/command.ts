@@ -45,10 +45,10 @@ export function httpsCommand(host: Host): Command {
       new Option(
         '--anyway',
         'replace the old certificate even if the new one does not cover all its hostnames',
-      ).formerly('--force'),
+      ).alias('--force'),
     )
     .plannable()
-    .action((files: string[], { force = false }: { force?: boolean }) =>
+    .action((files: string[], { anyway: force = false }: { anyway?: boolean }) =>
       runCli(host, add, (cli) => save(cli, files, force)),
     );
   const renew: Command = new Command('renew')

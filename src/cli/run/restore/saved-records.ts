@@ -6,11 +6,11 @@ import { SkepError } from '../../../base/core/errors.ts';
 import { readJson } from '../../../base/core/read-json.ts';
 import { splitPort, withPort } from '../../../model/address.ts';
 import { certificateSchema, userSchema } from '../../../model/auth.ts';
-import { newestFormat } from '../../../model/capabilities.ts';
 import { cellLabels } from '../../../model/cell-labels.ts';
 import { type DesiredLrp, wantedIndexes } from '../../../model/desired-lrp.ts';
 import { boundDirectory, isWithin, systemPath } from '../../../model/host-mounts.ts';
 import { fullImageName, imagesToRun } from '../../../model/image-name.ts';
+import { currentFormat } from '../../../model/release.ts';
 import { revokedAmong, type SavedRevocation } from '../../../model/saved-revocations.ts';
 import type { Schedule } from '../../../model/schedule.ts';
 import type { Volume } from '../../../model/volume.ts';
@@ -99,7 +99,7 @@ const formatSchema = z.object({ v: z.number() });
 
 async function hasLaterRecord(file: BackupFile): Promise<boolean> {
   for await (const portion of readBackup(file))
-    if (portion.some(({ value }) => (readJson(formatSchema, value)?.v ?? 0) > newestFormat)) return true;
+    if (portion.some(({ value }) => (readJson(formatSchema, value)?.v ?? 0) > currentFormat)) return true;
   return false;
 }
 

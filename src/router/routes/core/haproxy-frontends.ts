@@ -6,7 +6,6 @@ import {
   edgePortsOf,
   frontPorts,
   isGuarded,
-  needsCertificate,
   pathKey,
   type RouteSpec,
 } from '../../../model/route.ts';
@@ -140,9 +139,7 @@ const token = '%[path,field(4,/)]';
 
 /** Answers health checks and Skep's ACME challenges. Other challenges must still reach instances or the old proxy. */
 function ownAnswers({ list, file }: Entrance): Line[] {
-  // Older servers do not send `acmeHosts`.
-  const { acmeThumbprint, acmeHosts = list.routes.filter(needsCertificate).map(({ host = '' }) => host) } =
-    list;
+  const { acmeThumbprint, acmeHosts = [] } = list;
   return [
     `http-request return status 200 ${page('alive')} if { path ${alive} }`,
     acmeThumbprint !== undefined &&

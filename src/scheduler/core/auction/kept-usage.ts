@@ -252,7 +252,6 @@ function nature(cell: AuctionCell): string {
     cell.rootless,
     cell.allowed,
     cell.hasServiceAddresses,
-    cell.runsSidecars,
     cell.runsSteps,
     cell.devices,
     cell.storage,

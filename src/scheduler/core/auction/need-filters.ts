@@ -4,7 +4,6 @@ import { type ContainerRight, howToAllow, isAllowed, rightText } from '../../../
 import { deviceText, gpu } from '../../../model/devices.ts';
 import type { Filter, Seat } from './filter.ts';
 
-/** Older agents do not report whether they allow privileged containers, and support no other privileges. */
 const deniedOn = ({ allowed }: AuctionCell, { needs }: Work): ContainerRight[] =>
   (needs?.rights ?? []).filter((right) =>
     allowed === undefined ? right.setting !== 'allowPrivileged' : !isAllowed(right, allowed),
@@ -29,18 +28,6 @@ const serviceAddresses: Filter = {
   lack: ({ cell }) => ({
     lacks: 'service networking, which egress rules require',
     change: `enable service networking on ${cell.cellId} (for instructions, run 'skep doctor' on that host)`,
-  }),
-};
-
-/** An older agent would start the main container without its sidecars, such as a VPN. */
-const sidecars: Filter = {
-  name: 'sidecars',
-  applies: ({ needs }) => needs?.hasSidecars === true,
-  passes: ({ cell }) => cell.runsSidecars === true,
-  cause: () => ({ code: 'sidecars' }),
-  lack: ({ cell }) => ({
-    lacks: 'a Skep version that supports sidecars',
-    change: `upgrade ${cell.cellId}: skep upgrade`,
   }),
 };
 
@@ -112,4 +99,4 @@ export const freeDevices: Filter = {
 };
 
 /** These only apply at placement. A running instance stays even if its cell changes. */
-export const needFilters: readonly Filter[] = [devices, rights, serviceAddresses, sidecars, steps];
+export const needFilters: readonly Filter[] = [devices, rights, serviceAddresses, steps];

@@ -5,17 +5,16 @@
 
 import { allAtOnce } from '../../../base/core/steps.ts';
 import type { AuctionCell, Evictable } from '../../../model/auction.ts';
-import { capabilities, cellKnows } from '../../../model/capabilities.ts';
-import { type CellPresence, serviceAddresses } from '../../../model/cell.ts';
+import { type CellPresence } from '../../../model/cell.ts';
 import { cellLabels } from '../../../model/cell-labels.ts';
 import type { CellSpec } from '../../../model/cell-spec.ts';
+import { hostHas } from '../../../model/host-features.ts';
 import type { CellId } from '../../../model/ids.ts';
 import { needsOf } from '../../../model/needs.ts';
 import { noNewContainers } from '../../../model/new-containers.ts';
 import { withOverhead } from '../../../model/resources.ts';
 import { requiredTagsOf } from '../../../model/rootless.ts';
 import type { CellStorage } from '../../../model/storage.ts';
-import { volumeRecords } from '../../../model/volume.ts';
 import { isFull } from '../../../model/volume-disk.ts';
 import { lrpOf } from '../../../store/core/definitions.ts';
 import type { ClusterState, Touched } from '../../../store/core/state.ts';
@@ -122,9 +121,8 @@ export function plainCell(
     runtimes: presence.runtimes,
     rootless: presence.rootless,
     allowed: presence.allowed && { ...presence.allowed, bindsAddresses: presence.bindsAddresses },
-    hasServiceAddresses: presence.knows?.includes(serviceAddresses) === true,
-    runsSidecars: cellKnows(presence, capabilities.sidecars),
-    runsSteps: cellKnows(presence, capabilities.stepTools),
+    hasServiceAddresses: hostHas(presence, 'serviceNetworking'),
+    runsSteps: hostHas(presence, 'stepTools'),
     devices: presence.devices,
     usedDevices: tally.devices,
     storage: storageOn(presence),
@@ -135,8 +133,9 @@ export function plainCell(
   };
 }
 
-function storageOn({ knows, hostMounts, volumeDisk }: CellPresence): CellStorage | undefined {
-  if (knows?.includes(volumeRecords) !== true) return undefined;
+function storageOn(presence: CellPresence): CellStorage | undefined {
+  if (!hostHas(presence, 'volumes')) return undefined;
+  const { hostMounts, volumeDisk } = presence;
   return { hostMounts, noNewVolume: volumeDisk?.problem ?? (isFull(volumeDisk) ? 'it is full' : undefined) };
 }
 

@@ -1,7 +1,6 @@
 /** Chooses which instances a rollout replaces next. A problem ends a restart, or rolls an update back. */
 
 import type { ActualLrp } from '../../../model/actual-lrp.ts';
-import { capabilities } from '../../../model/capabilities.ts';
 import { hasStarted } from '../../../model/crash-cause.ts';
 import { defaults } from '../../../model/defaults.ts';
 import { wantedInstances } from '../../../model/desired-lrp.ts';
@@ -15,7 +14,6 @@ import {
   type RolloutChange,
   type RolloutProblem,
 } from '../../../model/rollout.ts';
-import { olderServer } from '../../../store/core/older-hosts.ts';
 import { hasNoPlace, rolloutCounts, rolloutIndexes } from '../../../store/core/rollouts.ts';
 import type { ActualSlots } from '../../../store/core/versioned.ts';
 import { isLost } from '../cell-watch.ts';
@@ -108,14 +106,6 @@ function beforehand(work: Work): Next | RolloutProblem | undefined {
     // A new version that crashed looks healthy after every restart. One that was only late is now monitored.
     const isLasting = failure.code === 'crashed' || failure.code === 'earlier';
     return { turns: [], isWaiting: true, ...(!isLasting && { change: withoutPause(change) }) };
-  }
-
-  const older = olderServer(state, capabilities.rollouts);
-  if (older !== undefined) {
-    return problemOf(
-      'older-server',
-      `server ${older} is running an older Skep version that does not support replacing instances`,
-    );
   }
 
   const before = after && state.rollouts.get(after.guid)?.value;

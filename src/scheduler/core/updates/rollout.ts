@@ -24,7 +24,7 @@ import { lrpAt } from '../../../store/core/definitions.ts';
 import { rolloutKey } from '../../../store/core/keys.ts';
 import { activeRollout, rolloutCounts } from '../../../store/core/rollouts.ts';
 import type { ClusterState } from '../../../store/core/state.ts';
-import { failUpdate, pauseUpdate, type UpdateStep } from '../../../store/core/updates.ts';
+import { failUpdate, type UpdateStep } from '../../../store/core/updates.ts';
 import type { ActualSlots, Versioned } from '../../../store/core/versioned.ts';
 import type { DecisionOf, LrpDecision } from '../decision.ts';
 import { isUntested, missedUpdate } from './missed-update.ts';
@@ -124,10 +124,6 @@ function failed(
   const { change } = rollout;
   if (change === undefined || wouldRepeatFailure(work, change.from))
     return decided(state, record, { next: end(work, problem) });
-  // An older leader would undo every step, also the rollback.
-  if (problem.code === 'older-server') {
-    return decided(state, record, { next: pauseUpdate(rollout, change, { at: now, problem }) });
-  }
 
   return decided(
     state,

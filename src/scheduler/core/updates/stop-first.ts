@@ -1,7 +1,6 @@
 /** When the old instance stops before its replacement starts, because both cannot or must not run at once. */
 
 import type { ActualLrp } from '../../../model/actual-lrp.ts';
-import { capabilities, cellKnows } from '../../../model/capabilities.ts';
 import { type DesiredLrp, wantedInstances } from '../../../model/desired-lrp.ts';
 import type { CellId } from '../../../model/ids.ts';
 import { cellWithData } from '../../../model/image-data.ts';
@@ -10,7 +9,6 @@ import type { Rollout } from '../../../model/rollout.ts';
 import { allMounts } from '../../../model/volume-use.ts';
 import { isOpen } from '../../../store/core/claims.ts';
 import { lrpOf, runsOnce } from '../../../store/core/definitions.ts';
-import { olderServer } from '../../../store/core/older-hosts.ts';
 import type { ClusterState } from '../../../store/core/state.ts';
 import { isSingleWorker } from '../../../store/core/workers.ts';
 import { lackInPlaceOf, refusalInsteadOf } from '../plan/plan-cells.ts';
@@ -71,12 +69,9 @@ export function mayStopFirst({ state, rollout, desired }: Work, old: ActualLrp):
   return (!isAlone || isAllowed || runsOnce(state, old)) && fits();
 }
 
-/** Whether all servers and this cell support preparations. */
-export function canPrepare(state: ClusterState, cellId: CellId | undefined): boolean {
-  const { preparations } = capabilities;
-  const cell = cellId && state.cells.get(cellId)?.value;
-  return cellKnows(cell, preparations) && olderServer(state, preparations) === undefined;
-}
+/** Only an online host can prepare a replacement. */
+export const canPrepare = (state: ClusterState, cellId: CellId | undefined): boolean =>
+  cellId !== undefined && state.cells.has(cellId);
 
 /**
  * Whether the old instance must keep running until a cell has prepared its replacement. A rollback does not wait if the

@@ -7,7 +7,6 @@ import { withDeadline } from '../../../base/clock.ts';
 import { messageOf, SkepError } from '../../../base/core/errors.ts';
 import { someOf } from '../../../base/core/text.ts';
 import type { Gap, ManifestDirectory } from '../../../model/backup-manifest.ts';
-import { capabilities, cellKnows } from '../../../model/capabilities.ts';
 import type { DataUser } from '../../../model/data-places.ts';
 import type { CellId } from '../../../model/ids.ts';
 import type { ClusterState } from '../../../store/core/state.ts';
@@ -32,10 +31,7 @@ export async function inspectOn(
   request: { paths: string[]; measureMs?: number | undefined },
   signal: AbortSignal,
 ): Promise<DirectoryFacts[]> {
-  const cell = context.replica.state.cells.get(host)?.value;
-  if (cell === undefined) throw new SkepError('Unavailable', `host ${host} is down`);
-  if (!cellKnows(cell, capabilities.format7))
-    throw new SkepError('Unavailable', `host ${host} is running an older Skep version`);
+  if (!context.replica.state.cells.has(host)) throw new SkepError('Unavailable', `host ${host} is down`);
 
   const late = () => new SkepError('Timeout', `host ${host} did not respond in time`);
   const ask = { action: 'inspectDirectories', ...request } as const;

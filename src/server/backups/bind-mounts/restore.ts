@@ -11,11 +11,9 @@ import {
   type ManifestDirectory,
   repositoryOfVolume,
 } from '../../../model/backup-manifest.ts';
-import { capabilities } from '../../../model/capabilities.ts';
 import { isWithin } from '../../../model/host-mounts.ts';
 import type { CellId } from '../../../model/ids.ts';
 import { clipReason } from '../../../model/workload.ts';
-import { refuseOlderHosts } from '../../../store/core/older-hosts.ts';
 import { type ApiContext, type Call, currentState, type Handler } from '../../context.ts';
 import { askAboutBackups } from '../../volumes/backup-asks.ts';
 import { putEvent, write } from '../../write.ts';
@@ -61,7 +59,6 @@ export async function restoreDirectories(
 export const restoreDirectory: Handler<'restoreDirectory'> = async (context, { body }, call) => {
   if (call.caller) authorize(call.caller, 'console');
   const state = await currentState(context, call.signal);
-  refuseOlderHosts(state, capabilities.format7, 'restoring bind mounts');
   const { path, from, to = path, backup, at = Infinity } = body;
   const { target, snapshots } = await openTarget(context, call.signal);
 

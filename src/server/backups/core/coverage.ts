@@ -9,7 +9,6 @@ import {
   lastResortPauseMs,
 } from '../../../model/backup-limits.ts';
 import { type Gap, volumePath } from '../../../model/backup-manifest.ts';
-import { capabilities } from '../../../model/capabilities.ts';
 import type { ClusterBackup } from '../../../model/cluster-backup.ts';
 import { type DataPlace, dataPlaces, placeText } from '../../../model/data-places.ts';
 import { boundDirectory } from '../../../model/host-mounts.ts';
@@ -22,7 +21,6 @@ import {
 } from '../../../model/volume-backup.ts';
 import { volumeText } from '../../../model/volume-use.ts';
 import { parseKey } from '../../../store/core/keys.ts';
-import { hasOlderHost, refuseOlderHosts } from '../../../store/core/older-hosts.ts';
 import type { ClusterState } from '../../../store/core/state.ts';
 import { type BindRules, bindMountGaps } from './bind-mounts.ts';
 
@@ -111,13 +109,6 @@ export function customSettings({ backup, suspendedBackup }: Volume): Partial<Sto
   };
 }
 
-const isCustomised = (volume: Volume): boolean => Object.keys(customSettings(volume)).length > 0;
-
-/** Throws if turning the volume's backups off would need a field that an older server cannot read. */
-export function refuseLosingSettings(state: ClusterState, volume: Volume): void {
-  if (isCustomised(volume)) refuseOlderHosts(state, capabilities.suspendedBackups);
-}
-
 /** Applies the cluster's backup target to a volume. Returns the same object if nothing changes. */
 export function withClusterTarget(state: ClusterState, volume: Volume, now: number): Volume {
   const { backup, job } = volume;
@@ -126,10 +117,7 @@ export function withClusterTarget(state: ClusterState, volume: Volume, now: numb
   const cluster = state.clusterBackup?.value;
   // A volume that is reset to empty keeps access to its backups.
   const isWanted = isCovered(state, volume) || (backup !== undefined && volume.noBackup !== true);
-  if (cluster === undefined || !isWanted) {
-    const mustWait = isCustomised(volume) && hasOlderHost(state, capabilities.suspendedBackups);
-    return backup === undefined || mustWait ? volume : withoutBackups(volume);
-  }
+  if (cluster === undefined || !isWanted) return backup === undefined ? volume : withoutBackups(volume);
 
   const next = settingsIn(cluster, volume, now);
   const isSame = next.target === backup?.target && next.ofCluster === backup.ofCluster;
@@ -154,9 +142,10 @@ export function withBackups(volume: Volume, backup: VolumeBackup): Volume {
 
 export function withoutBackups(volume: Volume): Volume {
   const { backup: _end, ...ended } = volume.ended ?? {};
-  const suspendedBackup = isCustomised(volume)
-    ? suspendedBackupSchema.parse(volume.backup ?? volume.suspendedBackup)
-    : undefined;
+  const suspendedBackup =
+    Object.keys(customSettings(volume)).length > 0
+      ? suspendedBackupSchema.parse(volume.backup ?? volume.suspendedBackup)
+      : undefined;
   return { ...volume, backup: undefined, suspendedBackup, lastDrill: undefined, ended };
 }
 

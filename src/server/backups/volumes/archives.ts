@@ -10,11 +10,9 @@ import { errorBodyOf, SkepError } from '../../../base/core/errors.ts';
 import { randomName } from '../../../base/core/rng.ts';
 import { incoming } from '../../../base/incoming.ts';
 import type { Socket } from '../../../base/socket.ts';
-import { capabilities } from '../../../model/capabilities.ts';
 import type { CellId } from '../../../model/ids.ts';
 import { backupDefaults } from '../../../model/volume-backup.ts';
 import { volumeText } from '../../../model/volume-use.ts';
-import { refuseOlderHosts } from '../../../store/core/older-hosts.ts';
 import { admitProjectAccess } from '../../access/compose-projects.ts';
 import { askCells } from '../../ask-cell.ts';
 import { connectSockets } from '../../connect-sockets.ts';
@@ -119,8 +117,6 @@ export async function prepareImport(
     await refuseLinkedBinds(context, { domain: volume.domain, host: to, path: hostPath, set }, opening);
   }
 
-  if (container !== undefined)
-    refuseOlderHosts(context.replica.state, capabilities.format7, 'copies from containers');
   if (project !== undefined)
     await admitProjectAccess(
       context,

@@ -10,9 +10,9 @@ import { messageOf, SkepError } from '../../../base/core/errors.ts';
 import { randomName } from '../../../base/core/rng.ts';
 import { someOf } from '../../../base/core/text.ts';
 import { splitExclusions } from '../../../model/backup-exclusions.ts';
-import { capabilities, cellKnows } from '../../../model/capabilities.ts';
 import type { ClusterBackup } from '../../../model/cluster-backup.ts';
 import type { CellId, ProcessGuid } from '../../../model/ids.ts';
+import { isOutdated, previousRelease } from '../../../model/release.ts';
 import { isDamaged, partOfVolume } from '../../../model/restorable.ts';
 import { latestPast } from '../../../model/stored-time.ts';
 import type { Volume } from '../../../model/volume.ts';
@@ -218,7 +218,6 @@ async function backUp(job: Job, home: CellId, parts: readonly Part[]): Promise<M
   const [first, second] = parts;
 
   return await holdingChecks(job, async (asker) => {
-    // Older cells support only this request.
     if (first !== undefined && second === undefined)
       return [await askAboutBackups(asker, home, { action: 'backUp', ...first.ask, ...limits }, madeSchema)];
     const ask = { action: 'backUpTogether', parts: parts.map((part) => part.ask), ...limits } as const;
@@ -370,8 +369,8 @@ async function applyRetention(
 
   const { state } = context.replica;
   const isDefault = hasDefaultRetention(state.clusterBackup?.value, settings);
-  // An older agent would ignore the default policy's safeguards.
-  const mustWait = isDefault && !cellKnows(state.cells.get(home)?.value, capabilities.format7);
+  // An agent of the previous release would ignore the default policy's safeguards.
+  const mustWait = isDefault && isOutdated(state.cells.get(home)?.value.version ?? previousRelease);
   const keepsAll = isUnconfirmed(state, settings);
   const order = {
     volume: ask.volume,

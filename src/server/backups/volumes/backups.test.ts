@@ -14,7 +14,7 @@ import {
 } from '../../../api/volumes/backup-text.ts';
 import { proposalFor } from '../../../api/volumes/dump-commands.ts';
 import { withoutValues } from '../../../api/workloads/hidden-values.ts';
-import { wordsOf } from '../../../model/capabilities.ts';
+import { featureFields } from '../../../model/host-features.ts';
 import type { CellId } from '../../../model/ids.ts';
 import type { Volume } from '../../../model/volume.ts';
 import { backupDefaults, type VolumeBackup } from '../../../model/volume-backup.ts';
@@ -200,7 +200,7 @@ test("places new data with the application's other volumes, and keeps volumes th
 });
 
 test('rejects a restore on an older cell if the backup may be of an adopted Docker volume', () => {
-  const [older, newer] = [volumeCell(a), volumeCell(b, { knows: wordsOf('cells') })];
+  const [older, newer] = [volumeCell(a), volumeCell(b, { ...featureFields() })];
   const plain = buildVolume('data', a);
   const adopted = { ...plain, adopted: { name: 'shop_data', cellId: a, set: plain.data } };
   const [own, earlier] = [{ at: plain.createdAt + 1 }, { at: plain.createdAt - 1 }];

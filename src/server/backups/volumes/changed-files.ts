@@ -13,10 +13,8 @@ import {
   pointName,
 } from '../../../api/volumes/restore-points.ts';
 import { messageOf, SkepError } from '../../../base/core/errors.ts';
-import { capabilities } from '../../../model/capabilities.ts';
 import { type Volume, wasActive } from '../../../model/volume.ts';
 import { type VolumeId, volumeText } from '../../../model/volume-use.ts';
-import { refuseOlderHosts } from '../../../store/core/older-hosts.ts';
 import type { ClusterState } from '../../../store/core/state.ts';
 import { type ApiContext, type Call, currentState, type Handler } from '../../context.ts';
 import { formerMirrorText, foundSets } from '../../mounts/found.ts';
@@ -109,7 +107,6 @@ const namesMaxChars = 2 * 2 ** 20;
 /** What `skep volume get --changed` downloads. */
 export async function findChanges(context: ApiContext, query: DownloadQuery, call: Call) {
   const { state } = context.replica;
-  refuseOlderHosts(state, capabilities.changedDownloads);
 
   const list = await listChangedFiles(context, query, query, call);
   const { point, rows, isTruncated } = list;

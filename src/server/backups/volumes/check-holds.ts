@@ -5,7 +5,6 @@
 
 import { z } from 'zod';
 import { longPauseText } from '../../../api/volumes/backup-asks.ts';
-import { capabilities, cellKnows } from '../../../model/capabilities.ts';
 import { type Asker, askAboutBackups } from '../../volumes/backup-asks.ts';
 
 /** Runs `backUp`, and holds the liveness checks whenever its host reports a long pause. */
@@ -27,9 +26,8 @@ export async function holdingChecks<T>(job: Asker, backUp: (asker: Asker) => Pro
 function holdChecks({ context, signal }: Asker): AbortController {
   const hold = new AbortController();
   const asker = { context, signal: AbortSignal.any([signal, hold.signal]) };
-  for (const [cellId, { value }] of context.replica.state.cells)
-    if (cellKnows(value, capabilities.format7))
-      // The request ends only by being aborted, and a host that misses it is no reason to fail the backup.
-      askAboutBackups(asker, cellId, { action: 'holdChecks' }, z.unknown()).catch(() => undefined);
+  // The request ends only by being aborted, and a host that misses it is no reason to fail the backup.
+  for (const cellId of context.replica.state.cells.keys())
+    askAboutBackups(asker, cellId, { action: 'holdChecks' }, z.unknown()).catch(() => undefined);
   return hold;
 }

@@ -13,7 +13,6 @@ import { randomName } from '../../../base/core/rng.ts';
 import { escapeExclusion } from '../../../model/backup-exclusions.ts';
 import { requestedLimits } from '../../../model/backup-limits.ts';
 import { targetKey } from '../../../model/backup-target.ts';
-import { capabilities } from '../../../model/capabilities.ts';
 import type { ProcessGuid } from '../../../model/ids.ts';
 import type { Volume } from '../../../model/volume.ts';
 import {
@@ -26,7 +25,6 @@ import type { VolumeId } from '../../../model/volume-use.ts';
 import { volumeText } from '../../../model/volume-use.ts';
 import { clipReason } from '../../../model/workload.ts';
 import { backupKeysKey, volumeKey } from '../../../store/core/keys.ts';
-import { refuseOlderHosts } from '../../../store/core/older-hosts.ts';
 import type { ClusterState } from '../../../store/core/state.ts';
 import { containersMounting, usersOf, volumeOf } from '../../../store/core/volumes.ts';
 import { type Need, refuseUngranted } from '../../access/core/granted.ts';
@@ -36,7 +34,7 @@ import { sealedPut } from '../../records/sealed.ts';
 import { changeVolumes } from '../../volumes/change.ts';
 import { existingVolume, noSuchVolume } from '../../volumes/lookup.ts';
 import { decodeRecord, put, putEvent, write } from '../../write.ts';
-import { customSettings, refuseLosingSettings, withBackups, withoutBackups } from '../core/coverage.ts';
+import { customSettings, withBackups, withoutBackups } from '../core/coverage.ts';
 import { writerOf } from '../settings.ts';
 import { commandsLrp } from './backup-job.ts';
 import { refuseContainerPaths } from './exclusions.ts';
@@ -206,7 +204,6 @@ export const setVolumeBackup: Handler<'setVolumeBackup'> = async (context, { par
 
   const state = await currentState(context, call.signal);
   if (state.restored !== undefined && !call.isDryRun) await trySync(context, call, params);
-  if (given.exclude?.length) refuseOlderHosts(state, capabilities.backupExcludes);
   const volume = existingVolume(
     application === undefined ? state : narrowed(context, application).replica.state,
     params,
@@ -323,7 +320,6 @@ const removeVolumeBackup: Handler<'removeVolumeBackup'> = async (context, { para
     const volume = decodeRecord('volume', record);
     if (volume === undefined) throw noSuchVolume(state, params);
     refuseWhileInUse(volume);
-    refuseLosingSettings(state, volume);
 
     const { target, ofCluster } = settingsOf(volume);
     const forgotten = ofCluster === undefined ? `; deleted the stored password for ${target}` : '';

@@ -7,7 +7,6 @@ import { namedCopy, pointName } from '../../../api/volumes/restore-points.ts';
 import { setName } from '../../../api/volumes/volume-text.ts';
 import { messageOf, SkepError } from '../../../base/core/errors.ts';
 import { repositoryOfVolume } from '../../../model/backup-manifest.ts';
-import { capabilities, cellKnows } from '../../../model/capabilities.ts';
 import type { CellId } from '../../../model/ids.ts';
 import type { DataSet, Volume } from '../../../model/volume.ts';
 import type { Backup, Repository } from '../../../model/volume-backup.ts';
@@ -78,8 +77,7 @@ async function* originsOf(
 /** Any host can read a remote repository, so fall back to another if the preferred host is down. */
 export function readerFor({ cells }: ClusterState, preferred: string | undefined): CellId {
   const all = [...cells.values()].flatMap(({ value }) => (value.rootless === undefined ? value : []));
-  const current = all.filter((cell) => cellKnows(cell, capabilities.volumeFiles));
-  const reader = all.find(({ cellId }) => cellId === preferred) ?? current[0] ?? all[0];
+  const reader = all.find(({ cellId }) => cellId === preferred) ?? all[0];
   if (reader === undefined) throw new SkepError('Unavailable', 'no host is available to read the backup');
   return reader.cellId;
 }
@@ -205,10 +203,4 @@ function noPoint(id: VolumeId, { point, at }: PointChoice): SkepError {
   return new SkepError('ResourceNotFound', `volume ${text} has no ${what}`, {
     hint: `list its backups with 'skep volume backups ${text}', and its copies with 'skep volume show ${text}'`,
   });
-}
-
-export function requireReader(state: ClusterState, { cellId }: RestorePoint): void {
-  if (cellKnows(state.cells.get(cellId)?.value, capabilities.volumeFiles)) return;
-  const message = `host ${cellId} is running an older release that does not support ${capabilities.volumeFiles.what}`;
-  throw new SkepError('InvalidStateTransition', message, { hint: 'upgrade it first: skep upgrade' });
 }

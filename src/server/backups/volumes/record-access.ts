@@ -4,7 +4,6 @@ import { type VolumeId, volumeText } from '../../../model/volume-use.ts';
 import { clipReason } from '../../../model/workload.ts';
 import type { ApiContext, Call } from '../../context.ts';
 import { putEvent, write } from '../../write.ts';
-import { requireReader } from './points.ts';
 
 /** Records the caller in the event log before any data is returned. */
 export async function recordAccess(
@@ -14,7 +13,6 @@ export async function recordAccess(
   what: string,
   point: RestorePoint,
 ) {
-  requireReader(context.replica.state, point);
   const message = clipReason(`requested from ${pointName(point)}: ${what}`);
   const line = putEvent(context, call, { type: 'volume.exported', subject: volumeText(id), message });
   await write(context, call, [], () => ({ puts: [line], result: undefined }));

@@ -1,22 +1,10 @@
 /** Accesses a volume's repository through a cell, using credentials from the vault. */
 
-import { json } from 'node:stream/consumers';
-import type { z } from 'zod';
-import { damageError, describesDamage } from '../../../api/backups/damage.ts';
-import {
-  type BackupAsk,
-  dataOf,
-  type Listing,
-  listingSchema,
-  silenceMaxMs,
-} from '../../../api/volumes/backup-asks.ts';
+import { type Listing, listingSchema } from '../../../api/volumes/backup-asks.ts';
 import { withDeadline } from '../../../base/clock.ts';
-import { messageOf, SkepError } from '../../../base/core/errors.ts';
-import { incoming } from '../../../base/incoming.ts';
-import type { Socket } from '../../../base/socket.ts';
+import { SkepError } from '../../../base/core/errors.ts';
 import { type TargetLogin, volumePath } from '../../../model/backup-manifest.ts';
 import { parseTarget } from '../../../model/backup-target.ts';
-import { capabilities, cellKnows } from '../../../model/capabilities.ts';
 import type { DesiredLrp } from '../../../model/desired-lrp.ts';
 import type { CellId, ProcessGuid } from '../../../model/ids.ts';
 import { withSidecarName } from '../../../model/sidecar-use.ts';

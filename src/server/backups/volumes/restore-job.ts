@@ -11,7 +11,6 @@ import { jobEnded, refuseMoreOldCopies, withJob } from '../../../api/volumes/vol
 import { setName } from '../../../api/volumes/volume-text.ts';
 import { messageOf, SkepError } from '../../../base/core/errors.ts';
 import { randomName } from '../../../base/core/rng.ts';
-import { capabilities } from '../../../model/capabilities.ts';
 import type { CellId } from '../../../model/ids.ts';
 import { newVolume, switchData, type Volume } from '../../../model/volume.ts';
 import type { JobOf } from '../../../model/volume-job.ts';
@@ -19,7 +18,6 @@ import { type VolumeId, volumeText } from '../../../model/volume-use.ts';
 import { clipReason } from '../../../model/workload.ts';
 import type { Put } from '../../../store/bbs.ts';
 import { backupKeysKey, volumeKey } from '../../../store/core/keys.ts';
-import { refuseOlderHosts } from '../../../store/core/older-hosts.ts';
 import type { ClusterState } from '../../../store/core/state.ts';
 import { cellForData } from '../../../store/core/volume-ways.ts';
 import { linkedVolumes, volumeOf } from '../../../store/core/volumes.ts';
@@ -41,7 +39,7 @@ type Running = RunningJob<'restore'> | RunningJob<'import'>;
 
 /**
  * `lacks`: `VOLUME` directories that were merged into the old data but are missing from the new. `owners`: why file
- * ownership may be wrong. Older cells omit these.
+ * ownership may be wrong.
  */
 const completedSchema = z.object({
   lacks: z.array(z.string()).optional(),
@@ -50,7 +48,6 @@ const completedSchema = z.object({
 
 /** Returns the volume's record, or the record that will be created when the job starts. */
 export function volumeOrNew({ replica, clock, rng }: ApiContext, id: VolumeId): Volume {
-  refuseOlderHosts(replica.state, capabilities.volumes);
   const volume = volumeOf(replica.state, id) ?? newVolume(id, clock.now(), () => randomName(rng));
   refuseDriver(volume);
   return volume;

@@ -6,14 +6,12 @@ import {
   emptiedText,
   groupWarnings,
   imageWarnings,
-  refuseOlderCell,
 } from '../../../api/volumes/backup-text.ts';
 import { namedCopy, type RestorePoint, searchWarnings } from '../../../api/volumes/restore-points.ts';
 import { withoutJob } from '../../../api/volumes/volume-jobs.ts';
 import { SkepError } from '../../../base/core/errors.ts';
 import { randomName } from '../../../base/core/rng.ts';
 import { volumePath } from '../../../model/backup-manifest.ts';
-import { capabilities } from '../../../model/capabilities.ts';
 import type { CellId } from '../../../model/ids.ts';
 import { isDamaged } from '../../../model/restorable.ts';
 import { backupBeforeLoss } from '../../../model/retention.ts';
@@ -22,7 +20,6 @@ import type { JobOf } from '../../../model/volume-job.ts';
 import type { VolumeId } from '../../../model/volume-use.ts';
 import { volumeText } from '../../../model/volume-use.ts';
 import { backupKeysKey } from '../../../store/core/keys.ts';
-import { hasOlderHost, refuseOlderHosts } from '../../../store/core/older-hosts.ts';
 import type { Put } from '../../../store/core/records.ts';
 import type { ClusterState } from '../../../store/core/state.ts';
 import { linkedVolumes, usersOf, volumeOf } from '../../../store/core/volumes.ts';
@@ -123,7 +120,6 @@ async function planItems(context: ApiContext, input: Input, call: Call) {
     : [found];
 
   const items = points.map((point, place): RestoreItem => ({ ...point, into: volumes[place] ?? into, to }));
-  if (isGroup || found.point.kind !== 'backup') refuseOlderHosts(state, capabilities.smallRestores);
   for (const item of items) refuseItem(state, item);
   return { items, to, found, leftOut: isGroup ? [] : others };
 }
@@ -131,11 +127,9 @@ async function planItems(context: ApiContext, input: Input, call: Call) {
 const isForeign = ({ into, source, volumeId }: RestoreItem): boolean =>
   'repository' in source && (volumeId !== into.id || source.repository.target !== into.backup?.target);
 
-export function refuseItem(state: ClusterState, item: RestoreItem): void {
-  const { into, to, point } = item;
+export function refuseItem(state: ClusterState, { into }: RestoreItem): void {
   withoutJob(into);
   refuseLimits(state, into);
-  refuseOlderCell(state.cells.get(to)?.value ?? { cellId: to }, into, point, isForeign(item));
 }
 
 export function itemWarnings(
@@ -210,8 +204,7 @@ export async function startRestore(
 
 /** Restores a deleted volume's dump commands and retention along with its data. */
 async function withEarlierSettings(context: ApiContext, call: Call, item: RestoreItem): Promise<RestoreItem> {
-  if (!item.point.isDeleted || hasOlderHost(context.replica.state, capabilities.suspendedBackups))
-    return item;
+  if (!item.point.isDeleted) return item;
   const { snapshots } = await openTarget(context, call.signal);
   return { ...item, into: { ...item.into, suspendedBackup: notedSettings(item.volumeId, snapshots) } };
 }

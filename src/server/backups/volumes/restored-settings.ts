@@ -28,7 +28,7 @@ export function restoredSettingsProblems(state: ClusterState, volume: Volume): V
         { text: 'review them', command: ['volume', 'show', name], onlyReads: true },
         {
           text: 'confirm them',
-          command: ['volume', 'backup', name, '--keep', keepFlag(backup)],
+          command: ['volume', 'backup-config', name, '--keep', keepFlag(backup)],
           loses: 'backups outside that retention policy',
         },
       ),

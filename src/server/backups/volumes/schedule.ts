@@ -1,7 +1,6 @@
 /** Computes when a volume's next backup is due. */
 
 import { nextRun } from '../../../api/schedules/calendar.ts';
-import { capabilities, cellKnows } from '../../../model/capabilities.ts';
 import { isFuture, latestPast } from '../../../model/stored-time.ts';
 import type { Volume } from '../../../model/volume.ts';
 import type { ClusterState } from '../../../store/core/state.ts';
@@ -40,8 +39,7 @@ function wasInterruptedByFailover({ ended, sets }: Volume, now: number): boolean
 
 /** Returns the volume and any co-mounted volumes that have backups enabled. They share one pause. */
 export function backupGroup(state: ClusterState, volume: Volume): Volume[] {
-  const home = volume.home && state.cells.get(volume.home)?.value;
-  if (!cellKnows(home, capabilities.clusterBackups)) return [volume];
+  if (volume.home === undefined || !state.cells.has(volume.home)) return [volume];
   return togetherWith(state, volume).filter(
     (member) => member === volume || (member.backup !== undefined && member.isNew !== true),
   );

@@ -5,7 +5,6 @@ import type { PrimaryStatus } from '../../../api/mirror/protocol.ts';
 import { fallbackText, noNetworkingText, otherDataText } from '../../../api/mirror/text.ts';
 import { SkepError } from '../../../base/core/errors.ts';
 import { slugOf } from '../../../model/application-names.ts';
-import { capabilities } from '../../../model/capabilities.ts';
 import type { DesiredLrp, DesiredLrpSpec } from '../../../model/desired-lrp.ts';
 import { isWithin } from '../../../model/host-mounts.ts';
 import type { Volume } from '../../../model/volume.ts';
@@ -23,8 +22,8 @@ import {
   volumeText,
   type WithMounts,
 } from '../../../model/volume-use.ts';
-import { hasOlderHost } from '../../../store/core/older-hosts.ts';
 import type { ClusterState } from '../../../store/core/state.ts';
+import { isUpgraded } from '../../../store/core/version-gate.ts';
 import { lrpsMounting } from '../../../store/core/volumes.ts';
 import { askCell } from '../../ask-cell.ts';
 import type { ApiContext, Call } from '../../context.ts';
@@ -103,19 +102,13 @@ export const whyDisqualified = (
 export const isQualified = ({ state }: PrimaryStatus): boolean =>
   state === 'running' || state === 'unprepared';
 
-/** An older server cannot read `mirror: true`, and mirrors every database that it can. */
+/** The previous release cannot read `mirror: true`, and mirrors every database that it can. */
 export function withSupportedMirror<T extends FailoverSetting | false | undefined>(
   state: ClusterState,
   setting: T,
 ) {
-  return setting && setting.mirror && hasOlderHost(state, capabilities.format7)
-    ? { maxLossMs: setting.maxLossMs }
-    : setting;
+  return setting && setting.mirror && !isUpgraded(state) ? { maxLossMs: setting.maxLossMs } : setting;
 }
-
-/** An older server would drop the record of the fallback, and stop the copies. */
-export const canFallBack = (state: ClusterState, setting: FailoverSetting | undefined): boolean =>
-  allowsFallback(setting) && !hasOlderHost(state, capabilities.mirrorFallback);
 
 /** An image's `VOLUME` becomes a second volume that the user never declared, unless something is mounted there. */
 function anonymousVolumeText(service: DatabaseUser): string | undefined {
@@ -172,8 +165,7 @@ export async function planDatabase(
     reason ??
     (await whyOneInstant(context, id, setting, volume?.mirror ? [] : others, signal)) ??
     (earlier?.startsWith(otherDataText) ? undefined : earlier);
-  if (lasting !== undefined && canFallBack(context.replica.state, setting))
-    return { kind: 'copies', reason: lasting };
+  if (lasting !== undefined && allowsFallback(setting)) return { kind: 'copies', reason: lasting };
 
   const obstacle = reason ?? (status.state === 'unresponsive' ? status.reason : undefined);
   if (obstacle !== undefined) throw mirrorRefusal(id, obstacle);

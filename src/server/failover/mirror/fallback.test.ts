@@ -2,7 +2,7 @@ import { describe, expect, test } from 'vitest';
 import { databaseSpec, MirrorWorld } from '../../../../test/kit/mirror/mirror-world.ts';
 import { withRetiredSettled } from '../../../api/mirror/fallback.ts';
 import { copiesGivenUp } from '../../../api/volumes/volume-jobs.ts';
-import { wordsOf } from '../../../model/capabilities.ts';
+import { serverWords } from '../../../model/host-features.ts';
 import type { FailoverPair } from '../../../model/volume-failover.ts';
 import { protectionOf } from '../../../model/volume-protection.ts';
 import { incidentsOf } from '../../incidents/incidents.ts';
@@ -66,7 +66,7 @@ describe('a database that cannot be mirrored', () => {
     const { world, app } = await MirrorWorld.paired();
     await app.addServers(
       1,
-      wordsOf('servers').filter((word) => word !== 'mirror-fallback'),
+      serverWords.filter((word) => word !== 'mirror-fallback'),
     );
     await expect(app.plan(databaseSpec('15m', { db: 'command: sh' }))).rejects.toThrow('cannot be mirrored');
     world.primary = unsupported;

@@ -1,6 +1,6 @@
 /** Falls back to periodic copies for a database that cannot be mirrored, and manages its last follower. */
 
-import { withFallback, withRetiredSettled } from '../../../api/mirror/fallback.ts';
+import { allowsFallback, withFallback, withRetiredSettled } from '../../../api/mirror/fallback.ts';
 import type { PrimaryStatus } from '../../../api/mirror/protocol.ts';
 import { fallbackText } from '../../../api/mirror/text.ts';
 import { standbyCopyOf } from '../../../api/volumes/standby.ts';
@@ -12,7 +12,7 @@ import { lrpsMounting } from '../../../store/core/volumes.ts';
 import type { ApiContext, Call } from '../../context.ts';
 import { hasSet } from '../../volumes/targets.ts';
 import { askPrimary, Conditions, saveFinding } from './checks.ts';
-import { canFallBack, whyDisqualified } from './eligibility.ts';
+import { whyDisqualified } from './eligibility.ts';
 import { awaitSeal } from './exclusions.ts';
 import { LastCopies } from './last-copy.ts';
 import { otherVolumesOf, whyOneInstant } from './other-data.ts';
@@ -47,7 +47,7 @@ export class FallbackMonitor {
     const { failover, mirror } = volume;
     const others = mirror ? [] : otherVolumesOf(state, volume);
     const reason =
-      failover && canFallBack(state, failover)
+      failover && allowsFallback(failover)
         ? (whyDisqualified(volume, lrpsMounting(state, [volume]), primary) ??
           (await whyOneInstant(this.#context, volume, failover, others, this.#call.signal)))
         : undefined;

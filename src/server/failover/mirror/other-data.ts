@@ -10,13 +10,12 @@ import { SkepError } from '../../../base/core/errors.ts';
 import { someOf } from '../../../base/core/text.ts';
 import { exactSpan } from '../../../base/core/words.ts';
 import { emptyDigest } from '../../../model/application.ts';
-import { capabilities } from '../../../model/capabilities.ts';
 import type { DesiredLrpSpec } from '../../../model/desired-lrp.ts';
 import type { Volume } from '../../../model/volume.ts';
 import { type FailoverSetting, isLossless } from '../../../model/volume-failover.ts';
 import { type VolumeId, volumeMounts } from '../../../model/volume-use.ts';
-import { hasOlderHost } from '../../../store/core/older-hosts.ts';
 import type { ClusterState } from '../../../store/core/state.ts';
+import { isUpgraded } from '../../../store/core/version-gate.ts';
 import { lrpsMounting, volumeOf } from '../../../store/core/volumes.ts';
 import type { ApiContext } from '../../context.ts';
 import { askAboutBackups } from '../../volumes/backup-asks.ts';
@@ -74,7 +73,7 @@ async function isUnchangedUpload(context: ApiContext, id: VolumeId, signal: Abor
 const isUploaded = ({ applications }: ClusterState, { domain, name }: VolumeId): boolean =>
   (applications.get(domain)?.value.filled[name] || emptyDigest) !== emptyDigest;
 
-/** Why a database without a mirror should not get one. An older leader would mirror it regardless. */
+/** Why a database without a mirror should not get one. A leader of the previous release would mirror it regardless. */
 export async function whyOneInstant(
   context: ApiContext,
   { domain }: VolumeId,
@@ -83,8 +82,7 @@ export async function whyOneInstant(
   signal: AbortSignal,
 ): Promise<string | undefined> {
   const { state } = context.replica;
-  if (setting.mirror === true || isLossless(setting) || hasOlderHost(state, capabilities.format7))
-    return undefined;
+  if (setting.mirror === true || isLossless(setting) || !isUpgraded(state)) return undefined;
 
   const names: string[] = [];
   for (const other of others.filter(holdsData)) {

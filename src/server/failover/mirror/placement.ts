@@ -2,7 +2,6 @@
 
 import { rebootDelayMs } from '../../../api/failover/rules.ts';
 import { rankCells } from '../../../api/volumes/standby.ts';
-import { capabilities, cellKnows } from '../../../model/capabilities.ts';
 import type { CellId } from '../../../model/ids.ts';
 import type { Volume } from '../../../model/volume.ts';
 import { type Mirror, pairedFollower } from '../../../model/volume-mirror.ts';
@@ -20,7 +19,6 @@ export function whyNoFollower(state: ClusterState, volume: Volume, host: CellId)
   const [home, presence] = [volume.home, host].map((id) => id && state.cells.get(id)?.value);
   if (host === volume.home) return 'is the primary';
   if (presence === undefined) return 'is down';
-  if (!cellKnows(presence, capabilities.failover)) return 'is running an older Skep version';
   return presence.arch === home?.arch ? whyNoTarget(state, host) : 'has a different CPU architecture';
 }
 

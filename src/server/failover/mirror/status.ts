@@ -1,7 +1,7 @@
 /** Turns what a mirror's hosts report into its record, and into the reason why it could not fail over. */
 
+import { allowsFallback } from '../../../api/mirror/fallback.ts';
 import type { FollowerStatus, PrimaryStatus } from '../../../api/mirror/protocol.ts';
-import { exactSpan } from '../../../base/core/words.ts';
 import { imageToRun } from '../../../model/image-name.ts';
 import type { Volume } from '../../../model/volume.ts';
 import type { FailoverObstacle } from '../../../model/volume-failover.ts';
@@ -16,14 +16,7 @@ import { activeRollout } from '../../../store/core/rollouts.ts';
 import type { ClusterState } from '../../../store/core/state.ts';
 import { lrpsMounting, mountersOf } from '../../../store/core/volumes.ts';
 import { unfenceableOn } from '../../mounts/fencing.ts';
-import {
-  canFallBack,
-  copiesHint,
-  databaseService,
-  notMirroredIn,
-  whyAbsent,
-  whyDisqualified,
-} from './eligibility.ts';
+import { copiesHint, databaseService, notMirroredIn, whyAbsent, whyDisqualified } from './eligibility.ts';
 
 /** The maximum acceptable replay lag, since a failover must first replay the backlog. */
 export const replayLagMaxMb = 1_024;
@@ -74,7 +67,7 @@ function roundedLagMb(bytes: number): number {
   return mb;
 }
 
-/** What rules out a follower. A 0.4.0 host does not act on a negative lag itself. */
+/** What rules out a follower. */
 export function findingsOn({ id }: MirrorFollower, { primary, followers }: MirrorReports) {
   const { isAltered, isAhead } = followers.get(id) ?? {};
   return { isAltered, isAhead: isAhead || primary.streams?.some((one) => one.id === id && one.lagBytes < 0) };
@@ -85,9 +78,6 @@ function latestMark(
   { state, marks }: PrimaryStatus,
   now: number,
 ): MirrorFollower['mark'] {
-  // Drop the mark if the host runs 0.4.0, which does not keep it up to date.
-  if (state === 'running' && marks === undefined) return undefined;
-
   const reported = marks?.[id];
   const isDue = mark === undefined || state !== 'running' || Math.abs(now - mark.savedAt) >= markEveryMs;
   return isDue && reported && reported.lsn > (mark?.lsn ?? 0) ? { ...reported, savedAt: now } : mark;
@@ -173,7 +163,7 @@ export function mirrorObstacle(
 
 function unsupportedHint(state: ClusterState, volume: Volume, reason: string): string {
   const { failover, mirror } = volume;
-  if (!failover || !canFallBack(state, failover) || unfenceableOn(state, volume).includes(reason))
+  if (!failover || !allowsFallback(failover) || unfenceableOn(state, volume).includes(reason))
     return copiesHint(volume);
   if (mirror?.mayFallBack) return `Skep will switch to periodic copies; ${waitHint(volume)}`;
   return `to switch to periodic copies, run 'skep up' or 'skep volume failover ${volumeText(volume)} ${exactSpan(failover.maxLossMs)}'`;

@@ -79,11 +79,10 @@ export const showDiskUsage = (host: string): Way => ({
 
 const pruneImages = (host: string): Way => ({
   text: 'delete unused images',
-  command: ['image', 'prune', '--cell', host],
+  command: ['image', 'prune', '--host', host],
   loses: 'unused images',
 });
 
-/** Older agents report no mount point, and measure only the engine's disk. */
 export const diskName = (mountPoint: string | undefined): string =>
   mountPoint === undefined ? 'the disk that stores its containers' : `the disk at ${mountPoint}`;
 

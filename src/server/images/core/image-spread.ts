@@ -4,7 +4,7 @@ import type { PushCell } from '../../../api/images/image-copies.ts';
 import type { Survives } from '../../../api/status/plan-shapes.ts';
 import type { CellId } from '../../../model/ids.ts';
 import { platformText } from '../../../model/image-content.ts';
-import { isExact, withoutDigest } from '../../../model/image-name.ts';
+import { withoutDigest } from '../../../model/image-name.ts';
 
 export interface ImageSpread {
   readonly image: string;

@@ -1,7 +1,7 @@
 /** Reports problems with log sinks. */
 
 import type { SinkView } from '../../../api/log-sinks/sink-routes.ts';
-import { cellsText, lossesOf, olderText } from '../../../api/log-sinks/sink-text.ts';
+import { cellsText, lossesOf } from '../../../api/log-sinks/sink-text.ts';
 import { type FoundProblem, problem } from '../../../api/status/problem.ts';
 import { justRun, lookAt } from '../../../base/core/advice.ts';
 import { spanOf } from '../../../base/core/words.ts';
@@ -12,7 +12,7 @@ export const behindMaxMs = 15 * 60_000;
 const lossShownMs = 60 * 60_000;
 
 export const sinkProblems = (sinks: readonly SinkView[], now: Millis): FoundProblem[] =>
-  sinks.flatMap((sink) => [...failing(sink), ...losses(sink, now), ...older(sink)]);
+  sinks.flatMap((sink) => [...failing(sink), ...losses(sink, now)]);
 
 /** Failing and lagging share one problem code, so catching up after a failure raises no second alert. */
 function failing({ name, shown, cells }: SinkView): FoundProblem[] {
@@ -48,18 +48,4 @@ function losses({ name, cells }: SinkView, now: Millis): FoundProblem[] {
   const short = `sink ${name} is missing log lines`;
   const text = `${short}: ${recent.map((loss) => loss.text).join('; ')}`;
   return [problem('sink.missed', { subject: name, short, text, ...lookAt('sink', 'ls') })];
-}
-
-function older({ name, cells }: SinkView): FoundProblem[] {
-  const old = cells.filter(({ state }) => state === 'older');
-  if (old.length === 0) return [];
-  const text = `${olderText(old)} to sink ${name}`;
-  return [
-    problem('sink.older', {
-      subject: name,
-      short: `some hosts cannot send logs to sink ${name}`,
-      text,
-      ...justRun('upgrade the hosts', 'upgrade'),
-    }),
-  ];
 }

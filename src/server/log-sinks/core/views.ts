@@ -1,7 +1,6 @@
 /** Derives each sink's status from its record and the cells' reports. */
 import type { SinkReport } from '../../../api/log-sinks/sink-protocol.ts';
 import type { SinkCell, SinkView } from '../../../api/log-sinks/sink-routes.ts';
-import { capabilities, cellKnows } from '../../../model/capabilities.ts';
 import type { CellId } from '../../../model/ids.ts';
 import type { Sink } from '../../../model/sink.ts';
 import type { ClusterState } from '../../../store/core/state.ts';
@@ -9,7 +8,7 @@ import type { ClusterState } from '../../../store/core/state.ts';
 /** The last report of a cell that is connected to this server. */
 type ReportOf = (cellId: CellId) => SinkReport | undefined;
 
-const worstFirst = ['failing', 'behind', 'older', 'unknown', 'ok'] as const;
+const worstFirst = ['failing', 'behind', 'unknown', 'ok'] as const;
 
 export const sinksOf = (state: ClusterState): Sink[] =>
   [...state.sinks.values()].map(({ value }) => value).sort((a, b) => (a.name < b.name ? -1 : 1));
@@ -21,18 +20,15 @@ export function sinkViews(state: ClusterState, reportOf: ReportOf): SinkView[] {
   const known = Object.keys(state.roster?.value.cells ?? {}) as CellId[];
   const cellIds = [...new Set([...state.cells.keys(), ...known])].sort();
   return sinksOf(state).map((sink) => {
-    const cells = cellIds.map((cellId) => cellView(state, sink, cellId, reportOf(cellId)));
+    const cells = cellIds.map((cellId) => cellView(sink, cellId, reportOf(cellId)));
     const worst = worstFirst.find((one) => cells.some((cell) => cell.state === one));
     return { ...shownSink(sink), state: worst ?? 'unknown', cells };
   });
 }
 
-function cellView(state: ClusterState, sink: Sink, cellId: CellId, report: SinkReport | undefined): SinkCell {
+function cellView(sink: Sink, cellId: CellId, report: SinkReport | undefined): SinkCell {
   const own = report?.sinks.find(({ id, version }) => id === sink.id && version === sink.version);
-  if (own === undefined) {
-    const presence = state.cells.get(cellId)?.value;
-    return { cellId, state: presence && !cellKnows(presence, capabilities.sinks) ? 'older' : 'unknown' };
-  }
+  if (own === undefined) return { cellId, state: 'unknown' };
   const { id: _id, version: _version, ...progress } = own;
   return {
     cellId,

@@ -1,12 +1,10 @@
 /** How an update affects the TCP ports that routes and published ports send clients to. */
 
 import type { ActualLrp } from '../../../model/actual-lrp.ts';
-import { capabilities } from '../../../model/capabilities.ts';
 import type { DesiredLrp } from '../../../model/desired-lrp.ts';
 import { aliasTarget, type PortAlias } from '../../../model/port-alias.ts';
 import { imagePort, type RouteSpec, routeName } from '../../../model/route.ts';
 import { tcpPortsOf } from '../../../model/service.ts';
-import { hasOlderHost } from '../../../store/core/older-hosts.ts';
 import { activeRollout } from '../../../store/core/rollouts.ts';
 import type { ClusterState } from '../../../store/core/state.ts';
 
@@ -84,8 +82,6 @@ export function nextPortAliases(
   next: DesiredLrp,
   ports: readonly ClientPort[],
 ): PortAlias[] {
-  if (hasOlderHost(state, capabilities.portAliases)) return [];
-
   const earlier = portAliasesOf(state, before.guid);
   const isFree = (lrp: DesiredLrp, port: number) => !tcpPortsOf(lrp).includes(port);
   // The update may take over from one that has not finished.

@@ -1,13 +1,13 @@
 import { expect, test } from 'vitest';
 import { buildCell, buildState } from '../../../../test/kit/builders.ts';
 import { triesMax } from '../../../api/status/port-tries.ts';
-import { cellWords, wordsOf } from '../../../model/capabilities.ts';
+import { featureFields } from '../../../model/host-features.ts';
 import { type RouteSpec, routeSpecSchema } from '../../../model/route.ts';
 import type { ClusterState } from '../../../store/core/state.ts';
 import { type NeededPort, routePorts, serverPorts, servicePorts, tryingCells } from './needed-ports.ts';
 
 const cell = (number: number, more = {}) =>
-  buildCell(`h${number}`, { address: `10.0.0.${number}`, ...cellWords(wordsOf('cells')), ...more });
+  buildCell(`h${number}`, { address: `10.0.0.${number}`, ...featureFields(), ...more });
 const records = <T>(values: Record<string, T>) =>
   new Map(Object.entries(values).map(([name, value]) => [name, { value }]));
 

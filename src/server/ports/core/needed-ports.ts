@@ -1,8 +1,8 @@
 /** Lists the ports that hosts must reach on each other, and which host tests each one. */
 import type { PortTry } from '../../../api/status/port-tries.ts';
 import { isLoopback, outerOf, splitPort } from '../../../model/address.ts';
-import { capabilities, cellKnows } from '../../../model/capabilities.ts';
 import type { CellPresence } from '../../../model/cell.ts';
+import { hostHas } from '../../../model/host-features.ts';
 import type { CellId } from '../../../model/ids.ts';
 import { isIpv4 } from '../../../model/ip.ts';
 import { alivePort, chosenPorts, triedPorts } from '../../../model/reserved-ports.ts';
@@ -31,7 +31,7 @@ export function tryingCells(state: ClusterState): CellPresence[] {
   const rank = ({ cellId }: CellPresence): string => `${edges.has(cellId) ? 0 : 1} ${cellId}`;
   return [...state.cells.values()]
     .map(({ value }) => value)
-    .filter((cell) => cellKnows(cell, capabilities.portTries) && !isLoopback(cell.address))
+    .filter((cell) => !isLoopback(cell.address))
     .sort((a, b) => (rank(a) < rank(b) ? -1 : 1))
     .slice(0, hostsMax);
 }
@@ -56,7 +56,7 @@ const endpointAddress = ({ meshHosts }: ClusterState, host: string): string | un
 /** A mesh carries these in its tunnel, and measures its paths itself. */
 export function servicePorts(state: ClusterState, cells: readonly CellPresence[]): NeededPort[] {
   if (state.meshHosts.size > 0) return [];
-  const withRules = cells.filter((cell) => cellKnows(cell, capabilities.services) && isIpv4(cell.address));
+  const withRules = cells.filter((cell) => hostHas(cell, 'serviceNetworking') && isIpv4(cell.address));
   const ranges = triedPorts.map(({ port, protocol }) => ({
     port,
     protocol,

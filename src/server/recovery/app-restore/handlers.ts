@@ -4,13 +4,11 @@ import { authorize } from '../../../api/access.ts';
 import { rebuildWarnings } from '../../../api/mirror/text.ts';
 import { SkepError } from '../../../base/core/errors.ts';
 import { withParts } from '../../../base/core/with-parts.ts';
-import { capabilities } from '../../../model/capabilities.ts';
 import { defaultDomain } from '../../../model/defaults.ts';
 import type { CellId } from '../../../model/ids.ts';
 import { mapUses } from '../../../model/secret-use.ts';
 import type { Volume } from '../../../model/volume.ts';
 import { volumeKey } from '../../../store/core/keys.ts';
-import { refuseOlderHosts } from '../../../store/core/older-hosts.ts';
 import { secretOf } from '../../../store/core/secrets.ts';
 import type { ClusterState } from '../../../store/core/state.ts';
 import { hasCompleted } from '../../applications/completed.ts';
@@ -28,7 +26,6 @@ import { planFor } from '../../rehearsals/plan.ts';
 import type { Subject } from '../../rehearsals/subjects.ts';
 import { noSuchSecret } from '../../secrets/pin.ts';
 import { volumesOfApplication } from '../../workloads/earlier-runs.ts';
-import { latestState } from '../../write.ts';
 import { deployDefinition, deployerOf, requestOf } from './deploy.ts';
 import { findSavedApplication, restoredDefinition } from './saved-application.ts';
 import { findSavedData } from './saved-data.ts';
@@ -38,7 +35,6 @@ type Input = HandlerInput<'planAppRestore'>;
 
 async function readDefinition(context: ApiContext, { params, body }: Input, call: Call) {
   if (call.caller) authorize(call.caller, 'console');
-  refuseOlderHosts(await latestState(context, call.signal), capabilities.smallRestores);
   const saved = await findSavedApplication(context, params.name, body, call.signal);
   return { saved, definition: await restoredDefinition(context, saved, call.signal) };
 }

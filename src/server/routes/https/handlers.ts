@@ -3,7 +3,6 @@
 import { type DnsProvider, providerProblem } from '../../../api/routes/dns-provider.ts';
 import { refusePastLimit } from '../../../api/status/cluster-limits.ts';
 import { messageOf, SkepError } from '../../../base/core/errors.ts';
-import { capabilities } from '../../../model/capabilities.ts';
 import {
   defaultHttpsSettings,
   httpsSettingsSchema,
@@ -17,7 +16,6 @@ import {
   routeCertificateKey,
   sealedKey,
 } from '../../../store/core/keys.ts';
-import { refuseOlderHosts } from '../../../store/core/older-hosts.ts';
 import { certificateUses, httpsSettingsOf } from '../../../store/core/route-certificates.ts';
 import { type ApiContext, type Call, currentState, type Handler } from '../../context.ts';
 import { choiceOfCertificates, sealedPut } from '../../records/sealed.ts';
@@ -42,11 +40,7 @@ const listRouteCertificates: Handler<'listRouteCertificates'> = async (context, 
 
 const addRouteCertificate: Handler<'addRouteCertificate'> = async (context, { body }, call) => {
   const state = await currentState(context, call.signal);
-  refuseOlderHosts(state, capabilities.definitions, 'route certificates');
-  if (body.imported) {
-    refuseOlderHosts(state, capabilities.volumes, 'imported certificates');
-    return await importCertificate(context, call, body);
-  }
+  if (body.imported) return await importCertificate(context, call, body);
   const { held, pem, lacksIssuer } = readChain(body, 'own', context.clock.now());
   const { hosts, notAfter } = held;
   const [name = ''] = hosts;
@@ -120,9 +114,6 @@ async function sealedProvider(context: ApiContext, provider: DnsProvider, signal
 
 const setHttpsSettings: Handler<'setHttpsSettings'> = async (context, input, call) => {
   const { dns, ...body } = input.body;
-  const state = await currentState(context, call.signal);
-  refuseOlderHosts(state, capabilities.definitions, 'route certificates');
-  if (dns) refuseOlderHosts(state, capabilities.dnsProviders);
   const sealed = dns ? [await sealedProvider(context, dns, call.signal)] : [];
   // Keep only the certificates, because viewers can read them and PEM files often include a private key.
   const ca = typeof body.ca === 'string' ? readCertificates(body.ca, 'CA').join('') : body.ca;

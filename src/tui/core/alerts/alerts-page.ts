@@ -105,7 +105,6 @@ export const alertsPage = (filter: string): Page =>
       crumb: 'alerts',
       title: 'alerts',
       want: poll('alerts', 'listAlerts', {}, 2_000),
-      newIn: 'alerts',
       pane: { rows: 6 },
       content({ firing, channels, mutes }, context) {
         const rows = [

@@ -32,7 +32,7 @@ import { newsFor, withLeftAt } from './app-return.ts';
 import { switchMouse, switchReadOnly, switchTimes, withSettings } from './app-settings.ts';
 import { atTab, forwarded, gone, homeTab, isAtHome, pushed, tabs } from './app-stack.ts';
 import { withStatus } from './app-status.ts';
-import { actionOfKey, movedText, refuseAction, refuseKey } from './offers.ts';
+import { actionOfKey, refuseAction, refuseKey } from './offers.ts';
 import { guardConsoles, lockOf, refusalOf } from './read-only.ts';
 
 /** How long a message stays. An error stays until a key is pressed. A warning also disappears with the next key. */
@@ -156,12 +156,7 @@ function keyPressed(model: AppModel, key: Key, parts: AppParts): AppStep {
   const action = actionOfKey(seen, key.name, parts);
   const step = action && !(top.typing && key.text !== '') ? doAction(seen, action, parts) : undefined;
   if (top.kind === 'dialog') return step ?? toEntry(seen, page, { kind: 'key', key }, parts);
-  const moved = movedText(seen, key.name, parts);
-  if (step === undefined)
-    return only(moved ? flashed(seen, 'warn', moved) : refuseKey(seen, key.name, parts));
-  // Warn only once that a key's binding has changed.
-  const isNews = moved && !seen.messages.some(({ text }) => text === moved);
-  return isNews ? { ...step, model: flashed(step.model, 'warn', moved) } : step;
+  return step ?? only(refuseKey(seen, key.name, parts));
 }
 
 function prompted({ model, filter, command }: PromptTurn, parts: AppParts): AppStep {

@@ -1,6 +1,7 @@
 /** The status line: the cluster name and its problems, worst first, followed by a count of any that do not fit. */
 
 import { isFailingOver } from '../../../api/status/problem-groups.ts';
+import type { Headline } from '../../../api/status/status-shapes.ts';
 import { roughSpan } from '../../../base/core/words.ts';
 import { formatClock, formatTime } from '../columns-format.ts';
 import type { Canvas } from '../screen/frame.ts';
@@ -8,11 +9,10 @@ import { keyName } from '../screen/key.ts';
 import { clip, fit, widthOf } from '../screen/text.ts';
 import type { Theme } from '../screen/theme.ts';
 import type { AppModel, AppParts } from './app-model.ts';
-import { headlineOf, type Level } from './headline.ts';
 
 interface Fact {
   /** Absent for neutral information. */
-  readonly level?: Level | undefined;
+  readonly level?: Headline['level'] | undefined;
   readonly text: string;
 }
 
@@ -36,7 +36,7 @@ export function drawHeader(model: AppModel, canvas: Canvas, theme: Theme, keysOf
   }
   const facts = factsOf(model);
   canvas.link(x, canvas.columns, 0, { command: 'problems' });
-  const [key] = model.status && headlineOf(model.status).level !== 'ok' ? keysOf('problems') : [];
+  const [key] = model.status && model.status.verdict.level !== 'ok' ? keysOf('problems') : [];
   // At 80 columns, the sentence about a failover needs the whole line.
   const isCrowded = canvas.columns < (model.status?.problemList?.some(isFailingOver) ? 100 : 60);
   const way = key === undefined || isCrowded ? '' : `  press ${keyName(key)}`;
@@ -70,9 +70,9 @@ function factsOf(model: AppModel): readonly Fact[] {
   if (connection.state === 'lost')
     facts.push({ level: 'bad', text: `NO SERVER since ${formatClock(connection.since, settings.times)}` });
   // While disconnected, do not present a stale healthy status as current.
-  if (status === undefined || (facts.length > 0 && headlineOf(status).level === 'ok'))
+  if (status === undefined || (facts.length > 0 && status.verdict.level === 'ok'))
     return facts.length > 0 ? facts : [{ text: `connecting to ${connection.server}` }];
-  for (const [at, { level, text, since }] of headlineOf(status).items.entries()) {
+  for (const [at, { level, text, since }] of status.verdict.items.entries()) {
     const age = since === undefined ? '' : ` ${roughSpan(now + skewMs - since)}`;
 
     // Only the first item gets the healthy icon. The rest are advice.

@@ -1,10 +1,10 @@
 /** The currently available actions and their keys, shared by key handling, hints, help and the menu. */
 import { type ActionId, actionIds, actions, moving, tabling } from '../actions.ts';
-import { bind, formerKeys, hasKeptKey } from '../keymap.ts';
+import { bind } from '../keymap.ts';
 import type { Keys, Page } from '../page.ts';
 import { resourceHints } from '../resources/resource-actions.ts';
 import { kindsWith, notFor, pageKeys } from '../resources/resource-keys.ts';
-import { keyName, keyTitle } from '../screen/key.ts';
+import { keyName } from '../screen/key.ts';
 import { paneActions } from '../split/pane-actions.ts';
 import { type AppModel, type AppParts, contextOf, flashed, topOf } from './app-model.ts';
 import { refusalOf } from './read-only.ts';
@@ -64,17 +64,6 @@ export function actionOfKey(model: AppModel, key: string, parts: AppParts): Acti
 
 export const hintWord = ({ hintWords, resource }: Page, id: ActionId): string =>
   hintWords?.[id] ?? (resource && resourceHints[resource.kind]?.[id]) ?? actions[id].hint;
-
-/** Explains that a key's former action has moved to another key. Returns undefined if the binding is unchanged. */
-export function movedText(model: AppModel, key: string, parts: AppParts): string | undefined {
-  if (!Object.values(formerKeys).includes(key)) return undefined;
-  const { ids, actionOf, keysOf } = offersOf(model, parts);
-  const moved = ids.find((id) => formerKeys[id] === key && !parts.keysOf(id).includes(key));
-  if (moved === undefined || hasKeptKey(actionOf(key))) return undefined;
-  const [now] = keysOf(moved);
-  const where = now === undefined ? 'in the menu' : keyTitle(now);
-  return `"${hintWord(topOf(model).page, moved)}" is now ${where}, not ${keyTitle(key)}`;
-}
 
 /** Explains why a key has no effect here. */
 export function refuseKey(model: AppModel, key: string, { keysOf }: AppParts): AppModel {

@@ -12,7 +12,6 @@ import { changeText, isResult } from '../updates/running.ts';
 import { noticeMs } from '../waiting.ts';
 import { type AppModel, type AppParts, contextOf, pageOf } from './app-model.ts';
 import { hasSign, isChanging, isTabPage, openTab, shownTabs, tabName } from './app-stack.ts';
-import { headlineOf } from './headline.ts';
 
 /** Text truncated below this width is unreadable. */
 const leastColumns = 8;
@@ -50,7 +49,7 @@ function drawSign(
   const { page } = pageOf(model);
   if (status === undefined || model.connection.state === 'lost') return x + 2;
   // The status line drops a failed task once it has been seen, but its row remains.
-  const level = page.crumb === kind && page.outline?.hasBroken ? 'bad' : headlineOf(status).lists[kind];
+  const level = page.crumb === kind && page.outline?.hasBroken ? 'bad' : status.verdict.lists[kind];
   return canvas.text(x + 1, 0, theme.glyphs.severity[level], theme.attr(level));
 }
 

@@ -29,7 +29,6 @@ export const applicationsPage = (filter: string): Page =>
       title: 'applications',
       want: poll('apps', 'listApplications', {}, everyMs),
       others: (facts) => partWants(facts),
-      newIn: 'applications',
       pane,
       content: ({ rows }, context) => ({
         columns: treeColumns(context),

@@ -22,13 +22,7 @@ import type { RowsContext } from '../lists/list-spec.ts';
 import { brokenFirst } from '../lists/local-rows.ts';
 import { byHealth, reasonOf, severityOf } from '../lists/view-state.ts';
 import { type PageContext, type Row, viewWant, type Want } from '../page.ts';
-import {
-  applicationResource,
-  lrpsOf,
-  membersOf,
-  resourceOf,
-  sidecarResource,
-} from '../resources/resource.ts';
+import { applicationResource, lrpsOf, resourceOf, sidecarResource } from '../resources/resource.ts';
 import { routesWant } from '../routes/route-page.ts';
 import { routeRow } from '../routes/routes-page.ts';
 import { failingPercent } from '../routes/traffic.ts';
@@ -59,8 +53,7 @@ export function partWants(facts: Facts, domain?: string): readonly Want[] {
   const others = [volumesWant, routesWant, schedulesWant];
   const applications = answerOf(facts, 'apps', 'listApplications')?.rows;
   if (domain === undefined && applications === undefined) return others;
-  // Older servers return no `members` and do not support `overview`, so they must sort all LRPs.
-  const scope = domain ? { domain } : applications?.[0]?.members ? { overview: lrpsMax } : {};
+  const scope = domain ? { domain } : applications?.length ? { overview: lrpsMax } : {};
   return [viewWant('lrps', { kind: 'lrps', scope, sort: byHealth }, lrpsMax), ...others];
 }
 
@@ -77,7 +70,7 @@ function trafficText(traffic: ApplicationRow['traffic']): string {
   return `${formatCount(Math.ceil(traffic.rate))}/s${traffic.errorRate > 0 ? `, ${failingPercent(traffic)}% failing` : ''}`;
 }
 
-type Member = ReturnType<typeof membersOf>[number];
+type Member = ApplicationRow['members'][number];
 
 function serviceRows(
   { service, guid, cells, sidecars }: Member,
@@ -126,7 +119,7 @@ function partsOf(applications: readonly ApplicationRow[], context: RowsContext):
   const { facts } = context;
   const names = new Set(applications.map(({ name }) => name));
   const owners = new Map(
-    applications.flatMap((one) => membersOf(one).map(({ guid }) => [guid, one.name] as const)),
+    applications.flatMap((one) => one.members.map(({ guid }) => [guid, one.name] as const)),
   );
   const ownerOf = ({ resource }: Row): string => owners.get((resource && lrpsOf(resource)[0]) ?? '') ?? '';
   const volumes = (answerOf(facts, 'volumes', 'listVolumes')?.rows ?? []).map((volume) => {
@@ -232,9 +225,9 @@ const lrpsIn = ({ facts }: RowsContext) => new Map(rowsOf(facts, 'lrps').map((ro
 /** Resources without an application appear at the top level. */
 export function clusterTree(applications: readonly ApplicationRow[], context: RowsContext): Row[] {
   const [lrps, parts] = [lrpsIn(context), partsOf(applications, context)];
-  const owned = new Set(applications.flatMap(membersOf).map(({ guid }) => guid));
+  const owned = new Set(applications.flatMap(({ members }) => members).map(({ guid }) => guid));
   const branches = applications.flatMap((one) => {
-    const services = membersOf(one).flatMap((member) => serviceRows(member, lrps.get(member.guid), context));
+    const services = one.members.flatMap((member) => serviceRows(member, lrps.get(member.guid), context));
     return branch(one, [...services, ...parts(one.name)], context);
   });
   const loose = [...lrps].flatMap(([guid, lrp]) =>

@@ -79,7 +79,7 @@ function calmText(state: PulsesState, context: DrawContext): readonly [string, R
   });
   if (isBad) return ['the cluster is healthy, but some workloads are not', 'warn'];
   // Some problems are only in `problemList`, which the top line of the screen shows.
-  const [problem] = status.problemList ?? [];
+  const [problem] = status.problemList;
   if (problem !== undefined) return [`${problem.short}: press ! for details`, 'warn'];
   return [`${theme.glyphs.severity.ok} no problems`, 'ok'];
 }

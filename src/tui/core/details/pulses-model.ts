@@ -29,10 +29,7 @@ export function pulsesWithData(state: PulsesState, want: string, data: Data): Pu
 /** Lists feed errors first, then cluster problems, including LRPs that are down. */
 export function problemsOf({ facts }: PulsesState, { status }: PageContext): readonly string[] {
   const broken = problemLines(facts).map(({ text }) => text);
-  // Older servers do not list LRPs that are down among their problems.
-  const items = status?.problemList === undefined ? (status?.verdict?.items ?? []) : [];
-  const down = items.filter(({ level, list }) => level === 'bad' && list === 'lrps');
-  return [...broken, ...down.map(({ text }) => `${text}; see :lrps`), ...(status?.problems ?? [])];
+  return [...broken, ...(status?.problems ?? [])];
 }
 
 const order: readonly Severity[] = ['bad', 'warn', 'ok', 'idle'];

@@ -42,11 +42,6 @@ export interface Source<T> {
   others?(facts: Facts, turned: ReadonlySet<string>): readonly Want[];
   /** The ID of the view that filters on the server. If unset, the UI filters the rows. */
   readonly filtered?: string;
-  /**
-   * The feature to report as unsupported if the server lacks the route. If unset, the route is for a single resource,
-   * which may have been removed.
-   */
-  readonly newIn?: string;
   /** `want` polls infrequently, so also refresh after each dialog. */
   readonly isSlow?: true;
   /** The rows form a diagram, so they use the theme's glyphs and keep their order. */

@@ -50,14 +50,11 @@ export function answersAfter(source: Source<unknown>, before: Answers, event: Pa
   }
 }
 
-function withData({ want, newIn }: Source<unknown>, facts: Facts, id: string, data: Data): Facts {
+function withData({ want }: Source<unknown>, facts: Facts, id: string, data: Data): Facts {
   if (data.kind !== 'broken' || data.error.code !== 'ResourceNotFound') return factsWith(facts, id, data);
   const { [id]: _, ...answers } = facts.answers;
-  const older =
-    newIn &&
-    `The server is running an older Skep version that does not support ${newIn}. To upgrade: skep upgrade`;
-  // If the server lacks a secondary route, it simply has no such resources.
-  const problem = id === want?.id ? (older ?? problemText(data.error)) : '';
+  // A secondary resource that is not found is simply absent.
+  const problem = id === want?.id ? problemText(data.error) : '';
   return { answers, problems: { ...facts.problems, [id]: problem } };
 }
 

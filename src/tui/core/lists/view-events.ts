@@ -190,17 +190,11 @@ function dataCame(state: ViewState, data: Data, context: PageContext): ViewState
     case 'building':
       return { ...state, building: { done: message.done, of: message.of } };
     case 'refused':
-      return isTooOld(state, context)
-        ? { ...state, isPlain: true }
-        : { ...state, refusal: message.message, building: undefined };
+      return { ...state, refusal: message.message, building: undefined };
     case 'rows':
       return took(state, message, context);
   }
 }
-
-/** Older servers do not track row health and reject sorting by it. */
-const isTooOld = ({ sort, isPlain, filter }: ViewState, { status }: PageContext): boolean =>
-  sort === undefined && !isPlain && (filter === '' || (status !== undefined && status.verdict === undefined));
 
 /** Rows are not reordered for this long after a key press. The UI clock may lag by a second. */
 const calmMs = 3_000;

@@ -40,8 +40,6 @@ export interface ViewState {
   readonly faults: boolean;
   /** The operator's chosen sort order. By default, unhealthy rows come first. */
   readonly sort?: Sort | undefined;
-  /** The server is too old to sort by health. */
-  readonly isPlain: boolean;
   /** Index of the selected tutorial command while the list is empty. */
   readonly lesson: number;
   /** When the operator last pressed a key. */
@@ -83,7 +81,6 @@ export function startState(spec: ListSpec, filter: string): ViewState {
     filter,
     sort: spec.request?.sort,
     faults: false,
-    isPlain: false,
     lesson: 0,
     keyAt: 0 as Millis,
     isSet: false,
@@ -97,7 +94,7 @@ export function startState(spec: ListSpec, filter: string): ViewState {
 export function queryOf(state: ViewState, request: ListRequest): ViewQuery {
   const { list, filter, faults } = state;
   const anchor = anchorOf(list);
-  const sort = state.sort ?? (state.isPlain || !hasStates(request.kind) ? undefined : byHealth);
+  const sort = state.sort ?? (hasStates(request.kind) ? byHealth : undefined);
   return {
     kind: request.kind,
     scope: request.scope ?? {},
@@ -116,10 +113,10 @@ export const rowsSeen = ({ above }: ViewState, { size }: Pick<PageContext, 'size
 export const byHealth: Sort = { column: 'health', descending: false };
 
 /** Returns the effective sort order: the chosen one or the default. */
-export function sortOf({ spec, sort, isPlain }: ViewState): Sort {
+export function sortOf({ spec, sort }: ViewState): Sort {
   if (spec.request === undefined) return sort ?? byHealth;
   const { kind } = spec.request;
-  if (sort !== undefined || (hasStates(kind) && !isPlain)) return sort ?? byHealth;
+  if (sort !== undefined || hasStates(kind)) return sort ?? byHealth;
   return { column: viewColumns[kind][0]?.id ?? '', descending: kind === 'events' };
 }
 
@@ -161,7 +158,7 @@ export function severityOf(kind: ViewKind, { values }: ViewRow): Severity | unde
   return typeof state === 'string' && Object.hasOwn(table, state) ? table[state] : undefined;
 }
 
-/** The reason that a row shows. An older server sends only a short reason or a state. */
+/** The reason that a row shows. Some rows have only a short reason or a state. */
 export function reasonOf(kind: ViewKind, row: ViewRow, now: Millis): string {
   const text = timedWhy(row.values, now);
   if (text !== '' || severityOf(kind, row) === 'ok') return text;

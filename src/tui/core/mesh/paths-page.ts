@@ -52,7 +52,6 @@ export const pathsPage = (filter = ''): Page =>
       crumb: 'paths',
       title: 'mesh paths',
       want: poll('paths', 'listPaths', {}, 5_000),
-      newIn: 'mesh networking',
       pane: { rows: 5 },
       command: 'skep mesh paths',
       content: (answer) => ({

@@ -144,10 +144,7 @@ export function cursorOf({ at, charts }: Pick<State, 'at' | 'charts'>, history: 
 }
 
 function notesOf({ history, error }: State, context: PageContext): TextLine[] {
-  const isOlder = error?.code === 'ResourceNotFound' && error.field === undefined;
-  const problem = isOlder
-    ? 'The server is running an older Skep version that does not store metrics. To upgrade: skep upgrade'
-    : error && problemText(error);
+  const problem = error && problemText(error);
   const more = history?.more ? [`the ${history.more} instances using the least CPU are not included`] : [];
   const missing = history?.missing.map(({ text }) => withLocalTimes(text, context)) ?? [];
   return [

@@ -11,7 +11,7 @@ import {
 } from '../../../api/status/problem-groups.ts';
 import type { Problem, Status } from '../../../api/status/status-shapes.ts';
 import type { Way } from '../../../base/core/advice.ts';
-import { commandText } from '../../../base/core/advice.ts';
+import { commandText, currentSpelling } from '../../../base/core/advice.ts';
 import { roughSpan } from '../../../base/core/words.ts';
 import { volumeIdOf } from '../../../model/volume-use.ts';
 import { actions } from '../actions.ts';
@@ -96,7 +96,7 @@ function wayKeys(way: Way, pages: PageFactories): Keys {
   const line = commandText(command);
   if (onlyReads && /^skep (why|host show) /.test(line))
     return { enter: () => [{ do: 'command', line }], copy: copies(line) };
-  const plan = asks(() => planOf(way, command, pages));
+  const plan = asks(() => planOf(way, currentSpelling(command), pages));
   return {
     enter: onlyReads ? plan : () => [{ do: 'action', action: 'takeWay' }],
     takeWay: plan,
@@ -173,20 +173,6 @@ const common = {
   command: (row: Row | undefined) => String(row?.values['command'] ?? 'skep status'),
 } as const;
 
-/** The oldest servers only send problems as plain strings. */
-const groupsOf = ({ problemList, problems }: Status): ProblemGroup[] =>
-  problemGroups(
-    problemList ??
-      problems.map((text) => ({
-        code: '',
-        subject: text,
-        severity: 'error',
-        short: text,
-        text,
-        hint: 'skep doctor',
-      })),
-  );
-
 const statusWant = poll('status', 'status', {}, 2_000);
 
 export const problemsPage = (pages: PageFactories): Page =>
@@ -196,9 +182,9 @@ export const problemsPage = (pages: PageFactories): Page =>
     title: 'problems',
     want: statusWant,
     content: (status, context) => ({
-      above: (status.problemList ?? []).filter(isFailingOver).slice(0, 1).flatMap(outageLines),
+      above: status.problemList.filter(isFailingOver).slice(0, 1).flatMap(outageLines),
       columns,
-      rows: groupsOf(status).flatMap((group) => groupRows(group, context, pages)),
+      rows: problemGroups(status.problemList).flatMap((group) => groupRows(group, context, pages)),
       none: 'No problems detected.',
     }),
   });
@@ -226,7 +212,9 @@ const awayPage = (id: string, refusal: string, pages: PageFactories): Page =>
       return {
         above: state ? [{ text: state, role: 'strong' }] : [],
         columns,
-        rows: groupsOfHost(groupsOf(status), id).flatMap((group) => groupRows(group, context, pages)),
+        rows: groupsOfHost(problemGroups(status.problemList), id).flatMap((group) =>
+          groupRows(group, context, pages),
+        ),
         none: row
           ? 'This resource is not causing any problems.'
           : 'row' in context.facts.answers

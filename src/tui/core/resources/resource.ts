@@ -5,7 +5,6 @@ import type { RouteView } from '../../../api/routes/edge-routes.ts';
 import type { ScheduleView } from '../../../api/schedules/schedule-routes.ts';
 import { newestLog } from '../../../api/schedules/schedule-text.ts';
 import type { VolumeView } from '../../../api/volumes/volume-routes.ts';
-import { lrpNameOf } from '../../../model/application-names.ts';
 import { withSidecarName } from '../../../model/sidecar-use.ts';
 import type { LogRequest } from '../log-request.ts';
 import { type MetricSubject, type Subject, seriesOf, subjectName, type Target } from '../subject.ts';
@@ -76,20 +75,11 @@ export const scheduleResource = (schedule: ScheduleView): Resource => ({
   schedule,
 });
 
-/** Older servers only list the existing services, not where they run. */
-export const membersOf = ({
-  name,
-  members,
-  versions,
-}: ApplicationRow): NonNullable<ApplicationRow['members']> =>
-  members ??
-  versions.map(({ service }) => ({ service, guid: lrpNameOf(name, service), cells: [], sidecars: [] }));
-
 /** Returns the LRPs that a resource contains, belongs to or routes to. */
 export function lrpsOf(resource: Resource): readonly string[] {
   switch (resource.kind) {
     case 'application':
-      return membersOf(resource.application).map(({ guid }) => guid);
+      return resource.application.members.map(({ guid }) => guid);
     case 'volume':
       return [...new Set(resource.volume.users.flatMap(({ kind, guid }) => (kind === 'lrp' ? guid : [])))];
     case 'route':

@@ -94,8 +94,6 @@ export const schedulesPage = (filter: string): Page =>
       crumb: 'schedules',
       title: 'schedules',
       want: schedulesWant,
-      newIn: 'schedules',
-
       pane: { rows: 5 },
       content: ({ rows }) => ({
         columns: listColumns,

@@ -74,7 +74,7 @@ export function moveDialog(volume: VolumeView): Page {
     route: 'listDataBeside',
     input: { params: idOf(volume), query: {} },
     answered: ({ rows }) => askNow(moveQuestion(title, volume, rows)),
-    // An older server lacks the route.
+    // The volume is new.
     failed: (error) =>
       error.code === 'ResourceNotFound'
         ? askNow(moveQuestion(title, volume, []))

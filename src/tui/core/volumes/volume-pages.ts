@@ -78,8 +78,6 @@ export const volumesPage = (filter: string): Page =>
       crumb: 'volumes',
       title: 'volumes',
       want: volumesWant,
-      newIn: 'volumes',
-
       pane: { rows: 6 },
       content: ({ rows }, context) => ({
         columns,

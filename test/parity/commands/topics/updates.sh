@@ -3,7 +3,7 @@
 update_fails_after_writing() {
   services <<'END'
 reader: {<<: *box, volumes: ['data:/data:ro']}
-db: {<<: *box, volumes: ['data:/data'], healthcheck: {test: [test, -e, /tmp/up], interval: 1s}, command: [sh, -c, 'echo v1 >>/data/starts; touch /tmp/up; exec sleep 999']}
+db: {<<: *box, volumes: ['data:/data'], healthcheck: {test: [CMD, test, -e, /tmp/up], interval: 1s}, command: [sh, -c, 'echo v1 >>/data/starts; touch /tmp/up; exec sleep 999']}
 END
   up && change 'echo v1 >>.data.starts; touch .tmp.up' 'echo v2 >>\/data\/starts; exit 1'
   up
@@ -45,7 +45,7 @@ END
 
 first_start_is_slow() {
   services <<'END'
-db: {<<: *box, restart: always, volumes: ['data:/data'], healthcheck: {test: [test, -e, /data/done], interval: 1s, retries: 1}, command: [sh, -c, 'echo start >>/data/log; sleep 20; touch /data/done; exec sleep 999']}
+db: {<<: *box, restart: always, volumes: ['data:/data'], healthcheck: {test: [CMD, test, -e, /data/done], interval: 1s, retries: 1}, command: [sh, -c, 'echo start >>/data/log; sleep 20; touch /data/done; exec sleep 999']}
 END
   up
   eventually inside db 'test -e /data/done'

@@ -1,0 +1,51 @@
+/** The version gate: a release talks only to itself and its predecessor. */
+
+import { SkepError } from '../base/core/errors.ts';
+
+export const currentRelease = '0.6';
+export const previousRelease = '0.5';
+
+/** The record formats that those two releases introduced. */
+export const currentFormat = 7;
+export const previousFormat = 6;
+
+const minorsPerMajor = 1_000;
+
+/** Orders releases, ignoring patches. NaN for anything that is not a version, which then passes every check. */
+function rankOf(version: string): number {
+  const [, major, minor] = /^(\d+)\.(\d+)/.exec(version) ?? [];
+  return Number(major) * minorsPerMajor + Number(minor);
+}
+
+const [currentRank, previousRank] = [rankOf(currentRelease), rankOf(previousRelease)];
+
+/** Whether a peer with this version would lose the fields that this release adds. */
+export const isOutdated = (version: string): boolean => rankOf(version) < currentRank;
+
+/** Whether this release refuses to talk to a peer with this version. A much newer peer does the refusing itself. */
+export const isUnsupported = (version: string): boolean => rankOf(version) < previousRank;
+
+/** The release that must be installed between two versions, if they are not neighbours. */
+export function skippedRelease(from: string, to: string): string | undefined {
+  const [low, high] = [Math.min(rankOf(from), rankOf(to)), Math.max(rankOf(from), rankOf(to))];
+  const nextMajor = (Math.floor(low / minorsPerMajor) + 1) * minorsPerMajor;
+  if (!(high > low + 1) || high === nextMajor) return undefined;
+
+  const next = rankOf(from) === low ? low + 1 : high - 1;
+  return `${Math.floor(next / minorsPerMajor)}.${next % minorsPerMajor}`;
+}
+
+/** The error for a cluster whose `member`, such as `server h1`, is more than one release away from `target`. */
+export const skipRefusal = (member: string, version: string, target: string): SkepError =>
+  new SkepError(
+    'InvalidConfig',
+    `${member} runs Skep ${version}, and a cluster cannot skip a release on its way to ${target}`,
+    {
+      hint: `first upgrade every host to ${skippedRelease(version, target)}: skep upgrade FILE`,
+    },
+  );
+
+export const unsupportedText = (peer: string, version: string): string =>
+  `${peer} runs Skep ${version}, but this cluster requires ${previousRelease} or later`;
+
+export const reinstallHint = `run the ${currentRelease} release file on that host, which keeps its data: sudo sh skep-VERSION-linux-ARCH.run`;
