@@ -33,7 +33,9 @@ export async function measure(options: BenchOptions): Promise<Measured> {
   const { folder } = JSON.parse(await shell(`${skep} volume show data -o json`)) as { folder: string };
   await shell(`cd ${folder}; head -c ${unitMb}MB /dev/urandom >medium; head -c ${8 * unitMb}MB /dev/urandom >large
     mkdir many; head -c ${unitMb}MB /dev/urandom | split -b 50000 - many/`);
-  await shell(`echo bench >password; ${skep} volume backup data --to ${target} --password-stdin <password`);
+  await shell(
+    `echo bench >password; ${skep} volume backup-config data --to ${target} --password-stdin <password`,
+  );
 
   const timed = (command: string) => secondsOf(() => shell(`rm -f a.pdf; ${command}; grep -q invoice a.pdf`));
   const samples = options.quick ? 1 : 7;

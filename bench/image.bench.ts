@@ -47,7 +47,7 @@ export async function measure(options: BenchOptions): Promise<Measured> {
 async function measureSize(name: string, bytes: number, { say }: BenchOptions): Promise<Measured> {
   const rig = rigHere();
   const images = await build(rig, name, bytes);
-  const push = [...programOnHosts(), 'image push', ...cells.map((cell) => `--cell ${cell}`)].join(' ');
+  const push = [...programOnHosts(), 'image push', ...cells.map((cell) => `--host ${cell}`)].join(' ');
   let commandMb = 0;
   for (const host of hosts) forgetPeak(host, 'agent');
   const skep = await contend('skep', images, say, async (image) => {

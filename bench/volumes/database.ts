@@ -32,7 +32,7 @@ export async function measureDatabase(hosts: VolumeHosts, { quick, say }: BenchO
 async function fill({ rig, skep, shell }: VolumeHosts, pages: number): Promise<void> {
   const settings = '-c wal_level=minimal -c max_wal_senders=0 -c autovacuum=off';
   const mount = '-v data:/var/lib/postgresql/data -e POSTGRES_PASSWORD=bench';
-  await skep(`volume add data --cell ${xfsHost}`);
+  await skep(`volume add data --host ${xfsHost}`);
   await skep(`run db ${imageOf('postgres')} -m 1024 ${mount} -- postgres ${settings}`);
   await until(rig, xfsHost, inDatabase(`${psql} -c 'SELECT 1'`));
   const rows = `SELECT n, repeat(md5(n::text), 55) AS note FROM generate_series(1, ${4 * pages}) n`;

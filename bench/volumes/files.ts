@@ -36,7 +36,7 @@ export async function measureFiles(hosts: VolumeHosts, { quick, say }: BenchOpti
 }
 
 async function startWriter({ rig, skep, shell, folder }: VolumeHosts, folders: number): Promise<void> {
-  await skep(`volume add data --cell ${xfsHost}`);
+  await skep(`volume add data --host ${xfsHost}`);
   await skep(`run db ${testImage} -m 256 -v data:/data -- sh -c`, writer);
   const fill = `mkdir new; (cd new; head -c 1024000 /dev/urandom | split -b 1024 -a 3); mv new $one`;
   await shell(xfsHost, `cd ${await folder()}; for one in $(seq ${folders}); do ${fill}; done; sync -f .`);
@@ -115,9 +115,9 @@ async function awayFor({ shell, volume }: VolumeHosts, change: () => Promise<unk
 async function backUp({ skep, shell, volume }: VolumeHosts, host: string): Promise<number> {
   await shell(host, 'mkdir -p /var/backups/skep');
   await skep(
-    `volume backup data --to /var/backups/skep/${Date.now()} --schedule never --pause-limit 5m --yes`,
+    `volume backup-config data --to /var/backups/skep/${Date.now()} --schedule never --pause-limit 5m --yes`,
   );
   const pauseMs = (await volume()).backup?.last?.pauseMs;
-  await skep('volume backup data --off --yes');
+  await skep('volume backup-config data --off --yes');
   return (pauseMs ?? Number.NaN) / 1_000;
 }

@@ -46,7 +46,7 @@ export async function volumeHosts() {
     bytesRead: (host: string) => ofAgent(host, 'io', 'rchar'),
     /** Makes or refreshes the standby copy, and returns its pause in seconds. */
     async refresh(cell: string): Promise<number> {
-      await skep(`volume standby data --cell ${cell} --every 1h --pause-limit 5m --now`);
+      await skep(`volume standby data --host ${cell} --every 1h --pause-limit 5m --now`);
       const { standby } = await volume();
       return ((standby && standby.pause?.ms) || Number.NaN) / 1_000;
     },

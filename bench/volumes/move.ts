@@ -29,7 +29,7 @@ export async function measureMove(hosts: VolumeHosts, options: BenchOptions): Pr
     return figures;
   };
 
-  await skep(`volume add data --cell ${from}`);
+  await skep(`volume add data --host ${from}`);
   await skep(`run db ${testImage} -m 1024 -v data:/data -- sh -c`, script);
   const ours = await timed(rig, await folder(), async () => {
     await skep(`volume move data ${to}`);

@@ -75,7 +75,7 @@ revive_hello() {
   esac
   if hello_state | grep -q crashed; then
     change 'restart hello, which crashed'
-    quietly skep restart hello --max-parallel 3 --timeout 120s || true
+    quietly skep restart hello --max-parallel 3 --ready-within 120s || true
   fi
   if ! within 10 hello_runs; then
     skep why hello >"$WORK/step.log" 2>&1 || true

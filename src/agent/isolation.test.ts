@@ -2,7 +2,6 @@
 import { expect, test } from 'vitest';
 import { cellWorld } from '../../test/kit/cells/cell-world.ts';
 import { volumeWorld } from '../../test/kit/volumes/volume-world.ts';
-import { rootlessTag } from '../model/rootless.ts';
 import { isRootless, ownersWarning, remappedTo, unlimitedOf } from './core/isolation.ts';
 import type { Runtime, RuntimeInfo } from './runtime.ts';
 
@@ -38,7 +37,6 @@ test.each([true, false])(
     await until(() => servers.presence?.engine.name === 'podman 4.3.1');
     await clock.advance(1_000);
     expect(servers.presence?.rootless).toEqual(isOrdinaryUser ? { unlimited: ['memory'] } : undefined);
-    expect(servers.presence?.requiredTags).toEqual(isOrdinaryUser ? [rootlessTag] : []);
     expect(servers.presence?.volumeDisk?.problem !== undefined).toBe(isOrdinaryUser);
     await stopAgent();
   },

@@ -101,7 +101,7 @@ test.skipIf(because(noRoot))(
     await ps('ada');
     expect(await status()).toMatchObject({ users: ['guest'] });
     expect((await skep(['cert', 'ls'], true)).out).toMatch(/^ada .*newer/m);
-    expect(await skep(['cert', 'rotate-ca', 'abort'], true)).toMatchObject({ code: 0 });
+    expect(await skep(['cert', 'rotate-ca', 'cancel'], true)).toMatchObject({ code: 0 });
     expect(await status()).toMatchObject({ phase: 'reissue', epoch: 3, isBack: true });
     expect((await skep(['token', 'create', '--role', 'cell'], true)).code).toBe(0);
     const forced = await skep(['cert', 'rotate-ca', 'finish', '--force'], true);

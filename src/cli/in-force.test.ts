@@ -9,7 +9,6 @@ import { until } from '../../test/kit/wait.ts';
 import { edgeLacks } from '../api/status/in-force.ts';
 import type { Clock } from '../base/clock.ts';
 import { systemClock } from '../base/node/system-clock.ts';
-import { wordsOf } from '../model/capabilities.ts';
 import type { CellPresence } from '../model/cell.ts';
 import { featureFields } from '../model/host-features.ts';
 import type { CellId, ProcessGuid } from '../model/ids.ts';
@@ -252,8 +251,7 @@ test('suggests restarting a service that started before its host had service add
 
 test('status reports routes as unreachable on a host advertising 127.0.0.1 and shows the fix', async () => {
   expect(await skep('status')).not.toContain('127.0.0.1');
-  const knows = wordsOf('cells').filter((word) => word !== 'services');
-  await seed({ cells: [first, second].map((id) => buildCell(id, { knows })) });
+  await seed({ cells: [first, second].map((id) => buildCell(id, featureFields(['serviceNetworking']))) });
   expect(await skep('status')).toMatch(
     /✗ routes and ports are unreachable.*PROBLEM .*c-1 advertises the address 127.0.0.1.*install.sh --advertise-addr/s,
   );

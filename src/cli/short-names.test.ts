@@ -232,7 +232,7 @@ test('restart without a name restarts every service, and --stop cancels the rest
   await eventually(() => expect(open(), run.err.text).toHaveLength(2));
   run.signal('SIGINT');
   await run.code;
-  expect((await skep('restart --stop')).err).toMatch(
+  expect((await skep('cancel')).err).toMatch(
     /Cancelled the restart of shop_db.*Cancelled the restart of shop_web/s,
   );
 });

@@ -12,8 +12,6 @@ import { streamRights } from '../api/access.ts';
 import { withoutExecArguments } from '../api/workloads/hidden-values.ts';
 import type { StreamOptions } from '../client/urls.ts';
 import type { ActualLrp } from '../model/actual-lrp.ts';
-import { cellWords } from '../model/capabilities.ts';
-import { featureFields } from '../model/host-features.ts';
 import type { ProcessGuid } from '../model/ids.ts';
 import { indexToForwardTo, RecentForwards } from './copy-forward.ts';
 
@@ -49,9 +47,9 @@ async function started() {
   const server = await startApiServer();
   onTestFinished(() => server.close());
   const records = {
-    cells: [buildCell('new', featureFields()), buildCell('old', cellWords([]))],
+    cells: [buildCell('new')],
     desired: [buildDesired({ guid: 'web' })],
-    actual: [running(0, 'new'), running(1, 'old')],
+    actual: [running(0, 'new')],
   };
   await server.seed({ puts: clusterRecords(records).map(([key, value]) => ({ key, value })) });
   const open = async (query: StreamOptions) => (await server.client.openStream(query, limits)).close();
@@ -85,14 +83,8 @@ test('copies and forwards require the console permission and appear in the audit
   });
 });
 
-test('rejects requests to an older cell, and requests without a port or path', async () => {
+test('rejects requests without a port or path', async () => {
   const { server, open } = await started();
-  await expect(open({ kind: 'forward', target: 'web/1', port: 80 })).rejects.toThrow(
-    'host old is running an older',
-  );
-  await expect(open({ kind: 'copyOut', target: 'web/1', path: '/a' })).rejects.toThrow(
-    'host old is running an older',
-  );
   await expect(open({ kind: 'forward', target: 'web' })).rejects.toThrow('forward requires a port');
   await expect(open({ kind: 'copyIn', target: 'web/0' })).rejects.toThrow('copyIn requires a path');
   expect(server.opened).toEqual([]);

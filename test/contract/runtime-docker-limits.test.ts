@@ -62,7 +62,7 @@ test('reports an externally paused container through inspect and events', async 
   await following;
 });
 
-test('a sidecar joins the network of another container, and has a kind that older releases skip', async () => {
+test('a sidecar joins the network of another container, and has its own kind', async () => {
   const owner = await containers.run(
     sh('mkdir /w; echo inside > /w/index.html; httpd -f -p 127.0.0.1:80 -h /w'),
   );

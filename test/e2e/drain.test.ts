@@ -101,7 +101,7 @@ test('unschedulable instances stay until the drain is cancelled or its deadline 
   await cluster
     .client()
     .call('drainCell', { params: { id }, body: { anyway: true, deadlineMs: 1_000 } }, { signal });
-  const watched = await cluster.skep(['cell', 'drain', '--monitor', first]);
+  const watched = await cluster.skep(['cell', 'drain', '--watch', first]);
   expect(watched, watched.stderr).toMatchObject({ code: 9 });
   expect(await cluster.containers({ cell: first })).toEqual([]);
   for (const { presence } of known) {

@@ -34,7 +34,7 @@ it('a drain places instances as planned, and a rebalance evens out the cells aga
   expect(run).toMatchObject({ code: 0 });
   const before = await places(6);
   const drained = cluster.agents[2]?.name as CellId;
-  const planned = await cluster.skep(['plan', 'drain', drained, '-o', 'json']);
+  const planned = await cluster.skep(['host', 'drain', drained, '--plan', '-o', 'json']);
   expect(planned).toMatchObject({ code: 0 });
   const plan = JSON.parse(planned.stdout) as Plan;
   expect(plan.moves.length).toBe([...before.values()].filter((cellId) => cellId === drained).length);

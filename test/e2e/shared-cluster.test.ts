@@ -81,7 +81,7 @@ describe.skipIf(because(await whyNoHosts()))('on a shared cluster', () => {
   });
 
   test('volumes, logs: data moves to the other host, and the logs cover both hosts', async () => {
-    await skep('volume add moved --cell h1');
+    await skep('volume add moved --host h1');
     const script = `echo row >>/data/rows; echo "rows: $(wc -l </data/rows)"; ${idle}`;
     await skep(`run mover ${testImage} -m 32 --stop-grace 0s -v moved:/data`, { script });
     await expect.poll(() => skep('logs mover')).toContain('rows: 1');

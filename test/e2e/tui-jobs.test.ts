@@ -68,7 +68,7 @@ beforeAll(async () => {
     servers: 1,
     settings: { cell: { services: false, backupFolders: [home] } },
   });
-  await skep('volume create shop/data --cell cell-2');
+  await skep('volume create shop/data --host cell-2');
   await Promise.all([up('shop'), up('wiki')]);
 });
 
@@ -211,7 +211,7 @@ test('creates the first backup', async () => {
 });
 
 test('fail over a volume', async () => {
-  await skep('volume standby shop/data --cell cell-1 --pause-limit 1m --now');
+  await skep('volume standby shop/data --host cell-1 --pause-limit 1m --now');
   await cluster.kill(cluster.agentNamed('cell-2'), 'SIGKILL');
   await terminal.untilScreen(/✗ [├└] volume data/);
   await press('!', /cell-2.* down[^]*fail over to the copy/);

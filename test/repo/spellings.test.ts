@@ -20,7 +20,6 @@ function hiddenIn(line: string): string[] {
 test.each([
   ['run skep cell undrain h1', ['cell']],
   ['skep server remove h1 --force', ['remove', '--force']],
-  ['skep restart --stop web', ['--stop']],
   ['choose one with --cell', ['--cell']],
   ['skep host drain h1 --force, or skep ps --host h1', []],
 ])('finds the hidden spellings in "%s"', (line, hidden) => {

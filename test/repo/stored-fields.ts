@@ -3,6 +3,7 @@
  * `sh scripts/node.sh test/repo/stored-fields.ts >test/repo/released-fields.txt`.
  */
 import { z } from 'zod';
+import { streamRequestSchema } from '../../src/api/cells/cell-protocol.ts';
 import * as auth from '../../src/model/auth.ts';
 import { keyringSchema } from '../../src/model/keyring.ts';
 import { registrySchema } from '../../src/model/registry.ts';
@@ -46,7 +47,7 @@ function pathsOf(schema: z.core.$ZodType, path: string): string[] {
 
 /** Lists every stored field as a line such as `volume job.kind=move`. */
 export const storedFields = (
-  records: Record<string, z.ZodType> = { ...schemas, ...plainRecords },
+  records: Record<string, z.ZodType> = { ...schemas, ...plainRecords, request: streamRequestSchema },
 ): string[] =>
   Object.entries(records).flatMap(([kind, schema]) =>
     [...new Set(pathsOf(schema, ''))].sort().map((path) => `${kind} ${path}`),

@@ -64,7 +64,7 @@ export class ApplicationWorkload {
     this.#mendedAt = now;
     for (const { guid, change } of cluster.checker.rollouts.values()) {
       if (change?.pause === undefined) continue;
-      this.#client.call(`update ${guid} --continue`, (context, call) =>
+      this.#client.call(`resume ${guid}`, (context, call) =>
         operations.steerUpdate(context, { params: { guid, order: 'continue' } }, call),
       );
     }

@@ -26,7 +26,6 @@ export class SimImageVolumes {
         this.#notes = notes;
       },
       markOf: async () => undefined,
-      hasMarks: async () => false,
       lackedBy: async () => [],
       mark: lacking,
       copyIn: lacking,

@@ -68,7 +68,7 @@ export class VolumeWorkload {
     this.#undrainAll();
     for (const { guid, change } of checker.rollouts.values()) {
       if (change?.pause === undefined) continue;
-      this.#client.call(`update ${guid} --continue`, (context, call) =>
+      this.#client.call(`resume ${guid}`, (context, call) =>
         operations.steerUpdate(context, { params: { guid, order: 'continue' } }, call),
       );
     }

@@ -155,7 +155,7 @@ export class Workload {
   /** Starts a restart, or occasionally cancels one. */
   #restart(guid: ProcessGuid): void {
     if (this.#rng.next() < 0.2) {
-      this.#client.call(`restart --stop ${guid}`, async (context, call) => {
+      this.#client.call(`cancel ${guid}`, async (context, call) => {
         await operations.stopRestart(context, { params: { guid } }, call);
       });
       return;
@@ -288,7 +288,7 @@ export class Workload {
 
   #rebalance(): void {
     if (this.#rng.next() < 0.3) {
-      this.#client.call('rebalance --stop', async (context, call) => {
+      this.#client.call('rebalance --cancel', async (context, call) => {
         await operations.stopRebalance(context, {}, call);
       });
       return;

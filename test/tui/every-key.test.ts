@@ -83,30 +83,6 @@ describe.each(Object.entries(modes))('for %s', (mode, options) => {
   });
 });
 
-describe('a key whose meaning has changed since 0.2.0', () => {
-  test.each([
-    ['2', 'host-a', 'r', '"drain" is now D, not r'],
-    ['enter', 'db/0', 's', '"shell in a pane" is now $, not s'],
-    ['1', '├ web', 'u', '"image" is now i, not u'],
-    ['1', 'volume db', 's', '"standby" is now K, not s'],
-    ['1', 'volume db', 'm', '"move" is now Ctrl-G, not m'],
-    ['l', '', '2', '"1m" is now F2, not 2'],
-  ])('on page %s, row "%s", %s shows: %s', async (page, row, key, text) => {
-    const { press, select, screen } = openShop();
-    await press(page);
-    if (row !== '') select(row);
-    await press(key);
-    expect(screen()).toContain(text);
-  });
-
-  test("shows the hint only once if the key's new action applies", async () => {
-    const { app, press } = openShop();
-    await press('l', '2', '5', 'l', '2');
-    expect(app.model.messages.filter(({ text }) => text.includes('F2'))).toHaveLength(1);
-    expect(topOf(app.model).page.kind).toBe('cells');
-  });
-});
-
 test('after a validation error, typing edits the invalid field', async () => {
   const { press, select, screen } = openShop();
   select('├ web');

@@ -38,7 +38,7 @@ test('pull policy "always" gets the latest push without contacting a registry', 
 
 test('suggests pushing again, without contacting a registry, if no cell has a pushed image', async () => {
   const { a, c, load, need } = await imageWorld();
-  await load(archive, '--cell', 'a');
+  await load(archive, '--host', 'a');
   a.engine.held.clear();
   await expect(need('c', pushed)).rejects.toThrow(
     'no reachable host has the image; push it again: skep image push web:1',
@@ -151,7 +151,7 @@ test('skep image prune removes unreferenced images and their records, and keeps 
     ['web:4', 'web:4'],
     [1, 2, 3, 4],
   ]);
-  expect([await prune('--yes', '--cell', 'a').code, on(a), on(b)]).toEqual([0, [1, 2, 3], [1, 2, 3, 4]]);
+  expect([await prune('--yes', '--host', 'a').code, on(a), on(b)]).toEqual([0, [1, 2, 3], [1, 2, 3, 4]]);
   expect(await pushedTags(world)).toContain('web:4');
   expect([await prune('--yes').code, on(b), await pushedTags(world)]).toEqual([
     0,
@@ -207,7 +207,7 @@ test('the leader forgets a lost push unless it is referenced, is the latest, or 
 
 test('a copy is retried if the only host with the image does not respond', async () => {
   const { a, load, need } = await imageWorld();
-  await load(archive, '--cell', 'a');
+  await load(archive, '--host', 'a');
   vi.spyOn(a.exchange, 'serve').mockImplementationOnce(async (socket) => socket.close());
 
   expect(await need('c', pushed)).toBe(good.id);

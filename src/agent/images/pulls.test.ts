@@ -24,7 +24,7 @@ function pulls(lastMs = 600) {
       makeRoom: async () => false,
     },
     clock,
-    { hasOlderServer: true, request: () => Promise.reject(new Error('it would disconnect')) },
+    { request: async () => ({ sources: [] }) as never },
   );
   return { clock, begun, aborted, images };
 }
@@ -153,7 +153,7 @@ test('a pull for a plan uses the credentials that came with the request', async 
       makeRoom: async () => false,
     },
     virtualClock(),
-    { hasOlderServer: false, request: () => Promise.reject(new Error('no workload uses the image')) },
+    { request: () => Promise.reject(new Error('no workload uses the image')) },
   );
 
   await images.ensure('a', { signal: never, sources });

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { firstLine, sentLine } from './first-line.ts';
+import { firstLine } from './first-line.ts';
 import { type FoundProblem, listedMax, problem, problemList } from './problem.ts';
 import { type ProblemCode, problemKinds, type Severity } from './problem-codes.ts';
 import { problemGroups } from './problem-groups.ts';
@@ -55,15 +55,6 @@ test('deduplicates problems and counts those beyond the list limit', () => {
   const lost = Array.from({ length: listedMax + 20 }, (_, at) => one('cell.lost', `h${at}`));
   expect(problemList([...lost, ...lost])).toHaveLength(listedMax + 1);
   expect(texts(...lost, ...lost)).toEqual([`${listedMax + 20} hosts down`]);
-});
-
-test("replaces an older server's healthy headline if it also reports problems", () => {
-  const verdict = firstLine([], ['all 2 LRPs run']);
-  expect(sentLine({ verdict, problems: [] })).toBe(verdict);
-  expect(sentLine({ verdict, problems: ['b is silent'] })).toMatchObject({
-    level: 'warn',
-    items: [{ level: 'warn', text: '1 problem: skep status' }],
-  });
 });
 
 test('orders the problem list like the headline', () => {

@@ -95,7 +95,7 @@ describe('usage', () => {
       'cell',
       verb,
     ]);
-    const brain = [['settings'], ['brain', 'settings'], ['brain', 'confirm-loss']];
+    const brain = [['settings'], ['settings'], ['brain', 'confirm-loss']];
     for (const args of [['cell'], ['brain'], ...cell, ...brain]) {
       const help = await skep([...args, '--help']);
       expect({ args, code: help.code }).toEqual({ args, code: 0 });
@@ -107,11 +107,11 @@ describe('usage', () => {
     [['cell', 'drain', '--zone', 'nowhere'], 3, 'zone "nowhere"'],
     [['cell', 'drain', 'nope'], 3, 'host "nope" not found'],
     [['cell', 'drain', 'a', '--deadline', 'soon'], 2, '--deadline: "soon"'],
-    [['cell', 'drain', '--monitor'], 3, 'no drain is in progress'],
+    [['cell', 'drain', '--watch'], 3, 'no drain is in progress'],
     [['cell', 'show', 'nope'], 3, 'host "nope" not found'],
-    [['brain', 'settings', 'maxStartin=3'], 2, 'did you mean "maxStarting"'],
-    [['brain', 'settings', 'maxStarting=lots'], 2, 'maxStarting: "lots" is not a non-negative number'],
-    [['brain', 'settings', 'preemption=1'], 2, 'is not true or false'],
+    [['settings', 'maxStartin=3'], 2, 'did you mean "maxStarting"'],
+    [['settings', 'maxStarting=lots'], 2, 'maxStarting: "lots" is not a non-negative number'],
+    [['settings', 'preemption=1'], 2, 'is not true or false'],
   ])('rejects %j with status %d', async (args, code, message) => {
     const run = await skep(args);
     expect(run.err).toContain(message);
@@ -151,7 +151,7 @@ describe('drain', () => {
     expect(run.err.text).toContain('web/0 has moved to b\na is drained: 1 instance moved.\n');
   });
 
-  test('Ctrl-C only stops watching, and --monitor resumes from any terminal', async () => {
+  test('Ctrl-C only stops watching, and --watch resumes from any terminal', async () => {
     await seed({ desired: [buildDesired()], actual: [onA('ORDINARY')] });
     const run = start(['cell', 'drain', 'a']);
     await eventually(() => expect(run.err.text).toContain('web/0'));
@@ -159,7 +159,7 @@ describe('drain', () => {
     expect(await run.code).toBe(130);
     expect(run.err.text).toContain('the drain continues: skep host drain --watch a');
     expect(specOf('a')?.drain).toBeDefined();
-    const again = start(['cell', 'drain', '--monitor']);
+    const again = start(['cell', 'drain', '--watch']);
     await eventually(() => expect(again.err.text).toContain('web/0 is waiting'));
     expect((await skep(['cell', 'undrain', 'a'])).code).toBe(0);
     expect(await again.code).toBe(1);
@@ -231,17 +231,15 @@ test("show prints a cell's drain status and remaining workloads", async () => {
 describe('brain', () => {
   test('skep brain settings is an alias of skep settings', async () => {
     expect((await skep(['settings', 'maxStarting=7'])).out).toMatch(/^maxStarting +7$/m);
-    expect((await skep(['brain', 'settings', 'maxStartingPerCell=3'])).out).toMatch(/^maxStarting +7$/m);
+    expect((await skep(['settings', 'maxStartingPerCell=3'])).out).toMatch(/^maxStarting +7$/m);
     const { out } = await skep(['settings', '-o', 'json']);
     expect(JSON.parse(out)).toMatchObject({ maxStarting: 7, maxStartingPerCell: 3 });
-    expect((await skep(['brain', 'settings', '-o', 'json'])).out).toBe(out);
+    expect((await skep(['settings', '-o', 'json'])).out).toBe(out);
   });
 
   test('shows settings, changes them by name, and records the change as an event', async () => {
-    expect((await skep(['brain', 'settings', 'maxStarting=20', 'preemption=true'])).out).toMatch(
-      /^maxStarting +20$/m,
-    );
-    expect(JSON.parse((await skep(['brain', 'settings', '-o', 'json'])).out)).toMatchObject({
+    expect((await skep(['settings', 'maxStarting=20', 'preemption=true'])).out).toMatch(/^maxStarting +20$/m);
+    expect(JSON.parse((await skep(['settings', '-o', 'json'])).out)).toMatchObject({
       maxStarting: 20,
       preemption: true,
       binPackWeight: 0,

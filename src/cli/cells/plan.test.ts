@@ -24,7 +24,7 @@ const running = (index: number, cellId: string) => buildActual({ index, cellId, 
 
 describe('skep plan', () => {
   test('drain shows where instances would move', async () => {
-    const { code, out, err } = await skep('plan', 'drain', 'host-1');
+    const { code, out, err } = await skep('host', 'drain', 'host-1', '--plan');
     expect({ code, err }).toEqual({ code: 0, err: '' });
     expect(out).toBe(
       [
@@ -39,7 +39,7 @@ describe('skep plan', () => {
   });
 
   test('scaling beyond capacity exits with 5 and lists what does not fit', async () => {
-    const { code, out } = await skep('plan', 'scale', 'web', '8');
+    const { code, out } = await skep('scale', 'web', '8', '--plan');
     expect(code).toBe(5);
     expect(out).toMatch(
       /^web would go from 3 to 8 instances; 3 would start on 2 hosts; 2 could not be scheduled/,
@@ -48,7 +48,7 @@ describe('skep plan', () => {
   });
 
   test('scaling down shows which instances would stop', async () => {
-    const { code, out } = await skep('plan', 'scale', 'web', '1');
+    const { code, out } = await skep('scale', 'web', '1', '--plan');
     expect(code).toBe(0);
     expect(out).toMatch(/WOULD STOP +ON\nweb\/1 +host-1\nweb\/2 +host-2\n/);
   });
@@ -67,19 +67,19 @@ describe('skep plan', () => {
   });
 
   test('rebalance lists the moves, and supports -o name', async () => {
-    const all = await skep('plan', 'rebalance');
+    const all = await skep('rebalance', '--plan');
     expect(all.out).toMatch(/^\d moves? would reduce the imbalance score from [\d.]+ to [\d.]+\n\nINSTANCE/);
-    const one = await skep('plan', 'rebalance', '--max-moves', '1', '-o', 'name');
+    const one = await skep('rebalance', '--plan', '--max-moves', '1', '-o', 'name');
     expect(one).toEqual({ code: 0, out: 'web/1\n', err: '' });
   });
 
   test.each([
-    [['plan', 'drain', 'host-9'], 3, /host "host-9" not found/],
+    [['host', 'drain', 'host-9', '--plan'], 3, /host "host-9" not found/],
     [['plan', 'lose', 'nowhere'], 3, /host or zone "nowhere" not found/],
     [['plan', 'lose', 'a', 'host-2'], 2, /"a" is a zone: specify either a single zone or a list of hosts/],
-    [['plan', 'scale', 'nope', '3'], 3, /service "nope" not found/],
-    [['plan', 'scale', 'web', 'many'], 2, /many/],
-    [['plan', 'rebalance', '--max-moves', '0'], 2, /--max-moves/],
+    [['scale', 'nope', '3', '--plan'], 3, /service "nope" not found/],
+    [['scale', 'web', 'many', '--plan'], 2, /many/],
+    [['rebalance', '--plan', '--max-moves', '0'], 2, /--max-moves/],
     [['plan', 'frob'], 2, /frob/],
   ])('rejects %j', async (args, status, message) => {
     const { code, err } = await skep(...args);
@@ -123,21 +123,21 @@ describe('skep rebalance', () => {
 
   test('--stop cancels and reports the remaining moves, and succeeds if no rebalance is running', async () => {
     await skep('rebalance', '--max-moves', '1');
-    const { code, err } = await skep('rebalance', '--stop');
+    const { code, err } = await skep('rebalance', '--cancel');
     expect({ code, err }).toEqual({
       code: 0,
       err: 'Rebalance cancelled with 1 of 1 moves left. The remaining instances stay where they are.\n',
     });
     expect(stored()).toBeUndefined();
-    expect(await skep('rebalance', '--stop')).toMatchObject({
+    expect(await skep('rebalance', '--cancel')).toMatchObject({
       code: 0,
       err: 'No rebalance is in progress.\n',
     });
-    expect(JSON.parse((await skep('rebalance', '--stop', '-o', 'json')).out)).toMatchObject({ left: 0 });
-    expect((await skep('rebalance', '--stop', '--plan')).code).toBe(2);
+    expect(JSON.parse((await skep('rebalance', '--cancel', '-o', 'json')).out)).toMatchObject({ left: 0 });
+    expect((await skep('rebalance', '--cancel', '--plan')).code).toBe(2);
     expect((await skep('events')).out).toMatch(/rebalance cancelled with 1 of 1 moves left/);
-    await skep('brain', 'settings', 'autoRebalance=true');
-    expect((await skep('rebalance', '--stop')).err).toMatch(/To disable it: .*autoRebalance=false/);
+    await skep('settings', 'autoRebalance=true');
+    expect((await skep('rebalance', '--cancel')).err).toMatch(/To disable it: .*autoRebalance=false/);
   });
 
   test('writes nothing if the cells are balanced', async () => {

@@ -49,7 +49,7 @@ test.each([
     'instance',
     /^INSTANCE +CELL +CPU% +MEM +MEM% .* RESTARTS\nweb\/0 +a +97\.5 +60M +94 +- +- +1\n$/,
   ],
-  ['--cell a', 'instance', /^x\^\[\[2J +a +97\.5/m],
+  ['--host a', 'instance', /^x\^\[\[2J +a +97\.5/m],
   ['--all', 'instance', /^INSTANCE/],
   ['cells', 'host', /^CELL .* DISK%\n.* 40\n$/],
   ['--volumes shop/db', 'volume', /^shop\/db +a +1G$/m],
@@ -88,7 +88,7 @@ test.each([
   ['--every 1m --since 720h', 'maximum is 1440'],
   ['--routes --volumes', 'cannot be used together'],
   ['nope --since 1h', 'service, task, schedule or host "nope" not found'],
-  ['--cell b', 'host "b" not found'],
+  ['--host b', 'host "b" not found'],
 ])('rejects top %s', async (args, reason) => {
   const { code, err } = await top(args);
   expect([code > 0, err]).toEqual([true, expect.stringContaining(reason)]);

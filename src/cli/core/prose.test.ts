@@ -1,6 +1,7 @@
 import { describe, expect, test } from 'vitest';
 import { buildActual } from '../../../test/kit/builders.ts';
 import { atText } from '../../api/moments.ts';
+import { firstLine } from '../../api/status/first-line.ts';
 import type { PlacementScores } from '../../api/status/placement-scores.ts';
 import type { Status } from '../../api/status/status-shapes.ts';
 import type { Why } from '../../api/status/why-shapes.ts';
@@ -34,6 +35,8 @@ const status = (change: Partial<Status>): Status => ({
   tasks: { pending: 0, running: 0, completed: 0 },
   corrupt: [],
   problems: [],
+  problemList: [],
+  verdict: firstLine([], []),
   ...change,
 });
 

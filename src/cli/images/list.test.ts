@@ -83,8 +83,8 @@ test.each([
   ['docker.io/library/web:5', 'it is required by web'],
   ['web:6', 'used by a container on c-1'],
   ['web:8', 'host c-2 did not respond'],
-  ['web:8 --cell c-1', 'image web:8 not found on host c-1'],
-  ['web:3 --cell c-9', 'host "c-9" not found'],
+  ['web:8 --host c-1', 'image web:8 not found on host c-1'],
+  ['web:3 --host c-9', 'host "c-9" not found'],
 ])('rm %s removes nothing', async (words, reason) => {
   expect(await skep(`image rm -y ${words}`)).toMatchObject({
     err: expect.stringContaining(reason),
@@ -93,7 +93,7 @@ test.each([
 });
 
 test('rm removes an old image pulled from a registry', async () => {
-  expect(await skep('image rm -y web:3 --cell c-1')).toMatchObject({ code: 0, removed: [idOf(3)] });
+  expect(await skep('image rm -y web:3 --host c-1')).toMatchObject({ code: 0, removed: [idOf(3)] });
 });
 
 test("rm on all hosts deletes the tag's push record", async () => {

@@ -154,7 +154,7 @@ test.each([
 ])('rejects a layer that %s and does not record the push', async (reason, bytes) => {
   const { a, load, server } = await imageWorld();
   a.onPiece = (piece) => (piece.length > 100 ? zstdCompressSync(Buffer.alloc(bytes)) : piece);
-  expect(await load(first, '--cell', 'a')).toEqual({ code: 1, said: expect.stringContaining(reason) });
+  expect(await load(first, '--host', 'a')).toEqual({ code: 1, said: expect.stringContaining(reason) });
   expect(a.engine.held.size).toBe(0);
   expect((await server.bbs.list('/skep/v1/image/', server)).records).toEqual([]);
 });
@@ -180,7 +180,7 @@ test.each([
   ['has no name in the archive', await tarOf(oldLayout(one)), []],
   ['requires a name and tag', first, ['--as', `web@${one.id}`]],
   ['has uppercase letters', first, ['--as', 'Web:1']],
-  ['nobody', first, ['--cell', 'nobody']],
+  ['nobody', first, ['--host', 'nobody']],
 ])('rejects the load with "%s"', async (reason, archive, flags) => {
   const { a, load } = await imageWorld();
   const { code, said } = await load(archive, ...flags);

@@ -46,7 +46,7 @@ test('searches logs across an update and two cells', async () => {
   expect(await numbers('we', '--since', time(2), '--until', time(4))).toEqual([2, 3, 4]);
   expect(await numbers('web/0', '--history', '--tail', '1', '--grep', '[12]')).toEqual([2]);
   expect(await numbers('web', '--definition', '2')).toEqual([3, 5]);
-  expect(await numbers('--cell', 'a')).toEqual([0, 1, 2, 4]);
+  expect(await numbers('--host', 'a')).toEqual([0, 1, 2, 4]);
   const { out } = await skep(['logs', 'web/0', '--history', '-n', '1', '-o', 'jsonl']);
   const fields = { name: 'web/0', cell: 'b', id: 'new', definition: 2, stream: 'stdout', text: 'line 5' };
   expect(JSON.parse(out)).toEqual({ at: time(5), ...fields });
@@ -108,7 +108,7 @@ test('finds a removed workload by its full name before trying prefixes', async (
   expect(await numbers('--app', 'shop')).toEqual([1]);
   expect(await numbers('night')).toEqual([2]);
   expect((await skep(['task', 'logs', 'night'])).out).toBe('night a | line 2\n');
-  for (const args of [['nothing'], ['--app', 'blog'], ['web/7'], ['--cell', 'c'], ['no such']])
+  for (const args of [['nothing'], ['--app', 'blog'], ['web/7'], ['--host', 'c'], ['no such']])
     expect((await skep(['logs', ...args])).code).toBe(3);
 });
 

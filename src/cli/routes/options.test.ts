@@ -5,7 +5,7 @@ import { type ApiServer, startApiServer } from '../../../test/kit/api-server.ts'
 import { buildCell, buildDesired, type ClusterRecords, clusterRecords } from '../../../test/kit/builders.ts';
 import { runCli } from '../../../test/kit/cli/cli-run.ts';
 import { type EdgeList, edgeListSchema } from '../../api/routes/edge-shapes.ts';
-import { cellWords, wordsOf } from '../../model/capabilities.ts';
+import { featureFields } from '../../model/host-features.ts';
 import type { CellId } from '../../model/ids.ts';
 import { routeSpecSchema } from '../../model/route.ts';
 import { shareList } from '../../router/addresses.ts';
@@ -24,8 +24,7 @@ const dispatcher: Partial<Dispatcher> = {
 };
 const seed = (records: ClusterRecords) =>
   api.seed({ puts: clusterRecords(records).map(([key, value]) => ({ key, value })) });
-const cellThatKnows = (words: string[]) => buildCell(edge, { ...cellWords(words), address: '10.0.0.1' });
-const olderCell = cellThatKnows(wordsOf('cells').filter((word) => word !== 'route-options'));
+const edgeCell = buildCell(edge, { ...featureFields(), address: '10.0.0.1' });
 
 /** `~` stands for a space within an argument. */
 async function skep(line: string): Promise<string> {
@@ -46,7 +45,7 @@ beforeEach(async () => {
   const desired = Object.entries({ web: [80], auth: [9_091], two: [80, 81] }).map(([guid, ports]) =>
     buildDesired({ guid, instances: 1, ports }),
   );
-  await seed({ cells: [cellThatKnows(wordsOf('cells'))], desired });
+  await seed({ cells: [edgeCell], desired });
   await api.seed({ puts: [{ key: edgeSettingsKey, value: JSON.stringify({ v: 1, hosts: [edge] }) }] });
 });
 afterEach(() => api.close());

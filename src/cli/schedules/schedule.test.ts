@@ -19,9 +19,9 @@ test('add accepts the flags of task run, and set changes only the given settings
     'add night hourly app:1 -e A=1 -m 1G --time-zone Asia/Tokyo --time-limit 1h --overlap -- job -x',
   );
   expect(added.err).toContain('night is saved. Next runs (Asia/Tokyo): ');
-  expect((await skep('set night --image app:2 --time-limit 0 --no-overlap --cron', '0 4 * * *')).code).toBe(
-    0,
-  );
+  expect(
+    (await skep('set night --image app:2 --time-limit 0 --no-overlap --schedule', '0 4 * * *')).code,
+  ).toBe(0);
   const task = {
     image: 'app:2',
     env: [{ name: 'A', value: '1' }],

@@ -25,7 +25,7 @@ const end = (value: Rollout, done: number, of: number, problem?: RolloutProblem)
 
 test('shows progress until the restart finishes', async () => {
   await fixture.seedLrp('web', 2);
-  const run = fixture.start(['restart', 'web', '--max-parallel', '2', '--timeout', '90s']);
+  const run = fixture.start(['restart', 'web', '--max-parallel', '2', '--ready-within', '90s']);
   const asked = await begun();
   expect(asked).toMatchObject({ kind: 'restart', atOnce: 2, timeoutMs: 90_000, turns: [] });
   expect(asked).not.toHaveProperty('indexes');
@@ -80,7 +80,7 @@ test('Ctrl-C stops only the command and shows how to cancel the restart', async 
   expect(await run.code).toBe(130);
   expect(run.err.text).toContain('the restart continues: skep ps -w web\nTo cancel it: skep cancel web');
   expect(rollout()?.ended).toBeUndefined();
-  const stopped = await fixture.skep(['restart', '--stop', 'web']);
+  const stopped = await fixture.skep(['cancel', 'web']);
   expect(stopped).toMatchObject({
     code: 0,
     err: 'Cancelled the restart of web: 0 of 2 instances replaced.\n',

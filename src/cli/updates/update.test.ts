@@ -224,12 +224,12 @@ describe('skep update', () => {
     run.signal('SIGINT');
     expect(await run.code).toBe(130);
     expect(run.err.text).toContain('the update continues: skep update --watch web');
-    const paused = await skep(['update', '--pause', 'web']);
+    const paused = await skep(['pause', 'web']);
     expect([paused.code, rollout()?.change?.pause]).toEqual([0, expect.anything()]);
     expect((await skep(['update', '--watch', 'web'])).code).toBe(9);
-    expect((await skep(['update', '--continue', 'web', '-d'])).code).toBe(0);
+    expect((await skep(['resume', 'web', '-d'])).code).toBe(0);
     expect(rollout()?.change?.pause).toBeUndefined();
-    const aborting = start(['update', '--abort', 'web']);
+    const aborting = start(['cancel', 'web']);
     await eventually(() => expect(aborting.err.text).toMatch(/web is rolling back to version 1/));
     await end(rollout() as Rollout, 2, rollout()?.change?.back);
     expect(await aborting.code).toBe(0);

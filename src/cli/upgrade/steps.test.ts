@@ -5,6 +5,7 @@ import {
   type InstancesSeen,
   instancesOutcome,
   orderUpgrade,
+  refuseSkippedRelease,
   type UpgradeHost,
   type UpgradeOptions,
 } from './steps.ts';
@@ -140,4 +141,10 @@ describe('the outcome for instances after an upgrade', () => {
       expect(fate(elsewhere, { isDrained: true })).toEqual(left);
     });
   });
+});
+
+it('refuses to skip a release, and names the oldest member', () => {
+  const members = ['0.5.0', '0.4.0', '0.3.1'].map((version, index) => ({ name: `h${index}`, version }));
+  expect(() => refuseSkippedRelease(members, '0.6.0')).toThrow('h2 runs Skep 0.3.1');
+  expect(() => refuseSkippedRelease(members.slice(0, 1), '0.6.0')).not.toThrow();
 });

@@ -92,11 +92,6 @@ describe('moving a volume', () => {
       'host b: only 2K is free, but the copy requires',
     ],
     [
-      'a joined directory under an older leader',
-      ({ cells }) => Object.assign(cells.a.quirks, { hasJoined: true, isLeaderOlder: true }),
-      'The leader runs an older Skep version',
-    ],
-    [
       'a drained target',
       ({ put }) => put(cellSpecKey('b' as CellId), buildDrained('b')),
       'host b is drained',
@@ -124,15 +119,6 @@ describe('moving a volume', () => {
     expect(code).not.toBe(0);
     await expectUnmoved(world);
   });
-
-  test.each(['hasJoined', 'isLeaderOlder'] as const)(
-    'succeeds when only the %s quirk is set',
-    async (quirk) => {
-      const world = await copyWorld();
-      world.cells.a.quirks[quirk] = true;
-      expect(await world.skep('volume move data b')).toMatchObject({ code: 0 });
-    },
-  );
 
   test('is rejected if the target host cannot run the LRP', async () => {
     const world = await copyWorld({ memoryMb: 5_000 });

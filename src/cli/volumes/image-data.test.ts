@@ -46,9 +46,9 @@ test('status reports an anonymous volume as a note, not a problem', async () => 
 });
 
 test.each([
-  'plan drain a',
+  'host drain a --plan',
   'plan lose a',
-  'plan scale db 0',
+  'scale db 0 --plan',
   'scale db 0 -d',
   'stop db -d',
   'rm db -dy',

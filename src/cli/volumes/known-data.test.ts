@@ -109,7 +109,7 @@ describe('data from a previous cluster', () => {
   });
 
   test('still blocks a newly created volume, but not one in another application', async () => {
-    await done('volume create data --cell a');
+    await done('volume create data --host a');
     await refused('run db img:1 -d -v data:/d', 'would start empty');
     expect((await skep('volume show data')).out).toContain('so the volume cannot be mounted');
     await done('run db img:1 -d --app shop -v data:/d');

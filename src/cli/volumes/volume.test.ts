@@ -174,17 +174,17 @@ test('a lost cell can be forgotten while an instance is waiting for its volume',
 
 describe('create', () => {
   test('is idempotent and rejects conflicting settings for an existing name', async () => {
-    expect((await skep('volume create data --cell b')).err).toBe('Created volume data on b.\n');
+    expect((await skep('volume create data --host b')).err).toBe('Created volume data on b.\n');
     expect((await skep('volume create data --driver local')).err).toBe('Volume data already exists on b.\n');
-    await refused('volume create data --cell a', 'already exists on b', 'skep volume move data a');
+    await refused('volume create data --host a', 'already exists on b', 'skep volume move data a');
     await refused('volume create data --driver rbd', 'already exists without a driver');
   });
 
   test.each([
-    ['--cell full', 'host full is not accepting new volumes: its disk is full'],
-    ['--cell b', 'host b is not accepting new volumes: it is drained'],
-    ['--cell nobody', 'host "nobody" not found'],
-    ['--cell a --driver rbd', 'cannot be assigned to a host'],
+    ['--host full', 'host full is not accepting new volumes: its disk is full'],
+    ['--host b', 'host b is not accepting new volumes: it is drained'],
+    ['--host nobody', 'host "nobody" not found'],
+    ['--host a --driver rbd', 'cannot be assigned to a host'],
     ['--opt o=addr=nas', 'requires the type and device options'],
     ['--opt type=none --opt o=bind --opt device=/srv/../etc', 'must be an absolute path'],
     ['--opt nonsense', '--opt expects NAME=VALUE'],
@@ -275,8 +275,8 @@ describe('rm', () => {
 test('a drain lists volumes and is rejected if their instances cannot move', async () => {
   await seedVolumes(buildVolume('data', 'a', { bytes: 2 ** 30 }));
   await seedDb();
-  expect((await skep('plan drain a')).out).toMatch(/^data +1G +a +b +db\/0$/m);
-  expect((await skep('plan drain a')).out).toMatch(
+  expect((await skep('host drain a --plan')).out).toMatch(/^data +1G +a +b +db\/0$/m);
+  expect((await skep('host drain a --plan')).out).toMatch(
     /\n.*--move-volumes would move 1 of these instances with its volume/,
   );
   expect(await skep('host drain a --plan')).toMatchObject({ code: 5 });
@@ -300,7 +300,7 @@ test('drain and host removal explain how to move a bind mount instead of suggest
     'cell drain a -d',
     `${advice}; for the others, use --move-volumes to move their volumes first`,
   );
-  expect((await skep('plan drain a')).out).not.toMatch(/add a host with|its volume, which/);
+  expect((await skep('host drain a --plan')).out).not.toMatch(/add a host with|its volume, which/);
   const removal = await skep('host rm a --no-uninstall --plan');
   expect(removal.out + removal.err).toContain(advice);
   expect(removal.out + removal.err).not.toMatch(/make room|free up/);

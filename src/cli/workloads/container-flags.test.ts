@@ -5,7 +5,6 @@ import { buildCell, buildDesired, buildTask } from '../../../test/kit/builders.t
 import { cliFixture } from '../../../test/kit/cli/cli-fixture.ts';
 import { lrpSpec } from '../../agent/core/container-spec.ts';
 import { identityOf, labelsOf } from '../../agent/docker/container-view.ts';
-import { hasOptionsOrDevices } from '../../model/container-options.ts';
 import type { DesiredLrp, DesiredLrpInput } from '../../model/desired-lrp.ts';
 import type { CellId, ProcessGuid } from '../../model/ids.ts';
 import { encode } from '../../store/core/codec.ts';
@@ -34,7 +33,18 @@ test('each option is stored, shown in the diff and removed by --no-…', async (
   const resets = [...flags.matchAll(/--(\S+)/g)].map(([, name]) => `--no-${name}`);
   const { err } = await skep(`update web -y -d ${resets.join(' ')}`);
   expect(err.match(/→ (no|\w+ default|container ID)/g)).toHaveLength(resets.length);
-  expect(hasOptionsOrDevices(web())).toBe(false);
+  for (const field of [
+    'capAdd',
+    'stopSignal',
+    'ulimits',
+    'shmMb',
+    'tmpfs',
+    'extraHosts',
+    'networks',
+    'gpus',
+    'devices',
+  ])
+    expect(web()).not.toHaveProperty(field);
 });
 
 test.each([
@@ -65,10 +75,10 @@ test.each([
 });
 
 test('lists networks declared in the settings or used by a service', async () => {
-  expect((await skep('brain settings networks=proxy,mail')).out).toMatch(/networks +proxy,mail/);
+  expect((await skep('settings networks=proxy,mail')).out).toMatch(/networks +proxy,mail/);
   expect(knownNetworks(fixture.api.replica.state)).toEqual(['mail', 'proxy']);
   await skep('run web app -d -n 0 --network own');
-  expect((await skep('brain settings networks=')).out).toMatch(/networks +none/);
+  expect((await skep('settings networks=')).out).toMatch(/networks +none/);
   expect(knownNetworks(fixture.api.replica.state)).toEqual(['own']);
 });
 

@@ -78,16 +78,16 @@ describe('skep settings', () => {
     });
   });
   test('shows, sets and validates requestWaitSeconds', async () => {
-    expect((await skep('brain', 'settings')).out).toMatch(/^requestWaitSeconds +60$/m);
-    expect((await skep('brain', 'settings', 'requestWaitSeconds=5')).out).toMatch(/^requestWaitSeconds +5$/m);
-    expect((await skep('brain', 'settings', 'requestWaitSeconds=301')).err).toContain('300');
+    expect((await skep('settings')).out).toMatch(/^requestWaitSeconds +60$/m);
+    expect((await skep('settings', 'requestWaitSeconds=5')).out).toMatch(/^requestWaitSeconds +5$/m);
+    expect((await skep('settings', 'requestWaitSeconds=301')).err).toContain('300');
   });
   test.each([
     ['maxstarting=2', /unknown setting "maxstarting"[^]*maxStarting/],
     ['preemption=yes', /true or false/],
     ['binPackWeight=-1', /a non-negative number/],
   ])('rejects %s', async (change, said) => {
-    expect(await skep('brain', 'settings', change)).toMatchObject({
+    expect(await skep('settings', change)).toMatchObject({
       code: 2,
       err: expect.stringMatching(said) as string,
     });

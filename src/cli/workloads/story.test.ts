@@ -33,7 +33,7 @@ test("lists a cell's events through the end of the --until minute", async () => 
   const minute = '2026-03-01T03:12Z';
   const { out } = await fixture.skep([
     'events',
-    '--cell',
+    '--host',
     'a',
     '--since',
     minute,

@@ -2,9 +2,8 @@ import { expect, test } from 'vitest';
 import { AlertWorld, fullDisk, urlOf } from '../../../test/kit/alerts/alert-world.ts';
 import { paths } from '../../api/paths.ts';
 import { channelsMax } from '../../model/alert.ts';
-import { root, serverKey } from '../../store/core/keys.ts';
+import { root } from '../../store/core/keys.ts';
 import { operations } from '../http/operations.ts';
-import { put } from '../write.ts';
 import { alertProblems } from './problems.ts';
 import { targetKey } from './records.ts';
 
@@ -90,19 +89,6 @@ test('a URL that cannot be decrypted, as after a restore without the key, makes 
   expect(await world.add('ops', { replace: true })).toHaveProperty('signingKey');
   await world.seconds(5);
   expect(world.got('ops')).toEqual(['firing disk.full']);
-});
-
-test('an older server blocks new channels, is reported as a problem and gets no unreadable events', async () => {
-  const world = await AlertWorld.start();
-  await world.add('ops');
-  const record = { server: 'old', apiAddress: 'old:7400', memberId: 'm', version: '0.1.0', startedAt: 0 };
-  world.store(put(serverKey('old'), { v: 1, ...record }));
-  await expect(world.add('more')).rejects.toThrow('server old is running an older Skep version');
-  expect(problemsOf(world)).toEqual(['alert.server']);
-  const newer = await world.done(operations.listNewerRecords(world.context, {}, world.call));
-  expect(newer.alerts).toEqual(['ops']);
-  await world.done(operations.removeAlertChannel(world.context, ops, world.call));
-  expect(world.context.replica.state.events.size).toBe(1);
 });
 
 test('a mute replaces an earlier one for its target, notes unknown targets and can be ended', async () => {

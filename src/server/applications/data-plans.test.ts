@@ -10,11 +10,9 @@ import type { Caller } from '../../api/access.ts';
 import { applicationPlanLines } from '../../cli/applications/application-prose.ts';
 import { painter } from '../../cli/core/format.ts';
 import type { ApplicationInput } from '../../model/application.ts';
-import { capabilities } from '../../model/capabilities.ts';
-import { serverWords } from '../../model/host-features.ts';
 import type { Volume } from '../../model/volume.ts';
 import { encode } from '../../store/core/codec.ts';
-import { keyOf, volumeKey } from '../../store/core/keys.ts';
+import { volumeKey } from '../../store/core/keys.ts';
 import { volumeOf } from '../../store/core/volumes.ts';
 
 const shop = (image: string, more: Partial<ApplicationInput> = {}) =>
@@ -53,7 +51,7 @@ test('noSnapshot survives a leader change and applies to one update only', async
   expect([world.lrp('db')?.generation, world.lrp('db')?.noSnapshotFor]).toEqual([3, undefined]);
 });
 
-test('noSnapshot is rejected for an application user, or if a server runs an older version', async () => {
+test('noSnapshot is rejected for an application user', async () => {
   const { world } = await running(true);
   const input = { params: { name: 'shop' }, body: { spec: shop('db:2'), noSnapshot: true } };
   const ci: Caller = {
@@ -67,16 +65,6 @@ test('noSnapshot is rejected for an application user, or if a server runs an old
   await expect(world.call('planApplication', input, ci)).rejects.toThrow(
     'not allowed to skip the pre-update snapshot',
   );
-  const key = keyOf('server', { server: 'old' });
-  const knows = serverWords.filter((word) => word !== capabilities.waivedSnapshots.servers);
-  await world.server.put(
-    key,
-    encode('server', { v: 1, server: 'old', apiAddress: '', memberId: '', version: '', startedAt: 0, knows }),
-  );
-  const said = 'does not support updates without a snapshot';
-  await expect(world.call('planApplication', input)).rejects.toThrow(said);
-  const update = { params: { guid: 'shop_db' }, body: { change: { image: 'db:2' }, noSnapshot: true } };
-  await expect(world.call('startUpdate', update)).rejects.toThrow(said);
 });
 
 test('the plan estimates the pause for a new standby copy, but only once', async () => {

@@ -10,7 +10,6 @@ import { buildCell } from '../../../test/kit/builders.ts';
 import { applicationPlanLines } from '../../cli/applications/application-prose.ts';
 import { painter } from '../../cli/core/format.ts';
 import type { ApplicationInput } from '../../model/application.ts';
-import { capabilities, wordsOf } from '../../model/capabilities.ts';
 import type { CellId } from '../../model/ids.ts';
 import { encode } from '../../store/core/codec.ts';
 import { presenceKey } from '../../store/core/keys.ts';
@@ -203,15 +202,4 @@ test('shows what is stored for an application without services', async () => {
     'New application shop:\n  + middleware auth',
   );
   expect(await linesOf(world, buildShop([]))).toContain('name and history are stored');
-});
-
-test('warns that an older cell does not preserve file ownership in a directory', async () => {
-  const world = await ApplicationWorld.begin();
-  const spec = buildShop([buildService('web', { secrets: [{ name: 'shop_conf', folder: true }] })], {
-    secrets: [buildSecret('shop_conf', 'packed')],
-  });
-  expect((await world.plan(spec)).warnings).toEqual([]);
-  const knows = wordsOf('cells').filter((word) => word !== capabilities.directoryOwners.cells);
-  await world.server.put(presenceKey('old' as CellId), encode('presence', buildCell('old', { knows })));
-  expect((await world.plan(spec)).warnings).toEqual([expect.stringContaining('owned by root on that host')]);
 });

@@ -6,17 +6,15 @@ import {
   buildSecret,
   buildService,
   buildShop,
-  knowingCell,
 } from '../../../test/kit/applications/application-world.ts';
 import { differencesOf, differenceText } from '../../api/updates/definition-diff.ts';
 import { hiddenDifference, withEnvSince, withoutValues } from '../../api/workloads/hidden-values.ts';
-import { wordsOf } from '../../model/capabilities.ts';
 import type { CellId, ProcessGuid } from '../../model/ids.ts';
 import { type SidecarInput, sidecarsSchema } from '../../model/sidecar.ts';
 import { backupDefaults } from '../../model/volume-backup.ts';
 import { encode } from '../../store/core/codec.ts';
 import { historyOf } from '../../store/core/definitions.ts';
-import { actualKey, presenceKey } from '../../store/core/keys.ts';
+import { actualKey } from '../../store/core/keys.ts';
 import { imagesOfCell } from '../../store/core/needed-images.ts';
 import { usersOf } from '../../store/core/volumes.ts';
 import { commandsLrp } from '../backups/volumes/backup-job.ts';
@@ -38,12 +36,6 @@ async function begin() {
   const lrp = () => state.desired.get(guid)?.value;
   const instance = () => state.actual.get(guid)?.get(0)?.ordinary?.value;
   return { world, state, lrp, instance, sidecar: () => lrp()?.sidecars?.[0] };
-}
-
-async function makeOlder(world: ApplicationWorld, id: string): Promise<void> {
-  const knows = wordsOf('cells').filter((word) => word !== 'sidecars');
-  await world.server.put(presenceKey(id as CellId), encode('presence', { ...knowingCell(id), knows }));
-  await world.pass(250);
 }
 
 test("a sidecar's image is pinned until --pull, and is listed among its cell's images", async () => {
@@ -91,18 +83,6 @@ test.each<[Partial<SidecarInput>, string]>([
   await world.call('desireLrp', { body: { guid, image: 'web', sidecars: [{ ...vpn, ...sidecar }] } });
   await world.pass(2_000);
   expect(instance()?.placementError?.cause?.code).toBe(code);
-});
-
-test('an older cell blocks new sidecars and is not assigned instances that have them', async () => {
-  const { world, instance } = await begin();
-  await world.call('desireLrp', { body: { guid, image: 'web', instances: 0, sidecars: [vpn] } });
-  for (const id of ['a', 'b']) await makeOlder(world, id);
-  await expect(
-    world.call('desireLrp', { body: { guid: 'other', image: 'web', sidecars: [vpn] } }),
-  ).rejects.toThrow(/older Skep version that does not support sidecars/);
-  await world.call('updateLrp', { params: { guid }, query: {}, body: { instances: 1 } });
-  await world.pass(2_000);
-  expect(instance()?.placementError?.cause?.code).toBe('sidecars');
 });
 
 test("changing a sidecar's secret updates the instance", async () => {

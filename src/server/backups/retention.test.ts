@@ -12,7 +12,6 @@ import {
   shop,
 } from '../../../test/kit/volumes/backed-up-shop.ts';
 import type { BackupWorld } from '../../../test/kit/volumes/backup-world.ts';
-import { featureFields } from '../../model/host-features.ts';
 import type { CellId } from '../../model/ids.ts';
 import { backupDefaults } from '../../model/volume-backup.ts';
 import { presenceKey, volumeKey } from '../../store/core/keys.ts';
@@ -93,10 +92,7 @@ test("a volume's chosen policy is exact too", async () => {
 
 test('a host that does not know the safeguards deletes nothing under the default', async () => {
   const world = await shop();
-  await world.put(presenceKey('a' as CellId), {
-    ...knowingCell('a'),
-    ...featureFields().filter((word) => word !== 'format-7'),
-  });
+  await world.put(presenceKey('a' as CellId), { ...knowingCell('a'), version: '0.5.0' });
   await ownTarget(world);
   await backUpVolume(world);
   expect(world.asks.at(-1)).toMatchObject({ action: 'tidyBackups', keep: { last: 10_000 } });

@@ -2,7 +2,6 @@
 
 import { expect, test } from 'vitest';
 import { lostHosts } from '../../../test/kit/alerts/unhealthy-cluster.ts';
-import { knowingCell } from '../../../test/kit/applications/application-world.ts';
 import {
   backedUp,
   backUpVolume,
@@ -18,8 +17,7 @@ import {
 } from '../../../test/kit/volumes/backed-up-shop.ts';
 import { login, passphrase, target } from '../../../test/kit/volumes/backup-world.ts';
 import { SkepError } from '../../base/core/errors.ts';
-import { capabilities, cellWords, wordsOf } from '../../model/capabilities.ts';
-import { presenceKey, rosterKey, volumeKey } from '../../store/core/keys.ts';
+import { rosterKey, volumeKey } from '../../store/core/keys.ts';
 import { lossChecks } from './core/problems.ts';
 
 test('damage stays reported until a full read passes, and blocks pruning of that repository only', async () => {
@@ -240,19 +238,6 @@ test('a repository that cannot be checked neither passes nor counts as damaged',
     { text: expect.stringContaining('could not be verified: volume data') },
   ]);
   expect(world.record?.faults).toBeUndefined();
-});
-
-test('damage that an older host reports without an error code is recorded', async () => {
-  const world = await backedUp();
-  const host = knowingCell('a');
-  const words = wordsOf('cells').filter((word) => word !== capabilities.backupChecks.cells);
-  await world.put(presenceKey(host.cellId), { ...host, ...cellWords(words) });
-  world.beforeAsk = ({ action }) => {
-    if (action === 'tidyBackups') throw new SkepError('Unavailable', 'the repository is damaged: pack 4f2a');
-  };
-  await backUpVolume(world);
-
-  expect(loss(world)).toContain('the backup is damaged for data');
 });
 
 test('an exclusion that an older release stored unescaped is ignored until it is set again', async () => {

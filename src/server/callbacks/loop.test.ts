@@ -239,18 +239,12 @@ test("without the task's cell, prefers a cell that its placement allows and neve
   expect(posts.map(({ cellId }) => cellId)).toEqual(['d', 'c', 'd']);
 });
 
-const without = (word: string) => ({
-  ...knowingCell('a'),
-  ...featureFields().filter((one) => one !== word),
-});
-
 test.each<[string, Partial<TaskInput>, CellPresence?]>([
   ['invalid callback URL', { completionCallbackUrl: 'http://[hunter2' }],
   ['invalid callback URL', { completionCallbackUrl: 'http://ci.test/${UNKNOWN}' }],
   ['interactive', { interactive: true }],
   ['no network', { networkMode: 'none' }],
-  ['static busybox', {}, without('step-tools')],
-  ['older Skep version', {}, without('callbacks')],
+  ['static busybox', {}, { ...knowingCell('a'), ...featureFields(['stepTools']) }],
 ])('rejects a callback: %s', async (said, more, cell = knowingCell('a')) => {
   const { message } = await refusal((await fixture([], [cell])).desire(more));
   expect(message).toContain(said);

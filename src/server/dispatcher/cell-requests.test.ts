@@ -5,11 +5,9 @@ import { cell, cellRequests, crashed, other, presence, web } from '../../../test
 import { virtualClock } from '../../../test/kit/virtual-clock.ts';
 import type { CellRequestParams } from '../../api/cells/cell-protocol.ts';
 import { silentLog } from '../../base/log.ts';
-import { allCapabilities, cellKnows } from '../../model/capabilities.ts';
 import { defaults } from '../../model/defaults.ts';
-import { featureFields, serverWords } from '../../model/host-features.ts';
+import { featureFields } from '../../model/host-features.ts';
 import type { CellId } from '../../model/ids.ts';
-import { rolloutRecords } from '../../model/rollout.ts';
 import type { Mutation } from '../../store/bbs.ts';
 import { encode } from '../../store/core/codec.ts';
 import { actualKey, presenceKey, serverKey } from '../../store/core/keys.ts';
@@ -32,13 +30,13 @@ describe('presence', () => {
     expect(await s().ask('heartbeat', { leaseId, revision })).toBe('ResourceNotFound');
   });
 
-  test('preserves the values that release 0.2.0 compares', async () => {
+  test('preserves the values that release 0.5.0 compares', async () => {
     const words = featureFields();
     await answerCellRequest(s().contextOf(), 'register', { presence: { ...presence, ...words } });
     await s().clock.settle();
     const stored = s().replica.state.cells.get(cell)?.value;
     expect([stored?.writtenIn, stored?.knows?.length, stored?.alsoKnows?.length]).toEqual([3, 3, 21]);
-    expect(allCapabilities.filter((one) => !cellKnows(stored, one))).toEqual([]);
+    expect(stored).toMatchObject(words);
   });
 
   test('must be registered again after a delayed request overwrites it under another lease', async () => {
@@ -65,9 +63,9 @@ describe('presence', () => {
     await s().bbs.commit([{ compare: [], puts: [asOlder] }], s().contextOf());
     await s().clock.settle();
     const cut = { leaseId, revision: s().replica.state.revision };
-    await s().put(serverKey('a'), encode('server', { ...server, knows: [rolloutRecords] }));
+    await s().put(serverKey('a'), encode('server', { ...server, version: '0.5.0' }));
     expect(await s().ask('heartbeat', cut)).toBe('');
-    await s().put(serverKey('a'), encode('server', { ...server, knows: serverWords }));
+    await s().put(serverKey('a'), encode('server', { ...server, version: '0.6.0' }));
     expect(await s().ask('heartbeat', cut)).toBe('ResourceNotFound');
     expect(await s().ask('heartbeat', await register())).toBe('');
   });

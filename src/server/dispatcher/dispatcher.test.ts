@@ -1,4 +1,5 @@
 import { afterEach, beforeEach, expect, test, vi } from 'vitest';
+import { buildCell } from '../../../test/kit/builders.ts';
 import { socketPair } from '../../../test/kit/socket-pair.ts';
 import { type MemoryBbs, memoryBbs } from '../../../test/kit/store/memory/memory-bbs.ts';
 import { type VirtualClock, virtualClock } from '../../../test/kit/virtual-clock.ts';
@@ -9,7 +10,7 @@ import { type ActualLrp, claim, newActualLrp } from '../../model/actual-lrp.ts';
 import { desiredLrpSpecSchema, desireLrp } from '../../model/desired-lrp.ts';
 import type { CellId, InstanceGuid, ProcessGuid } from '../../model/ids.ts';
 import { encode } from '../../store/core/codec.ts';
-import { actualKey, desiredKey, serverKey } from '../../store/core/keys.ts';
+import { actualKey, desiredKey, presenceKey, serverKey } from '../../store/core/keys.ts';
 import { createReplica } from '../../store/follow-replica.ts';
 import { reportsAtOnce } from '../cell-commits.ts';
 import type { Dispatcher } from '../context.ts';
@@ -43,14 +44,14 @@ afterEach(() => {
 });
 
 /** Connects as a cell and records the messages it receives. */
-function dial(cellId: CellId = cell, maxQueued = 64) {
+function dial(cellId: CellId = cell, maxQueued = 64, options = { hasUnknownRelease: false }) {
   const pair = socketPair({ maxQueued });
   const { left, right } = pair;
   const told: ServerMessage[] = [];
   const reading = (async () => {
     for await (const data of right.messages) told.push(JSON.parse(String(data)) as ServerMessage);
   })();
-  const served = dispatcher.serve(cellId, left);
+  const served = dispatcher.serve(cellId, left, options);
   const assignments = () => told.filter((m): m is Assignments => m.type === 'assignments');
   return { socket: right, server: left, told, served, reading, cut: () => pair.cut(), assignments };
 }
@@ -363,4 +364,33 @@ test('close disconnects every cell and leaves no timers', async () => {
   await link.served;
   expect(await link.socket.closed).toMatchObject({ code: 1001 });
   expect(clock.pendingTimers).toBe(before);
+});
+
+test.each([
+  ['0.4.0', []],
+  ['0.5.0', [['i-0']]],
+])('a host that registers with %s is assigned %j', async (version, assigned) => {
+  follow();
+  await put(desiredKey(web), desired());
+  await put(actualKey(web, 0), encode('actual', claimed(0)));
+  const link = dial(cell, 64, { hasUnknownRelease: true });
+  await clock.advance(50);
+  expect(link.assignments()).toEqual([]);
+
+  const params = { presence: buildCell(cell, { version }) };
+  await link.socket.send(JSON.stringify({ type: 'request', id: 1, method: 'register', params }));
+  await clock.advance(1_000);
+  expect(link.assignments().map(guids)).toEqual(assigned);
+  expect([...(dispatcher.refusedHosts?.() ?? [])]).toEqual(assigned.length > 0 ? [] : [[cell, version]]);
+});
+
+test('a request that the previous release does not know is not sent to it', async () => {
+  follow();
+  await put(presenceKey(cell), encode('presence', buildCell(cell, { version: '0.5.0' })));
+  const link = dial();
+  await clock.advance(50);
+  await expect(dispatcher.openStream(cell, { kind: 'deleteOldState' }, life)).rejects.toThrow(
+    'requires Skep 0.6 on every host, but cell-1 runs an earlier release',
+  );
+  expect(link.told.filter(({ type }) => type === 'open')).toEqual([]);
 });

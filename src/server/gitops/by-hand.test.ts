@@ -4,7 +4,7 @@ import { buildService, buildShop } from '../../../test/kit/applications/applicat
 import { begin, params, shop, url } from '../../../test/kit/applications/follow-fixture.ts';
 import { buildCell } from '../../../test/kit/builders.ts';
 import { SkepError } from '../../base/core/errors.ts';
-import { wordsOf } from '../../model/capabilities.ts';
+import { featureFields } from '../../model/host-features.ts';
 import type { CellId } from '../../model/ids.ts';
 import { encode } from '../../store/core/codec.ts';
 import { presenceKey } from '../../store/core/keys.ts';
@@ -47,9 +47,9 @@ test('a new password is not listed as a manual change, since commits do not reve
 
 test('rejects the rehearse option on a cluster that cannot run rehearsals', async () => {
   const { world, view } = await begin();
-  const knows = wordsOf('cells').filter((word) => word !== 'services');
+  const features = featureFields(['serviceNetworking']);
   for (const cellId of ['a', 'b'])
-    await world.server.put(presenceKey(cellId as CellId), encode('presence', buildCell(cellId, { knows })));
+    await world.server.put(presenceKey(cellId as CellId), encode('presence', buildCell(cellId, features)));
   await expect(world.call('setFollow', { params, body: { url, rehearse: true } })).rejects.toThrow(
     'service networking is not available on any host',
   );

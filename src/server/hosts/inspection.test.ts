@@ -7,7 +7,6 @@ import { buildVolume } from '../../../test/kit/volumes/volume-play.ts';
 import { until } from '../../../test/kit/wait.ts';
 import type { HostDisks } from '../../api/cells/host-inspection.ts';
 import { problemList } from '../../api/status/problem.ts';
-import { cellWords, wordsOf } from '../../model/capabilities.ts';
 import type { CellId } from '../../model/ids.ts';
 import { summarizeConsumers } from './core/disk-consumers.ts';
 import { diskProblems } from './core/host-problems.ts';
@@ -30,8 +29,7 @@ const disk = {
 };
 const disks: HostDisks = { fileSystems: [disk], isScanning: false, warnings: [] };
 
-const start = (words = wordsOf('cells')) =>
-  startScenario({ records: [{ cells: [buildCell('a', cellWords(words))] }] });
+const start = () => startScenario({ records: [{ cells: [buildCell('a')] }] });
 
 test('the consumers add up to the used space, and old copies are recognised', () => {
   const old = { id: 'old', kind: 'aside', cellId: id, epoch: 1, at: 0, bytes: 200 * mib } as const;
@@ -63,16 +61,6 @@ test('a disk alert names the largest consumers', async () => {
   const details = diskAlertDetails(api.context, { code: 'disk.full', subject: 'a:/data' }, api.signal);
   await answerCell(api, disks);
   expect(await details).toEqual([expect.stringContaining('Largest: web/0 (container, 600M)')]);
-});
-
-test('does not query an older agent', async () => {
-  const api = await start([]);
-  await expect(api.client.call('getHostDisks', { params: { id } }, api)).rejects.toThrow(
-    'cannot list disk usage',
-  );
-  expect(await diskAlertDetails(api.context, { code: 'disk.usage', subject: 'a' }, api.signal)).toEqual([]);
-  expect(await runCli(['host', 'show', 'a'], { server: api.socketPath }).code).toBe(0);
-  expect(api.opened).toEqual([]);
 });
 
 test.each([

@@ -26,7 +26,7 @@ const roomEnough = {
 async function imageOnOneHost() {
   const world = await imageWorld();
   const { a, b, c, server, secondCopies } = world;
-  await world.load(await tarOf(oldLayout(proxy, 'proxy:1')), '--cell', 'a');
+  await world.load(await tarOf(oldLayout(proxy, 'proxy:1')), '--host', 'a');
   for (const { engine } of [b, c]) engine.held.clear();
   const desired = buildDesired({ image: 'proxy:1', imageDigest: proxy.id, instances: 1 });
   await server.seed({ puts: [{ key: desiredKey(desired.guid), value: encode('desired', desired) }] });

@@ -4,9 +4,9 @@ import { type ApiServer, startApiServer } from '../../../test/kit/api-server.ts'
 import { buildActual, buildDesired, buildDrained, clusterRecords } from '../../../test/kit/builders.ts';
 import { refusal } from '../../../test/kit/refusal.ts';
 import type { ProcessGuid } from '../../model/ids.ts';
-import { endRollout, rolloutRecords } from '../../model/rollout.ts';
+import { endRollout } from '../../model/rollout.ts';
 import { encode } from '../../store/core/codec.ts';
-import { rolloutKey, serverKey } from '../../store/core/keys.ts';
+import { rolloutKey } from '../../store/core/keys.ts';
 
 const [web, db] = ['web', 'db'] as ProcessGuid[] as [ProcessGuid, ProcessGuid];
 let server: ApiServer;
@@ -81,20 +81,4 @@ test('queues several restarts in sequence, or none if any is invalid', async () 
     code: 'ResourceConflict',
     message: expect.stringMatching(/^a restart of "web" by .* is in progress: 0 of 1 instances replaced$/),
   });
-});
-
-test('rejects a restart that an older server would undo, and names the server', async () => {
-  const record = { v: 1, apiAddress: 'x:1', memberId: 'm', version: '0.1.0', startedAt: 1 } as const;
-  const put = (name: string, more = {}) =>
-    server.seed({
-      puts: [{ key: serverKey(name), value: encode('server', { ...record, server: name, ...more }) }],
-    });
-  await put('host-a', { knows: [rolloutRecords] });
-  await put('host-b');
-  expect(await refusal(begin({ guid: web }))).toMatchObject({
-    code: 'InvalidStateTransition',
-    message: 'server host-b is running an older Skep version that would undo the restart',
-  });
-  await put('host-b', { knows: [rolloutRecords] });
-  await begin({ guid: web });
 });

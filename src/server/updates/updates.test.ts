@@ -6,16 +6,8 @@ import { refusal } from '../../../test/kit/refusal.ts';
 import type { RouteInput } from '../../api/endpoints.ts';
 import { featureFields } from '../../model/host-features.ts';
 import type { ProcessGuid, TaskGuid } from '../../model/ids.ts';
-import { rolloutRecords } from '../../model/rollout.ts';
 import { encode, encodeAt, type RecordValue } from '../../store/core/codec.ts';
-import {
-  actualKey,
-  definitionKey,
-  presenceKey,
-  rolloutKey,
-  serverKey,
-  taskKey,
-} from '../../store/core/keys.ts';
+import { actualKey, definitionKey, rolloutKey, taskKey } from '../../store/core/keys.ts';
 
 const web = 'web' as ProcessGuid;
 let server: ApiServer;
@@ -110,36 +102,6 @@ describe('rejects an update without changing anything', () => {
     const removed = { code: 'ResourceNotFound', message: 'service "web" is being removed' };
     expect(await refusal(begin(second))).toMatchObject(removed);
     expect(await refusal(planned(second))).toMatchObject(removed);
-  });
-
-  test('while an older host is present, naming the host, and also rejects custom entrypoints', async () => {
-    const entrypoint = ['/start'];
-    const create = () =>
-      server.client.call('desireLrp', { body: { guid: 'new', image: 'busybox', entrypoint } }, limits);
-    const task = () =>
-      server.client.call('desireTask', { body: { guid: 'job', image: 'busybox', entrypoint } }, limits);
-    await seed(presenceKey('b' as never), buildCell('b'));
-    for (const call of [() => begin(second), () => planned(second), create, task]) {
-      expect(await refusal(call())).toMatchObject({
-        code: 'InvalidStateTransition',
-        message: expect.stringMatching(/^host b is running an older Skep version that does not support /),
-      });
-    }
-    await seed(presenceKey('b' as never), buildCell('b'));
-    const record = {
-      v: 1,
-      server: 'host-b',
-      apiAddress: 'x:1',
-      memberId: 'm',
-      version: '0.1.0',
-      startedAt: 1,
-    } as const;
-    await seed(serverKey('host-b'), record);
-    expect(await refusal(begin(second))).toMatchObject({
-      message: expect.stringMatching(/^server host-b is running/),
-    });
-    await seed(serverKey('host-b'), { ...record, knows: [rolloutRecords] });
-    await Promise.all([begin(second), create(), task()]);
   });
 });
 

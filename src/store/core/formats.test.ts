@@ -1,37 +1,33 @@
 import { expect, test } from 'vitest';
-import { newestFormat } from '../../model/capabilities.ts';
+import { currentFormat, previousFormat } from '../../model/release.ts';
 import { decode } from './codec.ts';
-import { formatsOf } from './formats.ts';
-
-const formatOf = formatsOf([
-  { what: 'sidecars', format: 3, fields: { volume: ['sidecars', 'sets.why=vpn', 'cells.*.mark'] } },
-  { what: 'notes', format: 1, fields: { volume: ['note'] } },
-]);
+import { formatOf } from './formats.ts';
 
 test.each<[object, number]>([
-  [{}, 1],
-  [{ sidecars: undefined }, 1],
-  [{ sidecars: [] }, 3],
-  [{ sets: [{ why: 'move' }] }, 1],
-  [{ sets: [{ why: 'move' }, { why: 'vpn' }] }, 3],
-  [{ cells: { a: {} } }, 1],
-  [{ cells: { a: {}, b: { mark: false } } }, 3],
-  [{ note: 'x' }, 1],
-  // Fields that decide the format of other kinds.
-  [{ env: [], number: 1, definition: 2, entrypoint: [] }, 1],
-])('a volume with %j has format %i', (record, format) => {
-  expect(formatOf('volume', record)).toBe(format);
+  [{}, previousFormat],
+  [{ localPorts: undefined }, previousFormat],
+  [{ localPorts: [] }, currentFormat],
+  [{ services: [{ lrp: {} }] }, previousFormat],
+  [{ services: [{ lrp: {} }, { lrp: { sharedMounts: ['/data'] } }] }, currentFormat],
+  [{ failover: { mirror: false } }, previousFormat],
+  [{ failover: { mirror: true } }, currentFormat],
+])('a revision with %j has format %i', (record, format) => {
+  expect(formatOf('revision', record)).toBe(format);
 });
 
 test('a field only affects the format of its own record kind', () => {
-  expect(formatOf('route', { sidecars: [] })).toBe(1);
+  expect(formatOf('route', { localPorts: [] })).toBe(previousFormat);
 });
 
-test('[diego 362] reads the newest supported format and rejects a later one', () => {
+test('a field that the previous release may drop does not block a rollback', () => {
+  expect(formatOf('desired', { sharedMounts: ['/data'] })).toBe(previousFormat);
+});
+
+test('[diego 362] reads the current format and rejects a later one', () => {
   const domain = { name: 'd', ttlSeconds: 0, updatedAt: 1 };
   const read = (v: number) => decode('domain', JSON.stringify({ ...domain, v }));
-  expect(read(newestFormat)).toEqual({ ok: true, value: { ...domain, v: 1 } });
-  expect(read(newestFormat + 1)).toEqual({
+  expect(read(currentFormat)).toEqual({ ok: true, value: { ...domain, v: 1 } });
+  expect(read(currentFormat + 1)).toEqual({
     ok: false,
     reason: expect.stringContaining('a newer Skep version'),
   });

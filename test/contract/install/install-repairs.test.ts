@@ -138,38 +138,33 @@ describe.skipIf(because(noRoot))('install.sh', { timeout: 120_000 }, () => {
   });
 
   it('requires --force to roll back to a release that cannot read all records', async () => {
-    for (const version of ['0.1.0', '0.2.0', '0.2.1']) await install(releases.make(version), 0);
+    for (const version of ['0.5.0', '0.6.0', '0.6.1']) await install(releases.make(version), 0);
     put(at('newer'), 'echo Routes: a.test/admin');
     expect(await here.install(['--rollback'])).toMatchObject({ code: 0 });
     const refused = await here.install(['--rollback', '--yes']);
     expect(refused.code).toBe(4);
     expect(refused.stdout + refused.stderr).toMatch(/Routes: a\.test\/admin.*--force/s);
-    expect((await here.skep('--version')).stdout).toBe('0.2.0\n');
+    expect((await here.skep('--version')).stdout).toBe('0.6.0\n');
     const forced = await here.install(['--rollback', '--force']);
     expect(forced).toMatchObject({ code: 0, stdout: expect.stringContaining('Routes: a.test/admin') });
   });
 
-  it.each([
-    ['0.2.0', '0.3.0'],
-    ['0.3.0', '0.4.0'],
-    ['0.4.0', '0.5.0'],
-    ['0.5.0', '0.6.0'],
-  ])('checks for records that %s cannot read', async (previous, current) => {
-    for (const version of [previous, current]) await install(releases.make(version), 0);
-    put(at('newer'), 'echo "asked: $*"');
-    const { code, stdout, stderr } = await here.install(['--rollback', '--yes']);
-    expect([code, stdout + stderr]).toEqual([4, expect.stringContaining(`debug newer --before ${current}`)]);
+  it('refuses to roll back across a release', async () => {
+    for (const version of ['0.4.0', '0.6.0']) await install(releases.make(version), 0);
+    const { stdout, stderr } = await here.install(['--rollback', '--yes']);
+    expect(stdout + stderr).toContain('a rollback cannot skip a release');
+    expect((await here.skep('--version')).stdout).toBe('0.6.0\n');
   });
 
   it('rolls back with a warning if the record check fails', async () => {
-    for (const version of ['0.1.0', '0.2.0']) await install(releases.make(version), 0);
+    for (const version of ['0.5.0', '0.6.0']) await install(releases.make(version), 0);
     put(at('newer'), 'exit 7');
     const result = await here.install(['--rollback']);
     expect(result).toMatchObject({ code: 0, stdout: expect.stringContaining('could not check') });
   });
 
   it('does not mistake a server warning for an incompatible record', async () => {
-    for (const version of ['0.1.0', '0.2.0']) await install(releases.make(version), 0);
+    for (const version of ['0.5.0', '0.6.0']) await install(releases.make(version), 0);
     put(at('newer'), 'echo this answer may be old >&2');
     expect(await here.install(['--rollback'])).toMatchObject({ code: 0 });
   });

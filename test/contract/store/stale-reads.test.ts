@@ -83,7 +83,7 @@ function serverOn(name: string, etcd: TestEtcd, peers: TcpProxy): Server {
     createContext({
       ...common,
       dispatcher: noCells,
-      version: '0.0.0-test',
+      version: '0.6.0-test',
       identify: identifier({ ...common, isOpen: true, socketRoles: ['admin'] }),
       ready: () => (replica.staleReason === undefined ? 'loading the cluster state' : undefined),
       accept: wsAccept,

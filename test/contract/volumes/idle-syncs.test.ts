@@ -119,14 +119,11 @@ describe.each(['ext4', 'xfs'] as const)('on %s', (type) => {
     expect(await sync()).toBe('paused');
   });
 
-  test('replaces a damaged standby copy, and pauses for a receiver that cannot verify contents', async () => {
-    const { sync, copied, knows } = await syncedVolume();
+  test('replaces a damaged standby copy', async () => {
+    const { sync, copied } = await syncedVolume();
     await sleep(tickMs);
     shell('echo zzzz >d/f; touch -d 2020-01-01 d/f', copied());
     expect([await sync(), await sync()]).toEqual(['skipped', 'paused']);
-
-    knows.b = [];
-    expect(await sync()).toBe('paused');
   });
 
   test('a container with invisible processes or a tmpfs may hide writes', async () => {

@@ -182,24 +182,6 @@ test.each([spoil, 'chmod 600 current/conf', 'rm current/conf'])(
   },
 );
 
-test.each(['a', 'b'] as const)(
-  'all content is compared while cell %s runs an older release',
-  async (older) => {
-    const { copy, home, a, knows } = await twoCells();
-    shell(twoReleases, home());
-    await copy();
-    knows[older] = ['volumes'];
-    const send = vi.spyOn(a.copier, 'send');
-    await copy();
-    expect(send.mock.calls[0]?.[1]).toEqual({
-      byContent: true,
-      isLive: true,
-      hasLinks: false,
-      content: expect.anything(),
-    });
-  },
-);
-
 test('a Docker volume on another disk is copied without a snapshot', async () => {
   const { copy, a, data, volumeId } = await twoCells(xfs.path);
   const path = join(mkdtempSync(join(tmpdir(), 'skep-docker-')), '_data');

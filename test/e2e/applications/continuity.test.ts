@@ -149,7 +149,7 @@ describe.skipIf(because(await whyNoHosts()))('continuity', () => {
       await deploy('saved', { services: { mq }, volumes: { data: {} } });
       const hostname = (await exec('saved_mq', 'hostname | tee /data/name')).trim();
 
-      await skep('volume backup saved/data --to /var/backups/skep/saved --pause-limit 5m');
+      await skep('volume backup-config saved/data --to /var/backups/skep/saved --pause-limit 5m');
       await eventually('the backup is listed', async () =>
         expect(await skep('volume backups saved/data -o json')).toContain(hostname),
       );

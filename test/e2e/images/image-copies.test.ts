@@ -34,7 +34,7 @@ hostTest(
   async () => {
     const image = '127.0.0.1:1/proxy:1';
     await build(image, 'proxy');
-    const [{ id }] = JSON.parse(await skep(`image push ${image} --cell h2 -o json`));
+    const [{ id }] = JSON.parse(await skep(`image push ${image} --host h2 -o json`));
     await net.rig.must('h1', `docker rmi ${image}`);
     await skep(`run proxy ${image} --constraint node.id==h2`, ...idle);
 
@@ -70,7 +70,7 @@ hostTest(
     const image = '127.0.0.1:1/web:1';
     await Promise.all(['h1', 'h2'].map((host) => skep(`cell cordon ${host}`)));
     await build(image, 'one');
-    const [pushed] = JSON.parse(await skep(`image push ${image} --cell h2 -o json`));
+    const [pushed] = JSON.parse(await skep(`image push ${image} --host h2 -o json`));
     expect(pushed.cells).toEqual([{ cellId: 'h2', bytes: 2_048 }]);
     await net.rig.must('h1', `docker rmi ${image}`);
     await skep(`run web ${image}`, ...idle);
@@ -78,7 +78,7 @@ hostTest(
 
     await build(image, 'two');
     await net.rig.must('h1', `docker save ${image} | gzip -1 >web.tar.gz; docker rmi ${image}`);
-    await skep('image load /root/web.tar.gz --cell h2');
+    await skep('image load /root/web.tar.gz --host h2');
     await skep(`update web --image ${image} --healthy-for 0s --yes -d`);
     await runs('h3', 'web', 'two');
 

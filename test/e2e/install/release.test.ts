@@ -39,8 +39,8 @@ async function refusal(file: string, ...flags: string[]): Promise<string> {
 describe.skipIf(because(noRoot))('a release file', () => {
   beforeAll(async () => {
     releases = releaseFactory();
-    first = releases.whole('0.1.1');
-    second = releases.whole('0.1.2');
+    first = releases.whole('0.6.1');
+    second = releases.whole('0.6.2');
     here = await installation(first);
   }, 300_000);
 
@@ -56,7 +56,7 @@ describe.skipIf(because(noRoot))('a release file', () => {
     execFileSync('shellcheck', ['-e', 'SC2317', script], { stdio: 'pipe' });
     for (const shell of [['dash'], ['bash'], ['busybox', 'ash']]) {
       const [command = '', ...args] = shell;
-      expect(execFileSync(command, [...args, first, '--version'], { encoding: 'utf8' })).toBe('0.1.1\n');
+      expect(execFileSync(command, [...args, first, '--version'], { encoding: 'utf8' })).toBe('0.6.1\n');
     }
     expect(readFileSync(`${first}.sha256`, 'utf8')).toContain(basename(first));
   });
@@ -95,7 +95,7 @@ describe.skipIf(because(noRoot))('a release file', () => {
     expect(none.code).toBe(5);
     expect(none.stderr).toContain('no release file for linux-');
     const plan = await here.install(['--offline', releases.folder, '--dry-run']);
-    expect(plan.stdout).toContain('would install 0.1.2-');
+    expect(plan.stdout).toContain('would install 0.6.2-');
     expect(left()).toEqual([]);
   });
 
@@ -133,7 +133,7 @@ describe.skipIf(because(noRoot))('a release file', () => {
     expect(result.code, result.stdout + result.stderr).toBe(0);
     expect(result.stdout).toBe('');
     expect(readFileSync(log, 'utf8')).toContain('step 8/8');
-    expect((await here.skep('version')).stdout).toContain('server  0.1.1');
+    expect((await here.skep('version')).stdout).toContain('server  0.6.1');
     expect(here.processes().join('\n')).toContain('etcd --name=');
   });
 
@@ -149,12 +149,12 @@ describe.skipIf(because(noRoot))('a release file', () => {
       expect(here.agentPid()).toBe(pid);
     }
     await here.signalAt('==> 8/8', 'SIGKILL', [], second);
-    expect(current()).toContain('0.1.2-');
-    expect((await here.skep('--version')).stdout).toContain('0.1.2');
+    expect(current()).toContain('0.6.2-');
+    expect((await here.skep('--version')).stdout).toContain('0.6.2');
     const result = await here.install([], second);
     expect(result.code, result.stdout + result.stderr).toBe(0);
     expect(result.stdout).toContain('resuming an interrupted installation');
-    expect((await here.skep('version')).stdout).toContain('server  0.1.2');
+    expect((await here.skep('version')).stdout).toContain('server  0.6.2');
   });
 
   it('rolls back on request, and reports if there is no earlier release', async () => {
@@ -163,11 +163,11 @@ describe.skipIf(because(noRoot))('a release file', () => {
     const installed = join(here.root, 'opt/skep/current/install.sh');
     const result = await here.install(['--rollback'], installed);
     expect(result.code, result.stdout + result.stderr).toBe(0);
-    expect((await here.skep('version')).stdout).toContain('server  0.1.1');
+    expect((await here.skep('version')).stdout).toContain('server  0.6.1');
     expect(readFileSync(settings, 'utf8')).toContain('logLevel: warn');
     const again = await here.install(['--rollback'], installed);
     expect(again.code).toBe(4);
-    expect(again.stderr).toContain('cannot roll back from 0.1.1-');
+    expect(again.stderr).toContain('cannot roll back from 0.6.1-');
   });
 
   it('uninstalls with its own bundled script', async () => {

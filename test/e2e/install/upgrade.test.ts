@@ -73,8 +73,8 @@ async function joined(name: string, release: string): Promise<Installation> {
 describe.skipIf(because(noRoot))('skep upgrade', () => {
   beforeAll(async () => {
     releases = releaseFactory();
-    const first = releases.whole('0.1.1');
-    second = releases.whole('0.1.2');
+    const first = releases.whole('0.6.1');
+    second = releases.whole('0.6.2');
     server = await installation(first);
     made.push(server);
     members.push(server);
@@ -138,10 +138,10 @@ describe.skipIf(because(noRoot))('skep upgrade', () => {
   });
 
   longTest('--check changes nothing', async () => {
-    const result = await server.skep('upgrade', second, '--check');
+    const result = await server.skep('upgrade', second, '--plan');
     expect(result.code, result.stdout + result.stderr).toBe(0);
     expect(result.stdout).toBe('Ready to upgrade: 3 hosts.\n');
-    expect(await hosts()).toEqual(['one 0.1.1', 'three 0.1.1', 'two 0.1.1']);
+    expect(await hosts()).toEqual(['one 0.6.1', 'three 0.6.1', 'two 0.6.1']);
   });
 
   it('stops at the first host that rejects the file, leaving all hosts unchanged', async () => {
@@ -151,25 +151,25 @@ describe.skipIf(because(noRoot))('skep upgrade', () => {
     expect(result.stderr).toMatch(/install\.sh on (one|two|three) exited with status 5/);
     expect(result.stderr).toContain('does not match the expected key');
     expect(result.stderr).toContain('the remaining hosts are unchanged');
-    expect(await hosts()).toEqual(['one 0.1.1', 'three 0.1.1', 'two 0.1.1']);
+    expect(await hosts()).toEqual(['one 0.6.1', 'three 0.6.1', 'two 0.6.1']);
   });
 
   it('runs with mixed versions, then upgrades the rest with the leader last and no container restarts', async () => {
     const alone = await other.install([], second);
     expect(alone.code, alone.stdout + alone.stderr).toBe(0);
-    await expect.poll(hosts).toEqual(['one 0.1.1', 'three 0.1.1', 'two 0.1.2']);
+    await expect.poll(hosts).toEqual(['one 0.6.1', 'three 0.6.1', 'two 0.6.2']);
     expect((await server.skep('scale', 'hello', '7')).code).toBe(0);
     expect((await server.skep('scale', 'hello', '6')).code).toBe(0);
     const before = await containers(6);
     const last = await leader();
     const result = await server.skep('upgrade', second, '--yes');
     expect(result.code, result.stdout + result.stderr).toBe(0);
-    expect(result.stderr).toContain('skipping 1 host already running 0.1.2');
+    expect(result.stderr).toContain('skipping 1 host already running 0.6.2');
     if (last !== 'two') expect(result.stderr).toMatch(new RegExp(`^step 2: ${last}$`, 'm'));
     expectAllRanOn(result, 2);
-    expect(members.map(released)).toEqual(['0.1.2', '0.1.2', '0.1.2']);
+    expect(members.map(released)).toEqual(['0.6.2', '0.6.2', '0.6.2']);
     expect(await containers(6)).toEqual(before);
-    expect((await server.skep('upgrade', second, '--yes')).stdout).toBe('Upgraded to 0.1.2: 0 hosts.\n');
+    expect((await server.skep('upgrade', second, '--yes')).stdout).toBe('Upgraded to 0.6.2: 0 hosts.\n');
     expect((await server.skep('events', '-o', 'json')).stdout).toContain('cell.upgrading');
   }, 600_000);
 
@@ -182,7 +182,7 @@ describe.skipIf(because(noRoot))('skep upgrade', () => {
       expect(result.code, result.stdout + result.stderr).toBe(0);
       expect(result.stderr).toMatch(new RegExp(`^step 3: ${last}$`, 'm'));
       expectAllRanOn(result, 3);
-      expect(await hosts()).toEqual(['one 0.1.1', 'three 0.1.1', 'two 0.1.1']);
+      expect(await hosts()).toEqual(['one 0.6.1', 'three 0.6.1', 'two 0.6.1']);
       expect(result.stdout).toBe('Rolled back: 3 hosts.\n');
       expect(await containers(6)).toEqual(before);
     },

@@ -49,7 +49,18 @@ async function reachesOnlyWhatItMay(net: NetworkHosts): Promise<void> {
 
 async function survivesTheAgent(net: NetworkHosts): Promise<void> {
   const waits = 'echo set-up; until [ -e /tmp/go ]; do sleep 0.2; done';
-  const flags = ['-d', '--app', 'shop', ...on('h2'), '--stop-grace', '1s', '--dir', '/app', '--setup', waits];
+  const flags = [
+    '-d',
+    '--app',
+    'shop',
+    ...on('h2'),
+    '--stop-grace',
+    '1s',
+    '--workdir',
+    '/app',
+    '--setup',
+    waits,
+  ];
   await net.insist([
     'run',
     'web',

@@ -41,19 +41,19 @@ const database = '[ "$(cat /data/version)" -gt "$VERSION" ] && exit 3; sleep 600
 
 test('backs up a volume, reports failures, and restores it, even for an older image or with its host down', async () => {
   const target = cheapRepository(join(backups, 'data'));
-  await skep('volume create data --cell cell-2');
+  await skep('volume create data --host cell-2');
   await skep(`run db ${testImage} -v data:/data -e VERSION=2 --stop-grace 0s`, { script: database });
   await skep('exec db/0', { script: 'echo 2 > /data/version' });
   const before = '[ -e /data/dump ] || { touch /data/dump; sleep 600; }';
   const settings = `--to ${target} --password-stdin --pause-limit 5m --before`;
-  const backingUp = skep(`volume backup data ${settings}`, { input: cheapPassword, last: before });
+  const backingUp = skep(`volume backup-config data ${settings}`, { input: cheapPassword, last: before });
   const [home, { data }] = [cluster.agentNamed('cell-2'), await volume()];
   await eventually('the command runs', () => access(join(home.folder, 'data/volumes', data, 'data/dump')));
   await cluster.kill(home, 'SIGKILL');
   cluster.start(home);
   expect(await backingUp).toMatch(/the same host as the volume \(cell-2\).*created backup.*verified 100%/s);
 
-  expect(await skep('volume backup data --before false --verify', { code: 1 })).toContain(
+  expect(await skep('volume backup-config data --before false --verify', { code: 1 })).toContain(
     'the --before backup command failed',
   );
   expect((await cluster.client().call('status', {}, limits())).problems.join()).toContain(
@@ -78,7 +78,7 @@ test('backs up a volume, reports failures, and restores it, even for an older im
   await cluster.kill(home, 'SIGKILL');
   await eventually('the home is away', async () => expect((await volume()).homeState).toBe('away'));
   expect(await skep('volume restore data --yes', { code: 7 })).toContain('--host');
-  expect(await skep('volume restore data --cell cell-1 --yes')).toContain('may still be writing');
+  expect(await skep('volume restore data --host cell-1 --yes')).toContain('may still be writing');
   expect(await volume()).toMatchObject({ home: 'cell-1', epoch: 3 });
 
   // As in a new cluster: only the target and its password are known.
@@ -102,7 +102,7 @@ test("a Compose project takes over another project's volume, and can list, prune
   await skep('exec blog_db/0', { script: 'echo first > /data/post' });
   await skep('down blog --yes');
   const target = cheapRepository(join(backups, 'pg'));
-  await skep(`volume backup blog/skep-test-pg --to ${target} --password-stdin --keep last=2`, {
+  await skep(`volume backup-config blog/skep-test-pg --to ${target} --password-stdin --keep last=2`, {
     input: cheapPassword,
   });
   await skep('volume backup blog/skep-test-pg');
@@ -129,7 +129,7 @@ test("a Compose project takes over another project's volume, and can list, prune
 
 test('shows a generated password once, and never writes it to etcd or the log in plain text', async () => {
   await skep('volume create empty');
-  const command = `volume backup empty --to ${join(backups, 'empty')}`;
+  const command = `volume backup-config empty --to ${join(backups, 'empty')}`;
   const [, password = ''] =
     /Repository password: (\w{32})\n.*the backups cannot be restored/s.exec(await skep(command)) ?? [];
   expect(password).not.toBe('');

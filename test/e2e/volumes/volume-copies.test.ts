@@ -49,7 +49,7 @@ const copyOf = async (name: string) =>
 test.skipIf(because(reason))(
   'a move loses no rows, and a takeover loses only the period it reports',
   async () => {
-    await skep('volume create data --cell h1');
+    await skep('volume create data --host h1');
     await skep(`run db ${testImage} -v data:/data -v wal:/wal -- sh -c`, ledger);
     const first = await volume();
 
@@ -67,7 +67,7 @@ test.skipIf(because(reason))(
 
     await net.rig.must('h3', 'iptables -I INPUT -p tcp --dport 7404 -j DROP');
     // The second and third refreshes start from an older copy.
-    await skep('volume standby data --cell h3 --pause-limit 2m --now');
+    await skep('volume standby data --host h3 --pause-limit 2m --now');
     expect(await notDirect('h2')).toContain('port 7404 did not respond');
     await net.rig.must('h3', 'iptables -D INPUT -p tcp --dport 7404 -j DROP');
     await skep('volume standby data --now');

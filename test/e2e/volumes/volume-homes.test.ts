@@ -32,7 +32,7 @@ const ledger = 'trap "echo -$V >>/data/log; exit" TERM; echo +$V >>/data/log; sl
 
 test("[diego 320] an instance follows its volume, and starts on an empty volume only at an operator's request", async () => {
   const [server = '', other = ''] = cluster.agents.map(({ name }) => name);
-  await skep(`volume create data --cell ${server}`);
+  await skep(`volume create data --host ${server}`);
   await skep(`run db ${testImage} -m 16 -e V=1 -v data:/data`, ledger);
   await holds('+1\n');
   await skep('update db -e V=2 -y --healthy-for 0s --watch-for 0s');

@@ -63,12 +63,7 @@ function copyCell(cellId: string, runsHere: () => boolean, signal: AbortSignal) 
     owner,
   });
   const images = { ensure: async (image: string) => void engine.images.push(image) };
-  const quirks = { hasJoined: false, isLeaderOlder: false };
-  const imageFiles = { hasMarks: async () => quirks.hasJoined };
-  const copies = new CellCopies(
-    { volumes, images, clock, log, rng: seededRng(7), signal },
-    { copier, imageFiles },
-  );
+  const copies = new CellCopies({ volumes, images, clock, log, rng: seededRng(7), signal }, { copier });
   const sockets = new Set<Socket>();
   const openStream = (request: Parameters<Dispatcher['openStream']>[1]): Socket => {
     const { left, right } = socketPair();
@@ -76,7 +71,6 @@ function copyCell(cellId: string, runsHere: () => boolean, signal: AbortSignal) 
     sockets.add(right);
     void right.closed.then(() => ended.abort(new Error('the stream has ended')));
     const ask = request.kind === 'volume' ? request.ask : undefined;
-    if (ask?.action === 'send' && quirks.isLeaderOlder) delete ask.isHomeChecked;
     const scanning = { folders, clock, signal: ended.signal };
     const serve = async (): Promise<void> => {
       if (ask?.action === 'send' || ask?.action === 'receive') await copies.serve(right, ask, ended.signal);
@@ -91,7 +85,7 @@ function copyCell(cellId: string, runsHere: () => boolean, signal: AbortSignal) 
       .finally(() => right.close());
     return left;
   };
-  return { folders, copier, engine, quirks, sockets, openStream };
+  return { folders, copier, engine, sockets, openStream };
 }
 
 export async function copyWorld(lrp: Partial<Omit<DesiredLrp, 'guid'>> = {}) {

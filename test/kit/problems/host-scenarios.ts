@@ -204,11 +204,14 @@ export const hostScenarios = {
     records: [{ specs: [buildDrained('a', { upkeep: { kind: 'reboot' } })] }],
     advises: ['host reboot a', 'host undrain a'],
   },
+  'cell.unsupported': {
+    prepare: ({ dispatcher }) => Object.assign(dispatcher, { refusedHosts: () => new Map([['b', '0.4.0']]) }),
+  },
   'host.unreachable': { prepare: unreached, advises: ['doctor'] },
   'engine.down': { records: [{ cells: [buildCell('a', { engine: { ok: false, name: 'docker' } })] }] },
   'disk.usage': {
     prepare: ({ figures }) => Object.assign(figures, { ofHost: () => ({ diskPercent: 99 }) }),
-    advises: ['host show a', 'image prune --cell a'],
+    advises: ['host show a', 'image prune --host a'],
   },
   'pool.unmounted': withPool({ state: 'unmounted' }),
   'pool.low': [

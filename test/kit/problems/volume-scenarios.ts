@@ -43,7 +43,7 @@ export const lostHome = [
   lrp('db', [refused({ code: 'volume-home', cellId: b, wanted: ['data'] })], { mounts }),
   volume('b', { ...copyOn('a'), backup }),
 ];
-const waysOut = ['volume takeover data', 'volume restore data --cell a', 'volume rm --lost data'];
+const waysOut = ['volume takeover data', 'volume restore data --host a', 'volume rm --lost data'];
 
 const standby = (change: object, otherDisk: object = {}) => [
   { cells: [cell('a'), cell('b', otherDisk)] },
@@ -155,11 +155,14 @@ export const volumeScenarios = {
         lastDrill: { at: now, hasPassed: false, text: 'db crashed' },
       }),
     ],
-    advises: ['volume backup data --drill'],
+    advises: ['volume drill data'],
   },
   'volume.times': {
     records: [volume('a', { backup: { ...backup, schedule: '0 3 */2 * 1' } })],
-    advises: ['volume backup data --schedule 0 3 1-31/2 * 1', 'volume backup data --schedule 0 3 */2 * +1'],
+    advises: [
+      'volume backup-config data --schedule 0 3 1-31/2 * 1',
+      'volume backup-config data --schedule 0 3 */2 * +1',
+    ],
   },
   'volume.backup-late': {
     records: [volume('a', { backup: { ...backup, since: 0 } })],
@@ -167,7 +170,7 @@ export const volumeScenarios = {
   },
   'volume.backup-settings': {
     records: [restored, volume('a', { backup: { ...backup, keep: { last: 3 } } })],
-    advises: ['volume show data', 'volume backup data --keep last=3'],
+    advises: ['volume show data', 'volume backup-config data --keep last=3'],
   },
   'volume.backup-target': {
     records: [volume('a', { backup: { ...backup, localTo: a } })],

@@ -8,7 +8,7 @@ import { RouteErrors } from '../../../src/server/status/route-errors.ts';
 import { inlineDefinition } from '../../../src/store/core/definitions.ts';
 import { keyOf, pushedImagePrefix, routeKey } from '../../../src/store/core/keys.ts';
 import { crashedOn, lrp, raw, refused, route, running, update } from '../alerts/unhealthy-cluster.ts';
-import { buildCell, buildDesired, buildTask } from '../builders.ts';
+import { buildDesired, buildTask } from '../builders.ts';
 import { answerCell, now, type Scenario, type Scenarios } from './scenario.ts';
 
 const guid = 'web' as ProcessGuid;
@@ -280,19 +280,6 @@ export const workScenarios = {
     { records: channelFails('refused'), advises: ['alert test phone'] },
     { records: channelFails(closedText), advises: ['alert add URL --name phone --replace'] },
   ],
-  'alert.server': {
-    records: [
-      channel,
-      raw(keyOf('server', { server: 'b' }), {
-        server: 'b',
-        apiAddress: '',
-        memberId: '2',
-        version: '0.6.0',
-        startedAt: 0,
-      }),
-    ],
-    advises: ['upgrade'],
-  },
   'sink.failing': [
     {
       ...sinkSays({ failure: { since: 0, isLasting: true, reason: 'refused' } }),
@@ -301,5 +288,4 @@ export const workScenarios = {
     { ...sinkSays({ behindMs: hourMs }), advises: ['sink ls'] },
   ],
   'sink.missed': { ...sinkSays({ deleted: { count: 1, at: now } }), advises: ['sink ls'] },
-  'sink.older': { records: [sink, { cells: [buildCell('a')] }], advises: ['upgrade'] },
 } satisfies Scenarios;

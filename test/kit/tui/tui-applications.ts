@@ -156,6 +156,7 @@ function application(
     versions: services.map((one) => ({ service: one.name, image: one.image ?? '' })),
     addresses: [],
     middlewares: [],
+    members: [],
     services,
     volumes: [],
     connections: [],

@@ -242,6 +242,15 @@ export const clusterStatus: Status = {
   },
   tasks: { pending: 7, running: 7, completed: 26 },
   corrupt: [],
+  problemList: [],
+  verdict: {
+    level: 'bad',
+    items: ['1 engine down', '168 instances crashed', '167 instances unschedulable'].map((text) => ({
+      level: 'bad',
+      text,
+    })),
+    lists: { lrps: 'bad', cells: 'bad', tasks: 'ok' },
+  },
   survives: {
     revision: 1_204_300,
     cellCount: 27,

@@ -5,7 +5,7 @@ import { addSshViewer } from '../upkeep/world.ts';
 import { waitUntilProtected } from './shop.ts';
 
 const commands = [
-  'skep volume backup shop/sqlite --to /var/backups/skep/sqlite --yes',
+  'skep volume backup-config shop/sqlite --to /var/backups/skep/sqlite --yes',
   'skep volume backup shop/sqlite',
   'skep volume restore shop/sqlite --yes',
   "sed -i 's/-p 8081/-v -p 8081/' compose.yaml && skep up --yes",

@@ -51,7 +51,7 @@ function common(name: string, flags: string): Probe[] {
     ],
     [
       'a volume keeps its owners',
-      `skep exec ${name} -- sh -c 'echo kept >/data/f; chown 70:71 /data/f' && skep restart ${name} --yes ${soon} &&
+      `skep exec ${name} -- sh -c 'echo kept >/data/f; chown 70:71 /data/f' && skep restart ${name} --yes --ready-within 60s &&
 skep exec ${name} -- stat -c %u:%g /data /data/f`,
       /^0:0\n70:71$/m,
     ],
@@ -119,7 +119,7 @@ const remapped: readonly Probe[] = [
   { what: 'remap: a forward through a relay', ...relayed('inner', `${image} ${on('h2')}`, 8002) },
   {
     what: 'remap: a standby copy with other ids is refused',
-    script: 'skep volume standby remap --cell h1',
+    script: 'skep volume standby remap --host h1',
     shows: /ownership would be wrong.*300000:300000 on h2, but to 0:0 on h1/s,
   },
   {
@@ -162,12 +162,12 @@ skep cp -q remap:/data/f - | skep cp -q - remap:/tmp; skep exec remap -- stat -c
   },
   {
     what: 'remap: an import elsewhere warns',
-    script: 'skep volume export remap >remap.tar; skep volume import out remap.tar --cell h1 --yes',
+    script: 'skep volume export remap >remap.tar; skep volume import out remap.tar --host h1 --yes',
     shows: /Warning: it is owned by 300000:300000/,
   },
   {
     what: 'remap: data with other owners is refused',
-    script: `mkdir -p plain; touch plain/f; tar -C plain --owner=500000 --group=500000 -cf plain.tar .; skep volume import in plain.tar --cell h2 --yes
+    script: `mkdir -p plain; touch plain/f; tar -C plain --owner=500000 --group=500000 -cf plain.tar .; skep volume import in plain.tar --host h2 --yes
 skep run in ${image} -v in:/data ${briefly} -- sleep 999; skep why in`,
     shows: /Warning: it is owned by 500000:500000.*appears as nobody/s,
   },

@@ -65,7 +65,7 @@ export const thingsAreLost: Playable = {
     giveNames([laptop, ...hosts], { nas });
     await addHosts(notes, ['h1', 'h2', 'h3']);
     // Start the database on the host that fails first.
-    await type(notes, 'skep volume create shop/data --cell h1');
+    await type(notes, 'skep volume create shop/data --host h1');
     await openShop(notes, 'h2');
     await placeOrders(100_000);
     await backUpOverSftp(notes, nas);

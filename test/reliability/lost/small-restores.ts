@@ -44,7 +44,7 @@ export const smallRestoresFromRelease: Playable = {
   id: 172,
   name: 'small-restores-from-release',
   fault:
-    'An upload, a table and an application are deleted after an upgrade, and the only backup is from 0.3.0',
+    'An upload, a table and an application are deleted after three upgrades, and the only backup is from 0.3.0',
   outcome: 'They return with one, four and one commands, and no order fails',
   headline: /orders, failed/,
   packages: ['git'],
@@ -53,6 +53,14 @@ export const smallRestoresFromRelease: Playable = {
     await useRelease('03816a2f');
     await install(notes);
     await backUpOverSftp(notes, nas);
+
+    await useCheckout();
+    const { output } = await attempt(notes, 'skep upgrade --yes');
+    notes.holds('the upgrade refuses to skip releases', output.includes('cannot skip a release'), output);
+    for (const commit of ['748b24ae', 'e526043b1']) {
+      await useRelease(commit);
+      await type(notes, 'skep upgrade --yes');
+    }
 
     await useCheckout();
     await type(notes, 'skep upgrade --yes');

@@ -42,10 +42,10 @@ async function playMeshUpkeep(notes: Notes): Promise<void> {
   await type(notes, 'skep host add root@host-a root@host-b root@host-c --mesh --yes');
   await rig.must(
     'h1',
-    `sh ${checkout}/scripts/test-image.sh ${testImage} && skep image push ${testImage} --cell h1`,
+    `sh ${checkout}/scripts/test-image.sh ${testImage} && skep image push ${testImage} --host h1`,
   );
   writeFileSync(fileOn(laptop, 'root/shop/compose.yaml'), composeFile);
-  await type(notes, 'skep volume create shop/data --cell h1 && skep up --yes');
+  await type(notes, 'skep volume create shop/data --host h1 && skep up --yes');
   await type(notes, `skep exec shop_db/0 -- sh -c 'echo ${word} >/data/index.html'`);
   await served(notes, 'after the installation', ['h1', 'h2', 'h3']);
 

@@ -147,7 +147,7 @@ export async function switchHosts(notes: Notes, shop: MirroredShop): Promise<voi
 
 export async function replaceData(notes: Notes, shop: MirroredShop): Promise<void> {
   const hasTable = async () => (await shop.ledger.sql("select to_regclass('later')")) !== '';
-  await type(notes, 'skep volume backup shop/data --to /var/backups/skep/data --yes');
+  await type(notes, 'skep volume backup-config shop/data --to /var/backups/skep/data --yes');
   await type(notes, 'skep volume backup shop/data');
   await shop.ledger.sql('create table later ()');
 

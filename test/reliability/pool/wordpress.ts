@@ -116,7 +116,8 @@ async function measurePauses(
   const sync = (standby ? standby.pause?.ms : undefined) ?? Number.NaN;
 
   // The first backup prints the repository's password.
-  await runWhenIdle(notes, `skep volume backup ${volume} ${backupFlags} >/dev/null`);
+  const command = backupFlags === '' ? 'backup' : 'backup-config';
+  await runWhenIdle(notes, `skep volume ${command} ${volume} ${backupFlags} >/dev/null`);
   const backup = (await showDatabase()).backup?.last?.pauseMs ?? Number.NaN;
 
   notes.say(`the sync paused for ${sync} ms, and the backup for ${backup} ms`);

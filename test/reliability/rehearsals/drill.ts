@@ -18,6 +18,7 @@ export const drillRow: Playable = {
 
 const [home, application] = [homes.ext4, `shop-${homes.ext4}`];
 const backup = `skep volume backup ${application}/data`;
+const drill = `skep volume drill ${application}/data`;
 const repository = '/var/backups/skep/data';
 
 const volumeOf = async ({ rig }: Fixture): Promise<Volume> =>
@@ -38,7 +39,7 @@ async function cannotStart(fixture: Fixture): Promise<void> {
   await version('cp PG_VERSION /tmp/version; echo 9 >PG_VERSION');
   await must(backup);
   await version('cat /tmp/version >PG_VERSION');
-  const { code, said } = await types(`${backup} --drill --yes`);
+  const { code, said } = await types(`${drill} --yes`);
   notes.holds(
     'a drill fails when the database does not start on the backup, and shows its log',
     code === 1 && /db +FAILED/.test(said) && said.includes('database files are incompatible'),
@@ -53,13 +54,13 @@ async function scheduled(fixture: Fixture): Promise<void> {
   const { notes, types, must } = fixture;
   await must(backup);
   const before = JSON.stringify((await volumeOf(fixture)).backup);
-  await must(`${backup} --drill --schedule 'every 1m'`);
+  await must(`${drill} --schedule 'every 1m'`);
   const hasPassed = await until(
     'a drill passes',
     async () => (await volumeOf(fixture)).lastDrill?.hasPassed === true,
   );
   notes.holds('a drill begins on its schedule, and passes on a good backup', hasPassed);
-  await must(`${backup} --drill --schedule never; skep rehearsal ls; skep volume show ${application}/data`);
+  await must(`${drill} --schedule never; skep rehearsal ls; skep volume show ${application}/data`);
   notes.holds(
     'drills change no setting of the backups',
     JSON.stringify((await volumeOf(fixture)).backup) === before,
@@ -71,7 +72,7 @@ async function damaged({ notes, types, must }: Fixture): Promise<void> {
   await must(
     `pack=$(ls -S ${repository}/data/*/* | head -n 1); dd if=/dev/zero of=$pack bs=64k seek=1 count=8 conv=notrunc`,
   );
-  const { code, said } = await types(`${backup} --drill --yes`);
+  const { code, said } = await types(`${drill} --yes`);
   notes.holds(
     'a drill fails when the repository is damaged',
     code === 1 && /backup \w+ cannot be restored/.test(said),
@@ -86,8 +87,10 @@ async function play(fixture: Fixture): Promise<void> {
     application,
     "INSERT INTO people (mail) SELECT 'p' || n FROM generate_series(1, 50000) n",
   );
-  await must(`${backup} --to ${repository} --schedule never --pause-limit 1m`);
-  const { code, said } = await types(`${backup} --drill --yes`);
+  await must(
+    `skep volume backup-config ${application}/data --to ${repository} --schedule never --pause-limit 1m`,
+  );
+  const { code, said } = await types(`${drill} --yes`);
   notes.holds(
     'a drill passes without a pause: the files match, and the database is healthy',
     code === 0 &&

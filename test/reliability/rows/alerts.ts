@@ -119,12 +119,13 @@ async function crash(scene: Scene): Promise<() => Promise<unknown>> {
 async function failedBackup(scene: Scene, volume: string): Promise<() => Promise<unknown>> {
   const { row } = scene;
   const backup = `skep volume backup ${volume}`;
-  await must('h1', `${backup} --to /var/backups/skep/${row.prefix} --schedule never`);
+  const configure = `skep volume backup-config ${volume}`;
+  await must('h1', `${configure} --to /var/backups/skep/${row.prefix} --schedule never`);
   const failedAt = Date.now();
-  await shell('h1', `${backup} --before 'echo the database does not answer; exit 1'; ${backup}`);
+  await shell('h1', `${configure} --before 'echo the database does not answer; exit 1'; ${backup}`);
   await arrives(scene, 'a backup fails', failedAt, 'firing', `volume.backup ${volume}`);
   const mendedAt = Date.now();
-  await must('h1', `${backup} --before true && ${backup}`);
+  await must('h1', `${configure} --before true && ${backup}`);
   return () => arrives(scene, 'a backup works again', mendedAt, 'resolved', `volume.backup ${volume}`);
 }
 

@@ -77,7 +77,7 @@ function timeOfCopy(words: string, question: string, askedAt: number): number {
 async function takeOver(lane: Lane): Promise<Outcome> {
   const { row, db, volume, home, other } = lane;
   const askedAt = Date.now();
-  await types(row, `skep volume standby ${volume} --cell ${other} --now`);
+  await types(row, `skep volume standby ${volume} --host ${other} --now`);
   const back = row.lose(home);
   const cutAt = Date.now();
   await rig('partition', home);
@@ -117,7 +117,7 @@ async function playLane(row: Row, database: Database, type: keyof typeof homes):
   const lane = { row, ledger, db, volume, home, other };
   row.replaced.add(db);
   await loadImage(database.image, [home, other]);
-  await types(row, `skep volume create ${volume} --cell ${home}`);
+  await types(row, `skep volume create ${volume} --host ${home}`);
   await types(row, `skep run ${db} ${imageOf(database.image)} --app ${app} --pull never ${database.options}`);
   const steps = { takeovers: takeOver, moves: moveHome, restores: restore };
   const outcomes = new Map(Object.keys(steps).map((name) => [name, [] as Outcome[]]));
@@ -125,7 +125,7 @@ async function playLane(row: Row, database: Database, type: keyof typeof homes):
     await ledger.start();
     await types(
       row,
-      `skep volume backup ${volume} --to /var/backups/skep/${app} --schedule never >/dev/null`,
+      `skep volume backup-config ${volume} --to /var/backups/skep/${app} --schedule never >/dev/null`,
     );
     for (let round = 1; round <= rounds; round++) {
       for (const [name, step] of Object.entries(steps)) outcomes.get(name)?.push(await step(lane));

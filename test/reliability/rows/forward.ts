@@ -89,7 +89,7 @@ export const forward: RowDefinition = {
     const [db, volume] = [`${row.prefix}-db`, `${row.prefix}/data`];
     row.replaced.add(db);
     await loadImage('postgres', ['h1', home]);
-    await types(row, `skep volume create ${volume} --cell ${home}`);
+    await types(row, `skep volume create ${volume} --host ${home}`);
     await types(
       row,
       `skep run ${db} ${imageOf('postgres')} --app ${row.prefix} --pull never -m 512 -e POSTGRES_PASSWORD=secret --ready tcp:5432 -v data:/var/lib/postgresql/data`,

@@ -122,7 +122,7 @@ async function play(row: Row): Promise<void> {
     whole?.cells.join() === 'h4,h5' && (whole.total.restarts ?? 0) > 0,
   );
   const at = new Date(crashed.points.find(({ restarts }) => restarts)?.at ?? 0).toISOString();
-  for (const words of [`${guid} --every 1m`, `--cell h5 --at ${at}`, '--since 1h', '--volumes'])
+  for (const words of [`${guid} --every 1m`, `--host h5 --at ${at}`, '--since 1h', '--volumes'])
     await types(row, `skep top ${words}`);
   row.holds(
     'the volume has its size',

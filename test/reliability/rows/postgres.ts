@@ -104,7 +104,7 @@ async function updateAndUndo(scene: Scene): Promise<void> {
 
 async function takeOver(scene: Scene): Promise<void> {
   const { row, ledger, db, volume } = scene;
-  await types(row, `skep volume standby ${volume} --cell ${third} --now`);
+  await types(row, `skep volume standby ${volume} --host ${third} --now`);
   await ledger.grows(100);
   const start = await row.cutPower(second);
   const cutAt = Date.now();
@@ -149,7 +149,7 @@ export const postgresLedger: RowDefinition = {
     await mountDisks();
     await loadImage('postgres', ['h1', first, second, third]);
     const both = `${imageOf('postgres')} --app ${row.prefix} --pull never`;
-    await types(row, `skep volume create ${volume} --cell ${first}`);
+    await types(row, `skep volume create ${volume} --host ${first}`);
     await types(
       row,
       `skep run ${db} ${both} --service db -m 512 -e POSTGRES_PASSWORD=ledger --ready tcp:5432 -v data:/var/lib/postgresql/data --standby`,

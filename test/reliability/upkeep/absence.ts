@@ -33,7 +33,7 @@ async function playAbsence(notes: Notes): Promise<void> {
   notes.holds('the Docker of the installer has live-restore', isLive.trim() === 'true', isLive);
   await type(notes, 'skep user add brief --role admin --ttl 1m --file brief.json');
   await rig.must('h2', `sh ${checkout}/scripts/test-image.sh ${testImage}`);
-  await type(notes, 'skep volume create data --cell h2');
+  await type(notes, 'skep volume create data --host h2');
   await type(notes, `skep run db ${testImage} -v data:/data --stop-grace 0s -- sleep 9999`);
   await type(notes, `skep exec db/0 -- sh -c 'echo ${word} >/data/word'`);
 

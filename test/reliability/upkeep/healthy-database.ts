@@ -124,7 +124,7 @@ async function killedInPause(notes: Notes): Promise<void> {
   const commands = `--before 'touch /tmp/locked' --after 'rm /tmp/locked'`;
   await type(
     notes,
-    `skep volume backup data --to /var/backups/skep/data --schedule never --pause-limit 1m ${commands}`,
+    `skep volume backup-config data --to /var/backups/skep/data --schedule never --pause-limit 1m ${commands}`,
     host,
   );
   // Suspending the agent keeps the container paused, so the kill cannot come too late.

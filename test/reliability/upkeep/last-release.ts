@@ -52,7 +52,7 @@ export const upgradeFromRelease: Playable = {
 export async function useRelease(commit = releasedCommit): Promise<void> {
   const directory = mkdtempSync(join(tmpdir(), 'skep-released-'));
   const script = `git -C "$1" archive ${commit} | tar -xC "$2"; cd "$2"
-    npm ci --prefer-offline --no-audit --no-fund; cp -a . "$3"`;
+    npm ci --prefer-offline --no-audit --no-fund; rm -rf "$3"; cp -a . "$3"`;
   const words = [
     '-euo',
     'pipefail',

@@ -1,13 +1,11 @@
 /** An application's volumes on one host sync and fail over together. */
 import { expect, test, vi } from 'vitest';
-import { standbyCopyOf } from '../../../src/api/volumes/standby.ts';
 import { standbyHostOf } from '../../../src/model/volume.ts';
 import { newMirror } from '../../../src/model/volume-mirror.ts';
 import { periodicSyncOf } from '../../../src/model/volume-protection.ts';
 import { volumeIdOf } from '../../../src/model/volume-use.ts';
 import { incidentsOf } from '../../../src/server/incidents/incidents.ts';
 import { findProblems } from '../../../src/server/status/problems.ts';
-import { formatOf } from '../../../src/store/core/codec.ts';
 import { whySeparate } from '../../../src/store/core/recovery-groups.ts';
 import { login, passphrase, target } from '../../kit/volumes/backup-world.ts';
 import {
@@ -268,26 +266,6 @@ test('a long backup of one member does not hold up the others', async () => {
   await shop.ask('startVolumeBackup', { params });
   await staysProtected(shop, [data], 95_000);
   expect(alertsOf(shop, 'volume.separated').join()).toContain("its backup was delaying the group's sync");
-});
-
-test('volumes stay protected separately while a server runs an older release', async () => {
-  const shop = await openGroupedShop();
-  const records = shop.stage.cluster.servers.flatMap(({ running }) => [
-    ...(running?.api.replica.state.servers.values() ?? []),
-  ]);
-  const knows = records[0]?.value.knows;
-  for (const { value } of records)
-    Object.assign(value, { knows: knows?.filter((word) => word !== 'recovery-groups') });
-
-  await staysProtected(shop, [data, side], 45_000);
-  expect(standbyCopyOf(recordOf(shop, data))?.recoveryGroup).toBeUndefined();
-  expect(reasonOf(shop, side)?.text).toContain('older Skep version');
-
-  for (const { value } of records) Object.assign(value, { knows });
-  await staysProtected(shop, [data, side], 45_000);
-  expect(groupOf(shop)).toEqual(['data', 'side']);
-  // A group does not block a rollback.
-  expect(formatOf('volume', recordOf(shop, data))).toBeLessThan(6);
 });
 
 test('a mirrored database is not in the group, and the failover alert names it', async () => {

@@ -4,7 +4,6 @@ import { buildAuctionCell, buildLrpWork, buildTask } from '../../../../test/kit/
 import type { Work } from '../../../model/auction.ts';
 import type { TaskGuid } from '../../../model/ids.ts';
 import { placementSchema } from '../../../model/placement.ts';
-import { requiredTagsOf, rootlessTag } from '../../../model/rootless.ts';
 import type { Task } from '../../../model/task.ts';
 import { auction } from './auction.ts';
 import { taskWork } from './work.ts';
@@ -42,13 +41,6 @@ test('checks each task in an auction against its own requirements', () => {
       .sort();
   expect(placed()).toEqual(['plain']);
   expect(placed(hpc(['cpu']))).toEqual(['memory', 'plain']);
-});
-
-test('the rootless tag cannot be requested, and is only ignored if the presence has the rootless field', () => {
-  expect(placementSchema.safeParse({ tags: [rootlessTag] }).success).toBe(false);
-  const requiredTags = ['hpc', rootlessTag];
-  expect(requiredTagsOf({ requiredTags, rootless: { unlimited: [] } })).toEqual(['hpc']);
-  expect(requiredTagsOf({ requiredTags })).toEqual(requiredTags);
 });
 
 test('reports rootless as the cause only if the workload targets that cell', () => {

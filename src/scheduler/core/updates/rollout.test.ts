@@ -4,15 +4,8 @@ import { buildActual, buildDrained, builtAt } from '../../../../test/kit/builder
 import { LrpPlay } from '../../../../test/kit/cli/lrp-play.ts';
 import { removeLrp, updateLrp } from '../../../model/desired-lrp.ts';
 import type { CellId, ProcessGuid } from '../../../model/ids.ts';
-import { type Rollout, rolloutRecords } from '../../../model/rollout.ts';
-import {
-  actualKey,
-  cellSpecKey,
-  desiredKey,
-  presenceKey,
-  rolloutKey,
-  serverKey,
-} from '../../../store/core/keys.ts';
+import { type Rollout } from '../../../model/rollout.ts';
+import { actualKey, cellSpecKey, desiredKey, presenceKey, rolloutKey } from '../../../store/core/keys.ts';
 import { stepRollout } from './rollout.ts';
 
 const web = 'web' as ProcessGuid;
@@ -242,25 +235,6 @@ describe('a restart ends and leaves the remaining instances unchanged', () => {
     play.restart();
     play.decide().put(rolloutKey(web), undefined);
     play.decide();
-    spared(play);
-  });
-
-  test('when a server is running an older release', () => {
-    const play = new LrpPlay(roomy);
-    const server = {
-      v: 1,
-      server: 'host-b',
-      apiAddress: 'b:1',
-      memberId: 'b',
-      version: '0',
-      startedAt: 0,
-    } as const;
-    play.put(serverKey('host-a'), { ...server, server: 'host-a', knows: [rolloutRecords] });
-    play.restart();
-    expect(turns(play.decide())).toEqual([0]);
-    play.put(serverKey('host-b'), server);
-    play.decide();
-    expect(play.rollout?.ended?.problem).toMatchObject({ code: 'older-server' });
     spared(play);
   });
 });

@@ -8,13 +8,11 @@ import {
   chosenBackup,
   imageWarnings,
   oldCopyText,
-  refuseOlderCell,
   restoreBehindCrash,
   targetWarning,
 } from '../../../api/volumes/backup-text.ts';
 import { proposalFor } from '../../../api/volumes/dump-commands.ts';
 import { withoutValues } from '../../../api/workloads/hidden-values.ts';
-import { featureFields } from '../../../model/host-features.ts';
 import type { CellId } from '../../../model/ids.ts';
 import type { Volume } from '../../../model/volume.ts';
 import { backupDefaults, type VolumeBackup } from '../../../model/volume-backup.ts';
@@ -197,20 +195,4 @@ test("places new data with the application's other volumes, and keeps volumes th
   expect(() => refuseApart(stateWith(a, b), data, a)).toThrow('together with logs, which is on host-b');
   expect(() => receivingCell(stateWith(a), data, undefined)).toThrow('is down');
   expect(() => refuseApart(stateWith(a), data, a)).not.toThrow();
-});
-
-test('rejects a restore on an older cell if the backup may be of an adopted Docker volume', () => {
-  const [older, newer] = [volumeCell(a), volumeCell(b, { ...featureFields() })];
-  const plain = buildVolume('data', a);
-  const adopted = { ...plain, adopted: { name: 'shop_data', cellId: a, set: plain.data } };
-  const [own, earlier] = [{ at: plain.createdAt + 1 }, { at: plain.createdAt - 1 }];
-  expect(() => refuseOlderCell(older, plain, own, false)).not.toThrow();
-  for (const [volume, backup, isForeign] of [
-    [adopted, own, false],
-    [plain, own, true],
-    [plain, earlier, false],
-  ] as const) {
-    expect(() => refuseOlderCell(older, volume, backup, isForeign)).toThrow('as an empty volume');
-    expect(() => refuseOlderCell(newer, volume, backup, isForeign)).not.toThrow();
-  }
 });

@@ -39,12 +39,6 @@ describe('the status line', () => {
     );
     expect(line(open('trouble', { columns: 40 }), 1)).toBe(' prod  ✗ 3 services down   +2 more');
   });
-  test('is derived from counts if the server sends no verdict', () => {
-    const old = { verdict: undefined, changes: undefined };
-    expect(line(open('trouble', { change: old }), 1)).toMatch(/^ prod {2}✗ 1 host down +press !$/);
-    expect(line(open('healthy', { change: old }), 1)).toBe(' prod  ✓ 36 of 36 instances running');
-    expect(line(open('healthy', { change: { ...old, problems: ['a', 'b'] } }), 1)).toContain('! 2 problems');
-  });
 });
 
 describe('the area beside the tabs', () => {

@@ -3,9 +3,9 @@
 update_fails_after_writing() {
   services <<'END'
 reader: {<<: *box, volumes: ['data:/data:ro']}
-db: {<<: *box, volumes: ['data:/data'], healthcheck: {test: [CMD, test, -e, /tmp/up], interval: 1s}, command: [sh, -c, 'echo v1 >>/data/starts; touch /tmp/up; exec sleep 999']}
+db: {<<: *built, volumes: ['data:/data'], healthcheck: {test: [CMD, test, -e, /tmp/up], interval: 1s}, command: [sh, -c, 'cat /app/v >>/data/starts; grep -q v1 /app/v && touch /tmp/up && exec sleep 999']}
 END
-  up && change 'echo v1 >>.data.starts; touch .tmp.up' 'echo v2 >>\/data\/starts; exit 1'
+  sources v1 && up && sources v2
   up
   sleep 10
   fact 'versions that started' "$(inside reader 'uniq /data/starts')"
