@@ -17,6 +17,7 @@ import {
 import { type NamedMetrics } from '../../api/cells/metrics-message.ts';
 import type { SinkList, SinkReport } from '../../api/log-sinks/sink-protocol.ts';
 import type { Routing, ServicesMessage } from '../../api/networking/service-list.ts';
+import { releaseHeader } from '../../api/paths.ts';
 import type { EdgeMessage, TrafficMessage } from '../../api/routes/edge-shapes.ts';
 import { type Clock, pause, withDeadline } from '../../base/clock.ts';
 import { backoffMs } from '../../base/core/backoff.ts';
@@ -254,14 +255,14 @@ export class Links {
   async #serve(link: Link, signal: AbortSignal): Promise<boolean> {
     const { address } = link;
     const { cellId, clock, dial } = this.#options;
-    const url = `ws://${address}${cellLinkPath}?cell=${encodeURIComponent(cellId)}&protocol=${cellProtocolVersion}&release=${currentRelease}`;
+    const url = `ws://${address}${cellLinkPath}?cell=${encodeURIComponent(cellId)}&protocol=${cellProtocolVersion}`;
     try {
       const socket = await withDeadline(
         clock,
         dialDeadlineMs,
         signal,
         () => dialTooLate(address),
-        (inner) => dial(url, { signal: inner }),
+        (inner) => dial(url, { signal: inner, headers: { [releaseHeader]: currentRelease } }),
       );
       const connection = openConnection({
         socket,

@@ -36,10 +36,10 @@ import { execProcessSchema } from './exec-process.ts';
 import { prepareRequest } from './preparation.ts';
 import { usageRowsMax } from './usage-shapes.ts';
 
-/** 0.5.0 servers require this parameter. The version gate uses `release` instead. */
+/** 0.5.0 servers require this parameter. The version gate uses the `skep-release` header instead. */
 export const cellProtocolVersion = 1;
 
-/** The path where cells connect: `GET /v1/cell/session?cell=ID&protocol=1&release=0.6`, upgraded to a WebSocket. */
+/** The path where cells connect: `GET /v1/cell/session?cell=ID&protocol=1`, upgraded to a WebSocket. */
 export const cellLinkPath = '/v1/cell/session';
 
 /** WebSocket close codes. `goingAway` signals a deliberate close, so the peer need not wait for a timeout. */
@@ -432,4 +432,4 @@ export type ServerMessage = z.infer<typeof serverMessageSchema>;
 export type Assignments = Extract<ServerMessage, { type: 'assignments' }>;
 
 /** Identifies the connecting cell. */
-export const cellLinkQuerySchema = z.object({ cell: cellIdSchema, release: z.string().max(32).optional() });
+export const cellLinkQuerySchema = z.object({ cell: cellIdSchema, protocol: z.string().optional() });

@@ -73,9 +73,9 @@ export function callerOfSocket(
   request: IncomingMessage,
 ): { readonly caller: Caller; readonly isCell: boolean } {
   refuseBrowsers(request);
-  refuseUnsupported('this client', releaseOf(request));
-  const caller = { ...options.identify(request), requestId: assignRequestId(request) };
   const isCell = isForCells(urlOf(request));
+  refuseUnsupported(isCell ? 'this host' : 'this client', releaseOf(request));
+  const caller = { ...options.identify(request), requestId: assignRequestId(request) };
   // Application-scoped users are checked later, by `limitedSocket`.
   authorizeLimited(caller, isCell ? 'cell' : 'read');
   refuseNoWebSocket(request);
@@ -136,12 +136,11 @@ export async function prepareSocket(
       return { serve: (socket) => serveCopy(options, checked, socket), maxMessageBytes: reportMaxBytes };
     }
     case cellLinkPath: {
-      const { cell: cellId, release } = validate(cellLinkQuerySchema, query, 'query');
-      refuseUnsupported(`host ${cellId}`, release);
+      const { cell: cellId } = validate(cellLinkQuerySchema, query, 'query');
       authorizeCell(caller, cellId);
+      const hasUnknownRelease = releaseOf(request) === undefined;
       return {
-        serve: (socket) =>
-          options.dispatcher.serve(cellId, socket, { hasUnknownRelease: release === undefined }),
+        serve: (socket) => options.dispatcher.serve(cellId, socket, { hasUnknownRelease }),
         maxMessageBytes: reportMaxBytes,
       };
     }
