@@ -40,7 +40,7 @@ export type HostPki = z.infer<typeof hostPkiSchema>;
 export const joiningSchema = z.object({ key: z.string(), storeKey: z.string() });
 
 const keySchema = z.string().regex(/^[\w-]{43}$/);
-const secretsKeySchema = z.object({
+export const secretsKeySchema = z.object({
   v: z.literal(1),
   own: z.array(z.object({ epoch: z.number(), privateKey: keySchema })),
   keys: z.array(keySchema),

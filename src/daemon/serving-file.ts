@@ -14,7 +14,7 @@ import { withPort } from '../model/address.ts';
 import { etcdDataDirectory } from '../store/core/etcd-args.ts';
 import type { AgentConfig } from './core/agent-config.ts';
 
-const servingSchema = z.object({
+export const servingSchema = z.object({
   v: z.literal(1),
   serves: z.boolean(),
   /** True while a promotion to server has not yet completed. */
@@ -25,7 +25,7 @@ const servingSchema = z.object({
 });
 export type Serving = z.infer<typeof servingSchema>;
 
-const serversSchema = z.object({ v: z.literal(1), servers: z.array(z.string()).max(64) });
+export const serversSchema = z.object({ v: z.literal(1), servers: z.array(z.string()).max(64) });
 
 const serversText = (servers: readonly string[]): string => `${JSON.stringify({ v: 1, servers })}\n`;
 const servingPath = (dataDir: string): string => join(dataDir, 'serving.json');

@@ -16,7 +16,7 @@ import { notedVolumeSchema } from '../volumes/core/image-volumes.ts';
 import type { ImageFiles } from '../volumes/image-files.ts';
 import { runTreeProgram } from './tree-program.ts';
 
-const notesSchema = z.object({ v: z.literal(1), volumes: z.array(notedVolumeSchema) });
+export const imageVolumesFileSchema = z.object({ v: z.literal(1), volumes: z.array(notedVolumeSchema) });
 const marksSchema = z.record(z.string(), z.object({ owner: z.string(), from: z.string().optional() }));
 const marksName = '.skep-joined';
 const marksMaxBytes = 65_536;
@@ -26,7 +26,9 @@ export function imageFiles(dataDir: string, clock: Clock, log: Log): ImageFiles 
   return {
     readNotes() {
       try {
-        return existsSync(notes) ? notesSchema.parse(JSON.parse(readFileSync(notes, 'utf8'))).volumes : [];
+        return existsSync(notes)
+          ? imageVolumesFileSchema.parse(JSON.parse(readFileSync(notes, 'utf8'))).volumes
+          : [];
       } catch (error) {
         // The cell deletes only volumes that it tracks, so this loses no data.
         log.warn('image_data.notes_unread', { file: notes, reason: messageOf(error) });

@@ -8,7 +8,7 @@ import { writeDurably } from '../../base/durable.ts';
 import type { Log } from '../../base/log.ts';
 import type { ImageMemory } from '../images/pulled-images.ts';
 
-const schema = z.object({
+export const imagesFileSchema = z.object({
   v: z.literal(1),
   images: z.array(
     z.object({
@@ -26,7 +26,7 @@ export function imageMemory(dataDir: string, log: Log): ImageMemory {
     read() {
       if (!existsSync(path)) return [];
       try {
-        return schema.parse(JSON.parse(readFileSync(path, 'utf8'))).images;
+        return imagesFileSchema.parse(JSON.parse(readFileSync(path, 'utf8'))).images;
       } catch (error) {
         log.warn('image.list_unread', { path, reason: messageOf(error) });
         return [];

@@ -11,7 +11,7 @@ import { lastStartSchema, lastStartsMax } from '../../model/last-start.ts';
 import { runSchema, runsMax } from '../../model/one-shot-run.ts';
 import { noNotes, type RunFile } from '../workloads/run-notes.ts';
 
-const schema = z.object({
+export const runsFileSchema = z.object({
   v: z.literal(1),
   runs: z.array(runSchema).max(runsMax),
   lastStarts: z.array(lastStartSchema).max(lastStartsMax).default([]),
@@ -24,7 +24,7 @@ export function runFile(dataDir: string, log: Log): RunFile {
   return {
     read() {
       try {
-        return existsSync(path) ? schema.parse(JSON.parse(readFileSync(path, 'utf8'))) : noNotes;
+        return existsSync(path) ? runsFileSchema.parse(JSON.parse(readFileSync(path, 'utf8'))) : noNotes;
       } catch (error) {
         log.warn('instance.runs_unread', { path, reason: messageOf(error) });
         return noNotes;

@@ -9,7 +9,7 @@ const fileName = 'deleted.json';
 const rowsMax = 1_000;
 
 /** One row per instance index or task, with the time range that was deleted. */
-const rowSchema = z.object({
+export const deletedLogSchema = z.object({
   kind: z.enum(['lrp', 'task']),
   guid: z.string(),
   index: z.number(),
@@ -17,11 +17,11 @@ const rowSchema = z.object({
   firstAt: z.number(),
   lastAt: z.number(),
 });
-export type DeletedLog = z.infer<typeof rowSchema>;
+export type DeletedLog = z.infer<typeof deletedLogSchema>;
 
 export async function readDeleted(directory: string): Promise<DeletedLog[]> {
   try {
-    return z.array(rowSchema).parse(JSON.parse(await readFile(join(directory, fileName), 'utf8')));
+    return z.array(deletedLogSchema).parse(JSON.parse(await readFile(join(directory, fileName), 'utf8')));
   } catch {
     // The file usually does not exist, because no log has been deleted.
     return [];

@@ -14,7 +14,7 @@ import { type Hidden, type Hide, hiderOf, isPasswordRef, valuesIn, type Work } f
 import { isPlainSetting, withoutPlainSettings } from './core/plain-settings.ts';
 import type { FileAccess, SecretDirectory } from './directory.ts';
 
-const noteSchema = z.object({
+export const heldSecretsSchema = z.object({
   /** The secrets to mask in the container's output. */
   hidden: z.array(
     z.object({
@@ -34,7 +34,7 @@ const noteSchema = z.object({
   /** Pending signals: `SIGHUP`, or `SIGHUP proxy` for a sidecar. */
   owed: z.array(z.string()),
 });
-type Note = z.infer<typeof noteSchema>;
+type Note = z.infer<typeof heldSecretsSchema>;
 
 const spelledSchema = z.array(
   z.object({ kind: z.string(), name: z.string(), text: z.string(), isRef: z.boolean() }),
@@ -72,7 +72,7 @@ export class HeldSecrets {
     this.#directory = directory;
     this.#owner = owner;
     try {
-      this.#note = noteSchema.parse(JSON.parse(this.#read('note').toString()));
+      this.#note = heldSecretsSchema.parse(JSON.parse(this.#read('note').toString()));
     } catch {
       // Without a valid note, the cell fetches the values again.
     }

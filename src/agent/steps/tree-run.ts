@@ -35,7 +35,7 @@ import {
 } from './core/tree.ts';
 import type { StepPlace, StepTools } from './ports.ts';
 
-const savedProgressSchema = z.object({
+export const savedProgressSchema = z.object({
   progress: progressSchema,
   /** True once the init process has received its final command. */
   isOver: z.boolean().optional(),

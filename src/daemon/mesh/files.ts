@@ -13,9 +13,9 @@ import { cellIdSchema } from '../../model/ids.ts';
 import { meshEndpointSchema, meshRangeSchema } from '../../model/mesh.ts';
 import type { MeshPlace } from './core/texts.ts';
 
-const placeSchema = z.object({ address: z.ipv4(), range: meshRangeSchema });
+export const meshPlaceSchema = z.object({ address: z.ipv4(), range: meshRangeSchema });
 
-const memorySchema = z.object({
+export const meshMemorySchema = z.object({
   list: meshListSchema,
   /** The saved path to each peer, by peer name. */
   paths: z.record(
@@ -23,7 +23,7 @@ const memorySchema = z.object({
     z.object({ via: cellIdSchema.optional(), endpoint: meshEndpointSchema.optional() }),
   ),
 });
-export type MeshMemory = z.infer<typeof memorySchema>;
+export type MeshMemory = z.infer<typeof meshMemorySchema>;
 
 /** The PKCS #8 prefix of a 32-byte X25519 key. */
 const keyPrefix = Buffer.from('302e020100300506032b656e04220420', 'hex');
@@ -45,7 +45,7 @@ export class MeshFiles {
   /** Returns undefined if this host is not in a mesh. */
   place(): MeshPlace | undefined {
     if (!existsSync(this.#place)) return undefined;
-    const place = read(this.#place, placeSchema);
+    const place = read(this.#place, meshPlaceSchema);
     if (place !== undefined) return place;
     throw new SkepError('InvalidConfig', `${this.#place} cannot be read`, {
       hint: 'recreate the file with this host\'s mesh address and the mesh range, for example: {"address":"198.18.0.2","range":"198.18.0.0/16"}',
@@ -61,7 +61,7 @@ export class MeshFiles {
   /** A corrupt file is treated as missing, since the servers can resend the list. */
   memory(): MeshMemory {
     const empty = { list: { epoch: 0, revision: 0, hosts: [], servers: [] }, paths: {} };
-    return read(join(this.folder, 'memory.json'), memorySchema) ?? empty;
+    return read(join(this.folder, 'memory.json'), meshMemorySchema) ?? empty;
   }
 
   /** Skips the write if only the revision changed, which happens on every cluster write. */

@@ -3,7 +3,7 @@ import { z } from 'zod';
 import { listedCellSchema, listedServiceSchema } from '../../api/networking/service-list.ts';
 import type { KnownServices } from './list.ts';
 
-const keptListSchema = z.object({
+export const keptListSchema = z.object({
   v: z.literal(1),
   epoch: z.number(),
   revision: z.number(),

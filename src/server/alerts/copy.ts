@@ -22,7 +22,7 @@ export interface CopyFile {
   write(text: string | undefined): Promise<void>;
 }
 
-const fileSchema = z.object({ v: z.literal(1), sealed: z.string(), state: alertStateSchema });
+export const alertsFileSchema = z.object({ v: z.literal(1), sealed: z.string(), state: alertStateSchema });
 
 interface Content {
   /** `revision` is the encrypted URL's. A key rotation changes it, so the copy is re-encrypted too. */
@@ -58,7 +58,7 @@ export class ChannelCopy {
     try {
       this.#text = await this.#file.read();
       if (this.#text === undefined) return;
-      const { sealed, state } = fileSchema.parse(JSON.parse(this.#text));
+      const { sealed, state } = alertsFileSchema.parse(JSON.parse(this.#text));
       this.content = JSON.parse(
         new TextDecoder().decode(await vault?.open(this.#boundTo, sealed, { signal })),
       );

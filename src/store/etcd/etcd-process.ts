@@ -27,7 +27,11 @@ export interface EtcdProcess {
   readonly ended: Promise<EtcdExit> | undefined;
 }
 
-const pidFileSchema = z.object({ pid: z.number().int(), startTime: z.number(), args: z.array(z.string()) });
+export const pidFileSchema = z.object({
+  pid: z.number().int(),
+  startTime: z.number(),
+  args: z.array(z.string()),
+});
 
 const pidFile = (dataDir: string): string => `${dataDir}/etcd.pid.json`;
 

@@ -6,7 +6,7 @@ import type { StoredLog } from '../../logs/core/stored-log.ts';
 
 const byLog = z.array(z.tuple([z.string(), z.number().min(0)]));
 
-const savedSchema = sinkProgressSchema.pick({ refused: true, deleted: true }).extend({
+export const savedPositionsSchema = sinkProgressSchema.pick({ refused: true, deleted: true }).extend({
   since: z.number(),
   confirmed: byLog,
   waiting: byLog,
@@ -49,7 +49,7 @@ export class Positions {
   /** Restores saved state. Returns false, changing nothing, if the text is corrupt. */
   load(text: string): boolean {
     try {
-      const saved = savedSchema.parse(JSON.parse(text));
+      const saved = savedPositionsSchema.parse(JSON.parse(text));
       [this.refused, this.deleted] = [saved.refused, saved.deleted];
       [this.#since, this.#unsaid] = [saved.since, saved.unsaid];
       [this.#confirmed, this.#waiting] = [new Map(saved.confirmed), new Map(saved.waiting)];
@@ -68,7 +68,7 @@ export class Positions {
       confirmed: [...this.#confirmed],
       waiting: [...new Map([...this.#waiting, ...sent])],
       unsaid: this.#unsaid,
-    } satisfies z.infer<typeof savedSchema>);
+    } satisfies z.infer<typeof savedPositionsSchema>);
   }
 
   /** Forgets the logs that the cell has deleted, and returns those that may have new lines for the sink. */
