@@ -21,7 +21,8 @@ export async function refuseSkippingServer(bbs: Bbs, version: string, signal: Ab
   if (members.some((member) => 'server' in member && !isOutdated(member.version))) return;
 
   const old = members.find((member) => isUnsupported(member.version));
-  if (old !== undefined) throw skipRefusal('server' in old ? old.server : old.cellId, old.version, version);
+  if (old === undefined) return;
+  throw skipRefusal('server' in old ? `server ${old.server}` : `host ${old.cellId}`, old.version, version);
 }
 
 /** Throws only if a server responds and is too old for this host. */

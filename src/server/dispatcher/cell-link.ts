@@ -252,8 +252,9 @@ export class CellLink {
 
     const { cellId } = this.#context;
     if (this.refusedVersion !== undefined) {
-      const message = unsupportedText(`host ${cellId}`, this.refusedVersion);
-      return { error: { code: 'Unavailable', message, hint: reinstallHint } };
+      // Agents log only the message, so it includes the hint.
+      const message = `${unsupportedText(`host ${cellId}`, this.refusedVersion)}; ${reinstallHint}`;
+      return { error: { code: 'Unavailable', message } };
     }
     if (method === 'register' || method === 'heartbeat' || this.#admit()) return undefined;
     return { error: { code: 'Unavailable', message: `host ${cellId} has not registered yet` } };

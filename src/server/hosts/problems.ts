@@ -63,14 +63,22 @@ interface Lost {
 
 const startIt = 'power it on, or check its network';
 
-/** A lost cell remains a single problem until it returns. Only the message changes as its work is replaced. */
-export function lostCellProblems(state: ClusterState, now: Millis): FoundProblem[] {
+/**
+ * A lost cell remains a single problem until it returns. Only the message changes as its work is replaced.
+ * @param refused the hosts that are running, but whose release is too old
+ */
+export function lostCellProblems(
+  state: ClusterState,
+  now: Millis,
+  refused: ReadonlyMap<CellId, string> = new Map(),
+): FoundProblem[] {
   const lost = new Map<CellId, Lost>();
   for (const cellId of state.counts.suspectsByCell.keys())
     if (!state.cells.has(cellId)) lost.set(cellId, { cellId });
   for (const cell of awayCells(state)) if (cell.drained === undefined) lost.set(cell.cellId, cell);
   const inStorm = new Set(stormsOf(state.roster?.value).flatMap((storm) => storm.lost));
   const phaseOf = ({ cellId }: Lost) => {
+    if (refused.has(cellId)) return 'tooOld';
     const isAwaited = isAwaitedCell(state, cellId);
     if (isAwaited && haveTimeToReturn(state, [cellId], now)) return 'awaited';
     if (toReplace(state, cellId) > 0) return 'replacing';
@@ -78,9 +86,14 @@ export function lostCellProblems(state: ClusterState, now: Millis): FoundProblem
     return isAwaited || inStorm.has(cellId) || movableWork(state, cellId) > 0 ? 'waiting' : 'missed';
   };
   const sorted = [...lost.values()].sort((a, b) => (a.cellId < b.cellId ? -1 : 1));
-  const { replacing = [], awaited = [], waiting = [], missed = [] } = Object.groupBy(sorted, phaseOf);
+  const phases = Object.groupBy(sorted, phaseOf);
+  const { tooOld = [], replacing = [], awaited = [], waiting = [], missed = [] } = phases;
   const about = ({ cellId, lostAt }: Lost) => ({ subject: cellId, since: lostAt, short: `${cellId} down` });
   return [
+    ...sharingLine('cell.lost', tooOld, about, (some) => ({
+      text: `${namesOf(some)} cannot rejoin the cluster without an upgrade`,
+      hint: reinstallHint,
+    })),
     ...sharingLine('cell.lost', replacing, about, (some) => replacingText(state, some)),
     ...sharingLine('cell.lost', awaited, about, (some) => ({
       text: `not connected since the restore or recovery: ${namesOf(some)}. Nothing is scheduled there, and ${

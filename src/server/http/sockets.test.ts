@@ -258,6 +258,18 @@ describe('cells', () => {
     });
   });
 
+  test("reads a host's release from a header, because 0.5.0 servers reject unknown parameters", async () => {
+    const dial = (release: string) =>
+      wsDial(url('/v1/cell/session?cell=cell-1&protocol=1'), {
+        ...limits,
+        headers: { 'skep-release': release },
+      });
+
+    (await dial('0.6')).close();
+    const { message } = await refusal(dial('0.4'));
+    expect(message).toBe('this host runs Skep 0.4, but this cluster requires 0.5 or later');
+  });
+
   test('passes a stream to the dispatcher by ID', async () => {
     const socket = await wsDial(url('/v1/cell/streams/abc123'), limits);
     expect(server.streams.map((stream) => stream.streamId)).toEqual(['abc123']);

@@ -2,7 +2,7 @@
 
 import { engineProblems, recordProblems, serverProblems } from '../../api/status/cluster-problems.ts';
 import type { FoundProblem } from '../../api/status/problem.ts';
-import type { Millis } from '../../model/ids.ts';
+import type { CellId, Millis } from '../../model/ids.ts';
 import type { ClusterState } from '../../store/core/state.ts';
 import { alertProblems } from '../alerts/problems.ts';
 import { originalProblems } from '../applications/original-problems.ts';
@@ -58,6 +58,7 @@ function allProblems(
 ): FoundProblem[] {
   const { server, replica, figures, dispatcher, troubledHosts, monitor, mesh } = context;
   const cells = [...state.cells.values()].map(({ value }) => value);
+  const refused = dispatcher.refusedHosts?.() ?? new Map<CellId, string>();
   return [
     ...hostProblems(troubledHosts?.() ?? []),
     ...storeFullProblems(statuses),
@@ -72,11 +73,11 @@ function allProblems(
     }),
     ...formerServerProblems(state, now),
     ...meshProblems(state, mesh),
-    ...unsupportedHostProblems(dispatcher.refusedHosts?.() ?? new Map()),
+    ...unsupportedHostProblems(refused),
     ...zoneProblems(state, now),
     ...loopbackProblems(state),
     ...addressProblems(state),
-    ...[...engineProblems(cells), ...lostCellProblems(state, now)].map((lost) =>
+    ...[...engineProblems(cells), ...lostCellProblems(state, now, refused)].map((lost) =>
       isLeaderless(statuses) ? lost : withOutage(context, state, lost, now),
     ),
     ...reachProblems(state, trulyUnreached(state, mesh, dispatcher.unreached?.())),

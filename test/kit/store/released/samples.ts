@@ -21,6 +21,9 @@ const below = (path: string, name: string): string => (path === '' ? name : `${p
 const fieldsOf = (schema: Schema): string[] =>
   storedFields({ '': schema as z.ZodType }).map((line) => line.trim());
 
+const without = (all: ReadonlySet<string>, some: readonly string[]): Set<string> =>
+  new Set([...all].filter((field) => !some.includes(field)));
+
 const scalars = new Map<Schema, readonly unknown[]>();
 
 function scalarsFor(schema: Schema): readonly unknown[] {
@@ -91,7 +94,7 @@ class Sampler {
 
   #gain = ({ fields }: Sample): number => new Set(fields.filter((field) => this.missing.has(field))).size;
 
-  #leadsToMissing = (path: string): boolean => this.missing.values().some((field) => field.startsWith(path));
+  #leadsToMissing = (path: string): boolean => [...this.missing].some((field) => field.startsWith(path));
 
   #choose(samples: readonly Sample[], isRetry: boolean): Sample | undefined {
     if (isRetry) return samples[this.#next(samples.length)];
@@ -144,7 +147,7 @@ class Sampler {
 
       items.push(item.value);
       fields.push(...item.fields);
-      this.missing = this.missing.difference(new Set(item.fields));
+      this.missing = without(this.missing, item.fields);
     }
     this.missing = missing;
     return { value: items, fields };
@@ -169,7 +172,7 @@ export function samplesOf(schema: Schema): { values: unknown[]; missing: string[
 
   for (let idleRounds = 0; idleRounds < maxIdleRounds && (missing.size > 0 || values.length === 0); ) {
     const sample = sampler.sample(schema, '', idleRounds > 0);
-    const left = missing.difference(new Set(sample?.fields));
+    const left = without(missing, sample?.fields ?? []);
     const isUseful = sample !== undefined && (left.size < missing.size || values.length === 0);
     if (isUseful) values.push(sample.value);
 
