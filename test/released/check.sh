@@ -17,83 +17,9 @@ set -uo pipefail
 [ $# = 2 ] || { sed -n '2,/^set /{/^set /!p}' "$0" | sed 's/^# \{0,1\}//' >&2; exit 2; }
 OLD=$(cd "$1" && pwd) || exit 2
 NEW=$(cd "$2" && pwd) || exit 2
-WORK=$(mktemp -d "${TMPDIR:-/tmp}/skep-kept.XXXXXX")
-IMAGE=skep-kept/busybox:$$
-PASSED=0 FAILED=0
-declare -A PID=()
-export NO_COLOR=1 SKEP_NO_INPUT=1 XDG_CONFIG_HOME=$WORK/config XDG_STATE_HOME=$WORK/state NODE_COMPILE_CACHE=$WORK/cache TZ=UTC
-unset SKEP_SERVER SKEP_CONTEXT
+# shellcheck source=test/released/loopback.sh
+. "$(dirname "$0")/loopback.sh"
 
-say() { printf '== %3ss %s\n' "$SECONDS" "$*"; }
-pass() { PASSED=$((PASSED + 1)); }
-fail() { FAILED=$((FAILED + 1)); printf 'FAIL %s\n' "$*"; }
-# expect WHAT COMMAND...: a check that it succeeds.
-expect() { local what=$1; shift; if "$@" >"$WORK/last" 2>&1; then pass; else fail "$what: $(tail -n 3 "$WORK/last" | tr '\n' ' ')"; fi; }
-until_ok() { local end=$((SECONDS + $1)); shift; until "$@" >"$WORK/tried" 2>&1; do [ $SECONDS -lt $end ] || { cat "$WORK/tried"; return 1; }; sleep 0.3; done; }
-give_up() { fail "$*"; for log in "$WORK"/*/agent.log; do echo "--- $log"; tail -n 8 "$log"; done; exit 1; }
-
-containers() { # of this cluster that run: instance, id, when it started
-  local ids; ids=$(docker ps -q --no-trunc --filter "label=skep.cluster=$CLUSTER"); [ -n "$ids" ] || return 0
-  # shellcheck disable=SC2086 # a list
-  docker inspect -f '{{.Name}} {{.Id}} {{.State.Pid}} {{.State.StartedAt}}' $ids | sort
-}
-stop() { # NAME: as a service manager does
-  local pid=${PID[$1]:-}; [ -n "$pid" ] || return 0
-  kill -TERM "$pid" 2>/dev/null; local end=$((SECONDS + 30))
-  while kill -0 "$pid" 2>/dev/null && [ $SECONDS -lt $end ]; do sleep 0.1; done
-  kill -KILL "$pid" 2>/dev/null; wait "$pid" 2>/dev/null; unset "PID[$1]"
-}
-start() { # NAME old|new [FLAGS]
-  local name=$1 which=$2; shift 2
-  # shellcheck disable=SC2086 # node and the program
-  setsid ${!which} agent --config "$WORK/$name/agent.yaml" "$@" >>"$WORK/$name/agent.log" 2>&1 </dev/null &
-  PID[$name]=$!
-}
-cleanup() {
-  trap '' INT TERM; local name etcd ids
-  for name in "${!PID[@]}"; do [ "$name" = docker ] || stop "$name"; done
-  for etcd in "$WORK"/*/data/etcd/etcd.pid.json; do # of an agent that had to be killed
-    etcd=$(grep -o '"pid": *[0-9]*' "$etcd" 2>/dev/null | grep -o '[0-9]*$') || continue
-    if { tr '\0' ' ' <"/proc/$etcd/cmdline"; } 2>/dev/null | grep -qF "$WORK/"; then kill -TERM "$etcd"; fi
-  done
-  ids=$([ -z "${CLUSTER:-}" ] || docker ps -aq --filter "label=skep.cluster=$CLUSTER")
-  # shellcheck disable=SC2086 # a list
-  [ -z "$ids" ] || docker rm -f -v $ids >/dev/null
-  docker image rm "$IMAGE" >/dev/null 2>&1
-  stop docker
-  if [ -n "${KEEP:-}" ]; then echo "kept: $WORK"; else rm -rf "$WORK"; fi
-  printf '%s passed, %s failed\n' "$PASSED" "$FAILED"
-}
-trap 'cleanup; [ $FAILED = 0 ] && [ $PASSED -gt 0 ] || exit 1' EXIT
-trap 'exit 130' INT TERM
-
-# --- what both stand on ---------------------------------------------------------------------------------------------
-packages() { # without starting the services that they bring
-  local missing=() one policy=/usr/sbin/policy-rc.d
-  for one in etcd:etcd-server dockerd:docker.io busybox:busybox-static openssl:openssl; do
-    command -v "${one%:*}" >/dev/null || missing+=("${one#*:}")
-  done
-  [ ${#missing[@]} -gt 0 ] || return 0
-  say "installing ${missing[*]}"
-  [ -e $policy ] && policy= || { printf '#!/bin/sh\nexit 101\n' >$policy; chmod 755 $policy; }
-  { apt-get -qq update; DEBIAN_FRONTEND=noninteractive apt-get -qq -y --no-install-recommends install "${missing[@]}"; } >"$WORK/apt.log" 2>&1 </dev/null
-  local code=$?; [ -z "$policy" ] || rm -f $policy; return $code
-}
-own_docker() {
-  export DOCKER_HOST=unix://$WORK/docker.sock
-  setsid dockerd --host "$DOCKER_HOST" --data-root "$WORK/docker" --exec-root "$WORK/exec" --pidfile "$WORK/docker.pid" \
-    --containerd-namespace skep-kept --containerd-plugins-namespace skep-kept-plugins >"$WORK/dockerd.log" 2>&1 </dev/null &
-  PID[docker]=$!
-  until_ok 30 docker version
-}
-packages || give_up "packages: $(tail -n 3 "$WORK/apt.log")"
-docker version >/dev/null 2>&1 || own_docker || give_up "no Docker daemon: $(tail -n 5 "$WORK/dockerd.log")"
-
-# --- both programs, as they are released ----------------------------------------------------------------------------
-program() { # CHECKOUT FOLDER
-  [ -x "$1/node_modules/.bin/node" ] || (cd "$1" && npm ci --no-audit --no-fund) >"$WORK/npm.log" 2>&1 || return 1
-  (cd "$1" && npm run -s build -- --out "$2") >"$2.log" 2>&1 && cp "$(readlink -f "$1/node_modules/node/bin/node")" "$2/node"
-}
 say "building $OLD and $NEW"
 program "$OLD" "$WORK/old" || give_up "the old one cannot be built: $(tail -n 5 "$WORK"/*.log)"
 if [ "$OLD" = "$NEW" ]; then cp -r "$WORK/old" "$WORK/new"
@@ -283,10 +209,10 @@ task ls
 task show long
 why full/0
 why nowhere
-plan scale anchor 3
-plan drain two
+scale --plan anchor 3
+host drain --plan two
 plan lose z1
-brain settings
+settings
 events full -n 3
 audit --since 1h -n 2
 token ls
@@ -332,11 +258,7 @@ look() { # old|new FILE: every command with its status and its words, without wh
 }
 
 # --- the cluster -----------------------------------------------------------------------------------------------------
-read -r API CLIENT PEER METRICS FIXED < <("$WORK/old/node" -e '
-  const { createServer } = require("node:net");
-  const servers = Array.from({ length: 5 }, () => createServer().listen(0, "0.0.0.0"));
-  Promise.all(servers.map((s) => new Promise((done) => s.once("listening", done)))).then(() => {
-    console.log(servers.map((s) => s.address().port).join(" ")); servers.map((s) => s.close()); });')
+read -r API CLIENT PEER METRICS FIXED < <(free_ports 5)
 settings() { # NAME ADDRESS MORE: every setting that a file of before may have
   mkdir -p "$WORK/$1"
   cat >"$WORK/$1/agent.yaml" <<END
@@ -377,7 +299,6 @@ start two old
 until_ok 60 present 2 || give_up 'the old one takes no second cell'
 
 say 'storing one of each'
-must() { "$@" >"$WORK/last" 2>&1 || give_up "$*: $(tail -n 4 "$WORK/last")"; }
 by_socket old user add alice --role admin --console --file "$WORK/alice.json" 2>/dev/null
 by_socket old user add vera --role viewer --ttl 30d --file "$WORK/vera.json" 2>/dev/null
 by_socket old user add gone --role operator --file "$WORK/gone.json" 2>/dev/null
@@ -387,14 +308,14 @@ must $old user revoke gone
 printf 'B=two words\n# a remark\n' >"$WORK/env"
 must $old run anchor "$IMAGE" -n 2 -m 16 --max-per-cell 1 --tag gpu -- sleep 100000
 must $old run full "$IMAGE" -n 2 -p 8080 -p 9090 --check http:8080/ --ready tcp:8080 --start-timeout 90s \
-  --stop-grace 2s -e A=1 --env-file "$WORK/env" -m 32M --disk 100M --cpus 0.5 --cpu-weight 50 --pids 64 --user app --dir /tmp --label team=infra \
+  --stop-grace 2s -e A=1 --env-file "$WORK/env" -m 32M --disk 100M --cpus 0.5 --cpu-weight 50 --pids 64 --user app --workdir /tmp --label team=infra \
   --os linux --arch "$("$WORK/old/node" -p process.arch)" --tag gpu --runtime runc --volume-driver local --same-cell-as anchor --not-with nowhere \
   --sticky --spread-by rack --max-per-cell 1 --priority 7 --host-port "8080:$FIXED" -- sh -c 'echo up; echo bad >&2; exec httpd -f -p 8080 -h /www'
 must $old run none "$IMAGE" -n 0 --privileged
 must $old run nowhere "$IMAGE" -d --tag moon -m 16
 must $old task run long "$IMAGE" -d -m 16 -- sh -c 'echo working; exec sleep 100000'
 must api seed "$WORK/seeded"
-must $old brain settings maxStarting=50 binPackWeight=0.5 startingWeight=0.3 preemption=true
+must $old settings maxStarting=50 binPackWeight=0.5 startingWeight=0.3 preemption=true
 must $old cell cordon two --reason 'disk swap'
 must $old backup save
 must $old backup save "$WORK/saved.backup"
@@ -484,11 +405,7 @@ expect 'a cell joins with a token of before' until_ok 40 present 3
 stop three
 until_ok 30 $new cell forget three || fail 'the cell that left is not forgotten'
 expect 'the new one reads a backup of before' $new backup verify "$WORK/saved.backup"
-read -r API CLIENT PEER < <("$WORK/old/node" -e '
-  const { createServer } = require("node:net");
-  const servers = Array.from({ length: 3 }, () => createServer().listen(0, "0.0.0.0"));
-  Promise.all(servers.map((s) => new Promise((done) => s.once("listening", done)))).then(() => {
-    console.log(servers.map((s) => s.address().port).join(" ")); servers.map((s) => s.close()); });')
+read -r API CLIENT PEER < <(free_ports 3)
 settings again 127.0.0.4 'server: true
 cell: { enabled: false }'
 expect 'the new one restores it' $new backup restore "$WORK/saved.backup" --config "$WORK/again/agent.yaml" --yes

@@ -1,11 +1,11 @@
 #!/bin/bash
-# Checks this checkout against released commits. Needs root and the git history. Installs any missing Debian packages.
-#
-#     npm run compatibility                every release
-#     npm run compatibility -- COMMIT...   only these
+# Runs this checkout beside the previous release, and checks that it refuses the one before without losing data.
+# Fixtures cover the data of all releases: see test/kit/store/released.
+# Needs root and the git history. Installs any missing Debian packages.
 set -euo pipefail
 cd "$(dirname "$0")/../.."
-[ $# -gt 0 ] || set -- 2c18f6e 186cbe85 ebac42c1 03816a2f 748b24ae e526043b1
+previous=e526043b1 # 0.5.0
+refused=748b24ae   # 0.4.0
 
 # shellcheck source=/dev/null
 . scripts/test/packages.sh
@@ -15,20 +15,14 @@ sh test/reliability/runner/install.sh $(missing_packages)
 work=$(mktemp -d /var/tmp/skep-released.XXXXXX)
 trap 'rm -rf "$work"' EXIT
 chmod 755 "$work"
+for commit in $previous $refused; do
+  mkdir "$work/$commit"
+  git archive "$commit" | tar -x -C "$work/$commit"
+done
 
 status=0
-for commit in "$@"; do
-  echo "==> $commit"
-  mkdir "$work/old"
-  git archive "$commit" | tar -x -C "$work/old"
-
-  test/released/check.sh "$work/old" . || status=1
-  # The first release has no applications.
-  if git merge-base --is-ancestor 186cbe85 "$commit"; then test/released/applications.sh "$work/old" . || status=1; fi
-  # Failover and mirrors were added in 0.4.0, and need separate hosts.
-  if git merge-base --is-ancestor 748b24ae "$commit"; then
-    SKEP_RELEASED_COMMIT=$commit npm run -s reliability -- --again upgrade-with-failover || status=1
-  fi
-  rm -rf "$work/old"
-done
+test/released/check.sh "$work/$previous" . || status=1
+test/released/applications.sh "$work/$previous" . || status=1
+test/released/skipped-release.sh "$work/$refused" "$work/$previous" . || status=1
+SKEP_RELEASED_COMMIT=$previous npm run -s reliability -- --again upgrade-with-failover || status=1
 exit "$status"
