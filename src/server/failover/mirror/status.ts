@@ -2,6 +2,7 @@
 
 import { allowsFallback } from '../../../api/mirror/fallback.ts';
 import type { FollowerStatus, PrimaryStatus } from '../../../api/mirror/protocol.ts';
+import { exactSpan } from '../../../base/core/words.ts';
 import { imageToRun } from '../../../model/image-name.ts';
 import type { Volume } from '../../../model/volume.ts';
 import type { FailoverObstacle } from '../../../model/volume-failover.ts';
