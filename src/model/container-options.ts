@@ -203,17 +203,6 @@ export const devicesShape = {
   devices: z.array(deviceNameSchema).max(64).optional(),
 };
 
-const shape = { ...containerOptionsShape, ...devicesShape };
-type Shape = typeof shape;
-const fields = Object.keys(shape) as readonly (keyof Shape)[];
-
-/** In an update, null removes the option. */
-export const updatedOptionsShape = Object.fromEntries(
-  fields.map((name) => [name, shape[name].nullable()]),
-) as {
-  [Name in keyof Shape]: z.ZodNullable<Shape[Name]>;
-};
-
 /** Picks the container options of an LRP or task, excluding devices. */
 export const optionsOf = (work: ContainerOptions): ContainerOptions =>
   Object.fromEntries(Object.entries(work).filter(([name]) => Object.hasOwn(containerOptionsShape, name)));

@@ -106,11 +106,14 @@ export const definedFields = Object.keys(definitionShape) as readonly (keyof Def
 /** Number of definitions retained per LRP, including the current one. */
 export const definitionsKept = 20;
 
+/** Copies the named fields, except those that are undefined. */
+export const pickFields = <T extends object, K extends keyof T>(from: T, fields: readonly K[]): Pick<T, K> =>
+  Object.fromEntries(
+    fields.flatMap((name) => (from[name] === undefined ? [] : [[name, from[name]]])),
+  ) as Pick<T, K>;
+
 /** Picks the fields that define what runs. */
-export function definedBy(source: Defined): Defined {
-  const fields = definedFields.flatMap((name) => (source[name] === undefined ? [] : [[name, source[name]]]));
-  return Object.fromEntries(fields) as Defined;
-}
+export const definedBy = (source: Defined): Defined => pickFields(source, definedFields);
 
 /** Strips all definition fields, so that none carries over to a definition that omits it. */
 export function withoutDefinition<T extends Defined>(source: T): Omit<T, keyof Defined> {

@@ -2,7 +2,6 @@
 
 import { z } from 'zod';
 import { autoscaledSchema, autoscaleSchema, withinRange } from './autoscale.ts';
-import { updatedOptionsShape } from './container-options.ts';
 import { defaultDomain, defaults } from './defaults.ts';
 import { type Defined, definedBy, definitionShape, withoutDefinition } from './definition.ts';
 import { type CellId, cellIdSchema, domainNameSchema, maxInstances, processGuidSchema } from './ids.ts';
@@ -57,49 +56,26 @@ export type DesiredLrpSpec = z.infer<typeof desiredLrpSpecSchema>;
 /** A spec before defaults are applied. */
 export type DesiredLrpInput = z.input<typeof desiredLrpSpecSchema>;
 
-const shape = definitionShape;
+type Updated<Field> = Field extends z.ZodOptional
+  ? z.ZodNullable<Field>
+  : Field extends { unwrap(): infer Inner extends z.ZodType }
+    ? z.ZodOptional<Inner>
+    : never;
+
+const { image: _image, ...changeableShape } = askedShape;
+
+/** In an update, `null` clears an optional field. A field with a default can only be replaced. */
+const updatedShape = Object.fromEntries(
+  Object.entries(changeableShape).map(([name, field]) => [
+    name,
+    field instanceof z.ZodOptional ? field.nullable() : field.unwrap().optional(),
+  ]),
+) as { [Name in keyof typeof changeableShape]: Updated<(typeof changeableShape)[Name]> };
+
 /** The fields that an update can change. Omitted fields keep their value instead of getting a default. */
 export const updatedFieldsSchema = z.strictObject({
   image: imageReferenceSchema.optional(),
-  pull: shape.pull.nullable(),
-  action: shape.action.unwrap().optional(),
-  // Use `null` to clear it.
-  setup: shape.setup.nullable(),
-  main: shape.main.nullable(),
-  // Use `null` for the image's entrypoint.
-  entrypoint: shape.entrypoint.nullable(),
-  env: shape.env.unwrap().optional(),
-  // Use `null` or an empty list to clear it.
-  secrets: shape.secrets.nullable(),
-  files: shape.files.nullable(),
-  mounts: shape.mounts.nullable(),
-  memoryMb: shape.memoryMb.unwrap().optional(),
-  diskMb: shape.diskMb.unwrap().optional(),
-  cpuWeight: shape.cpuWeight.unwrap().optional(),
-  cpuMilli: shape.cpuMilli.unwrap().optional(),
-  maxPids: shape.maxPids.unwrap().optional(),
-  privileged: shape.privileged.unwrap().optional(),
-  ...updatedOptionsShape,
-  labels: shape.labels.unwrap().optional(),
-  ports: shape.ports.unwrap().optional(),
-  // Use `null` to clear it.
-  expose: shape.expose.nullable(),
-  checks: shape.checks.unwrap().optional(),
-  healthcheck: shape.healthcheck.nullable(),
-  readinessChecks: shape.readinessChecks.unwrap().optional(),
-  startTimeoutMs: shape.startTimeoutMs.unwrap().optional(),
-  stopGraceMs: shape.stopGraceMs.unwrap().optional(),
-  // Use `null` to restart the service whenever it exits.
-  completes: shape.completes.nullable(),
-  restart: shape.restart.nullable(),
-  noRestart: shape.noRestart.nullable(),
-  // Replaces all sidecars. Use `null` or an empty list to remove them.
-  sidecars: shape.sidecars.nullable(),
-  logLinesPerSecond: shape.logLinesPerSecond.nullable(),
-  logBytesPerSecond: shape.logBytesPerSecond.nullable(),
-  placement: shape.placement.unwrap().optional(),
-  priority: shape.priority.unwrap().optional(),
-  fixedPorts: shape.fixedPorts.unwrap().optional(),
+  ...updatedShape,
 });
 export type UpdatedFields = z.infer<typeof updatedFieldsSchema>;
 

@@ -2,10 +2,10 @@
 import type { ApplicationSpec } from './application.ts';
 import type { Defined } from './definition.ts';
 
-type Asking = { readonly [Name in 'dockerDefaults' | 'noRestart']?: Defined[Name] | null | undefined };
+export const dockerDefaultFields = ['dockerDefaults', 'noRestart'] as const;
 
-export const asksDockerDefaults = ({ dockerDefaults, noRestart }: Asking = {}): boolean =>
-  (dockerDefaults ?? noRestart ?? undefined) !== undefined;
+export const asksDockerDefaults = (lrp: Pick<Defined, (typeof dockerDefaultFields)[number]> = {}): boolean =>
+  dockerDefaultFields.some((name) => lrp[name] !== undefined);
 
 /**
  * Strips those fields, so that a service that lacks them stays unchanged.

@@ -2,6 +2,7 @@
 
 import type { Defined } from './definition.ts';
 import { definedFields } from './definition.ts';
+import { fieldsWith } from './service-fields.ts';
 
 /** Returns the fields that differ between two definitions, ignoring insignificant order. */
 export const changedFields = (before: Defined, after: Defined): (keyof Defined)[] =>
@@ -25,23 +26,14 @@ const byName = ({ name }: { readonly name: string }): string => name;
 const plain = (list: readonly unknown[] | undefined) => sorted(list);
 
 const inOneOrder: { readonly [Name in keyof Defined]?: (defined: Defined) => unknown } = {
+  ...Object.fromEntries(
+    fieldsWith({ unordered: true }).map((name) => [name, (defined: Defined) => plain(defined[name])]),
+  ),
   // Sort by name only, because order determines which duplicate wins.
   env: ({ env }) => sorted(env, byName),
   extraHosts: ({ extraHosts }) => sorted(extraHosts, byName),
   dnsOptions: ({ dnsOptions }) => sorted(dnsOptions, (option) => option.split(':')[0]),
   securityOpt: ({ securityOpt }) => sorted(securityOpt, (option) => option.split('=')[0]),
-  secrets: ({ secrets }) => plain(secrets),
-  files: ({ files }) => plain(files),
-  mounts: ({ mounts }) => plain(mounts),
-  tmpfs: ({ tmpfs }) => plain(tmpfs),
-  capAdd: ({ capAdd }) => plain(capAdd),
-  capDrop: ({ capDrop }) => plain(capDrop),
-  ulimits: ({ ulimits }) => plain(ulimits),
-  sysctls: ({ sysctls }) => plain(sysctls),
-  groupAdd: ({ groupAdd }) => plain(groupAdd),
-  devices: ({ devices }) => plain(devices),
-  expose: ({ expose }) => plain(expose),
-  innerNetworks: ({ innerNetworks }) => plain(innerNetworks),
   dockerDefaults: ({ dockerDefaults: own }) => own && { ...own, unsetEnv: plain(own.unsetEnv) },
   sidecars: ({ sidecars }) =>
     sidecars?.map((sidecar) => {

@@ -1,18 +1,15 @@
 /** Presents a sidecar as a standalone definition, for code that handles a single container. */
-import { type Defined, withoutDefinition } from './definition.ts';
+import { type Defined, pickFields, withoutDefinition } from './definition.ts';
 import { type DesiredLrp } from './desired-lrp.ts';
+import { fieldsWith } from './service-fields.ts';
 import type { Sidecar } from './sidecar.ts';
 
 /** Definition fields that apply to all of an instance's containers. */
-const shared = new Set(
-  `ports expose fixedPorts placement priority networkMode networks innerNetworks hostname domainname extraHosts dns
-  dnsSearch dnsOptions`.split(/\s+/),
-);
+const sharedFields = fieldsWith({ scope: 'instance' });
 
 export function definitionOfSidecar(defined: Defined, sidecar: Sidecar): Defined {
   const { name: _name, after: _after, waitsFor: _waitsFor, ...own } = sidecar;
-  const common = Object.entries(defined).filter(([field]) => shared.has(field));
-  return { ...Object.fromEntries(common), ...own } as Defined;
+  return { ...pickFields(defined, sharedFields), ...own };
 }
 
 /** The LRP as if the sidecar were its only container. */

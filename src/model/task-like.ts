@@ -1,6 +1,6 @@
 /** Derives a task from a service's configuration, with overrides from the caller. */
 import type { z } from 'zod';
-import { optionsOf } from './container-options.ts';
+import { pickFields } from './definition.ts';
 import { type DesiredLrp, updatedFieldsSchema } from './desired-lrp.ts';
 import { imageToRun } from './image-name.ts';
 import type { Mount } from './mount.ts';
@@ -10,36 +10,28 @@ import { placeOf, type SecretId, usesOf } from './secret-use.ts';
 import { mergedSetup } from './step-tree.ts';
 import { type TaskSpec, taskSpecSchema } from './task.ts';
 import { type Place, volumesOf } from './volume-use.ts';
+import { workloadShape } from './workload.ts';
+
+const { image: _image, annotation: _annotation, ...inheritedShape } = workloadShape;
+type InheritedField = keyof typeof inheritedShape;
+
+/** The fields that a task takes from its service, and that the caller can override. */
+const inheritedFields = Object.keys(inheritedShape) as InheritedField[];
+const inheritedMask = Object.fromEntries(inheritedFields.map((name) => [name, true])) as Record<
+  InheritedField,
+  true
+>;
 
 /** Omitted fields keep the service's value, and `null` clears them. */
-export const likeChangeSchema = updatedFieldsSchema
-  .omit({
-    image: true,
-    ports: true,
-    expose: true,
-    fixedPorts: true,
-    checks: true,
-    healthcheck: true,
-    readinessChecks: true,
-    startTimeoutMs: true,
-    stopGraceMs: true,
-    completes: true,
-    restart: true,
-    noRestart: true,
-    sidecars: true,
-    logLinesPerSecond: true,
-    logBytesPerSecond: true,
-    priority: true,
-  })
-  .extend(
-    taskSpecSchema.pick({
-      resultFile: true,
-      interactive: true,
-      anonymousVolumes: true,
-      timeLimitMs: true,
-      completionCallbackUrl: true,
-    }).shape,
-  );
+export const likeChangeSchema = updatedFieldsSchema.pick({ ...inheritedMask, placement: true }).extend(
+  taskSpecSchema.pick({
+    resultFile: true,
+    interactive: true,
+    anonymousVolumes: true,
+    timeLimitMs: true,
+    completionCallbackUrl: true,
+  }).shape,
+);
 export type LikeChange = z.infer<typeof likeChangeSchema>;
 
 export type UnnamedTask = Omit<TaskSpec, 'guid'>;
@@ -54,27 +46,13 @@ export interface LikePlace extends Place {
 
 /** Builds a task that runs the service's container, without its ports, checks or terminal. */
 export function taskOfService(lrp: DesiredLrp, place: LikePlace): UnnamedTask {
-  const { domain, pull, action, entrypoint, env, labels, privileged, gpus, devices } = lrp;
-  const { memoryMb, diskMb, cpuWeight, cpuMilli, maxPids } = lrp;
-  const program = {
-    image: imageToRun(lrp),
-    pull,
-    action,
-    entrypoint,
-    env,
-    labels,
-    setup: lrp.setup,
-    main: lrp.main,
-  };
-  const limits = { memoryMb, diskMb, cpuWeight, cpuMilli, maxPids, privileged };
-  const { tty: _tty, ...options } = optionsOf(lrp);
+  const { tty: _tty, gpus, devices, ...inherited } = pickFields(lrp, inheritedFields);
   const service = networkRulesOf(lrp);
 
   return {
-    domain,
-    ...program,
-    ...limits,
-    ...options,
+    domain: lrp.domain,
+    image: imageToRun(lrp),
+    ...inherited,
     ...withoutOwnNames(lrp),
     annotation: '',
     ...(!place.isRunning && { gpus, devices }),

@@ -8,6 +8,7 @@ import { logLimitText } from '../../model/log-limit.ts';
 import { meansTheSame } from '../../model/same-meaning.ts';
 import { secretFacts } from '../../model/secret-use.ts';
 import type { ExposedPort } from '../../model/service.ts';
+import { type ServiceField, serviceFields } from '../../model/service-fields.ts';
 import type { Sidecar } from '../../model/sidecar.ts';
 import { definitionOfSidecar, startText } from '../../model/sidecar-definition.ts';
 import { withoutSidecars } from '../../model/sidecar-use.ts';
@@ -179,8 +180,21 @@ export function factsOf(defined: Defined): Facts {
     ['same cell as', placement.sameCellAs ?? none],
     ['not with', listText(placement.notWith)],
     ['most per cell', placement.maxPerCell === undefined ? noLimit : `${placement.maxPerCell}`],
-    ['priority', `${defined.priority}`],
+    ...labelledFacts(defined),
   ]);
+}
+
+/** The fields that need no formatting of their own. */
+const labelledFacts = (defined: Defined): [string, string][] =>
+  Object.entries(serviceFields).flatMap(([name, { diff }]) =>
+    diff === 'custom' ? [] : [[diff.label, valueText(defined[name as ServiceField])]],
+  );
+
+function valueText(value: unknown): string {
+  if (value === undefined) return none;
+  if (Array.isArray(value)) return listText(value.map(valueText));
+  if (typeof value === 'boolean') return yesOrNo(value);
+  return typeof value === 'string' ? value : JSON.stringify(value);
 }
 
 const exposedText = ({ port, protocol }: ExposedPort): string =>

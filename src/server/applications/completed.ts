@@ -1,7 +1,11 @@
 /** A service that has completed, such as an import, must not run again only because Skep was upgraded. */
 
 import type { Revision } from '../../model/application-record.ts';
-import { asksDockerDefaults, withoutDockerDefaults } from '../../model/docker-defaults.ts';
+import {
+  asksDockerDefaults,
+  dockerDefaultFields,
+  withoutDockerDefaults,
+} from '../../model/docker-defaults.ts';
 import { changedFields } from '../../model/same-meaning.ts';
 import type { ClusterState } from '../../store/core/state.ts';
 import type { ServiceChange } from './compare-services.ts';
@@ -32,7 +36,7 @@ export function sparingCompleted(
     ({ before, next }) =>
       before &&
       next &&
-      changedFields(before, next).every((one) => one === 'dockerDefaults' || one === 'noRestart'),
+      changedFields(before, next).every((one) => dockerDefaultFields.some((name) => name === one)),
   );
   if (spared.length === 0) return undefined;
   return withoutDockerDefaults(target, (guid) => !spared.some((one) => one.guid === guid));

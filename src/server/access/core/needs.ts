@@ -9,6 +9,7 @@ import { boundDirectory, type HostPath, timeFiles } from '../../../model/host-mo
 import type { PlacementRules } from '../../../model/placement.ts';
 import type { RouteSpec } from '../../../model/route.ts';
 import type { ServiceSettings } from '../../../model/service.ts';
+import { fieldsWith } from '../../../model/service-fields.ts';
 import type { Sidecar } from '../../../model/sidecar.ts';
 import type { Need } from './granted.ts';
 
@@ -71,38 +72,20 @@ const cellRights =
 /** Labels that Skep and the engine use to identify their containers. */
 const foreignLabel = /^(skep|com\.docker|io\.podman)\./i;
 
+const ownRules = <Name extends string>(names: readonly Name[]) =>
+  Object.fromEntries(names.map((name) => [name, 'own'])) as Record<Name, 'own'>;
+
 const containerRules = {
-  // Checked in images.ts, once the name has been resolved.
-  image: 'own',
-  pull: 'own',
-  action: 'own',
-  entrypoint: 'own',
-  env: 'own',
+  ...ownRules(fieldsWith({ grant: 'none', scope: 'container' })),
   secrets: each(({ name }: { name: string }) => need('secret')(name)),
   files: each(({ name }: { name: string }) => need('file')(name)),
   mounts: each((mount: NonNullable<Sidecar['mounts']>[number]) =>
     mount.kind === 'volume' ? [] : folder(mount),
   ),
-  memoryMb: 'own',
-  diskMb: 'own',
-  cpuWeight: 'own',
-  cpuMilli: 'own',
-  maxPids: 'own',
   privileged: cellRights('privileged'),
-  dockerDefaults: 'own',
   capAdd: cellRights('capAdd'),
-  capDrop: 'own',
-  readOnly: 'own',
-  init: 'own',
-  tty: 'own',
-  stopSignal: 'own',
   ulimits: cellRights('ulimits'),
   sysctls: cellRights('sysctls'),
-  shmMb: 'own',
-  tmpfs: 'own',
-  templates: 'own',
-  memoryReservationMb: 'own',
-  groupAdd: 'own',
   securityOpt: cellRights('securityOpt'),
   pidMode: cellRights('pidMode'),
   logging: cellRights('logging'),
@@ -110,14 +93,6 @@ const containerRules = {
   devices: each((name: string) => right(`device=${name}`)),
   labels: (labels: object) =>
     Object.keys(labels).flatMap((name) => (foreignLabel.test(name) ? right(`label=${name}`) : [])),
-  logLinesPerSecond: 'own',
-  logBytesPerSecond: 'own',
-  checks: 'own',
-  healthcheck: 'own',
-  readinessChecks: 'own',
-  startTimeoutMs: 'own',
-  stopGraceMs: 'own',
-  completes: 'own',
 } as const;
 
 const ofSidecar = by<Sidecar>({
@@ -154,6 +129,7 @@ const ofSettings = by<ServiceSettings>({
 });
 
 const needsOfLrp = by<DesiredLrpSpec>({
+  ...ownRules(fieldsWith({ grant: 'none' })),
   ...containerRules,
   // `specProblem` ties both to the application.
   guid: 'own',
@@ -163,23 +139,10 @@ const needsOfLrp = by<DesiredLrpSpec>({
   autoscale: 'own',
   watchImage: 'own',
   sharedMounts: 'own',
-  // Steps, including downloads, run inside the container.
-  setup: 'own',
-  main: 'own',
   networkMode: cellRights('networkMode'),
   networks: each(({ name }) => need('networks')(name)),
-  innerNetworks: 'own',
-  hostname: 'own',
-  domainname: 'own',
-  extraHosts: 'own',
-  dns: 'own',
-  dnsSearch: 'own',
-  dnsOptions: 'own',
   ports: (ports) => (ports.length === 0 ? [] : right('free-ports')),
   fixedPorts: each(port),
-  expose: 'own',
-  restart: 'own',
-  noRestart: 'own',
   sidecars: (all, { networkMode }) => [
     ...all.flatMap((one) => ofSidecar(one)),
     ...all.flatMap(({ capAdd, dockerDefaults }) =>

@@ -2,6 +2,8 @@
  * Selects the backup records that a drill receives. This is an allowlist, so a new record type is excluded until it is
  * reviewed as safe for the live cluster.
  */
+
+import { pickFields } from '../../../model/definition.ts';
 import type { DesiredLrp } from '../../../model/desired-lrp.ts';
 import type { Rehearsal } from '../../../model/rehearsal.ts';
 import type { Route } from '../../../model/route.ts';
@@ -21,7 +23,7 @@ import {
 } from '../../../store/core/keys.ts';
 import type { Kind, RecordOf } from '../../../store/core/kinds.ts';
 import type { Put } from '../../../store/core/records.ts';
-import { copyOf, picked } from '../../rehearsals/core/copy-of.ts';
+import { copyOf } from '../../rehearsals/core/copy-of.ts';
 
 /** The backup records needed to filter the others. */
 interface DrillSource {
@@ -70,7 +72,7 @@ export class DrillRecords {
       (one.state === 'COMPLETED' || one.isFinal === true) && !this.#copies.has(one.domain) ? one : undefined,
     volume: (one) =>
       one.driver === undefined && !this.#copies.has(one.domain)
-        ? { ...picked(one, [...volumeFields, ...volumeStateFields]), sets: [] }
+        ? { ...pickFields(one, [...volumeFields, ...volumeStateFields]), sets: [] }
         : undefined,
     // Needed for the service start order. The restore has already ended any deployment.
     application: stays,
@@ -131,7 +133,7 @@ export class DrillRecords {
     );
     return {
       ...copy,
-      ...picked(real, lrpFields),
+      ...pickFields(real, lrpFields),
       ...(copy.service && { networks, service: { ...copy.service, mayReach } }),
       rehearsal: { id: 'drill', of: guid },
     };

@@ -1,58 +1,23 @@
 /**
- * Builds the LRP that stands in for a real one in a rehearsal. Fields are allowlisted, so a new field is left out until
- * it has been reviewed.
+ * Builds the LRP that stands in for a real one in a rehearsal. It gets only the fields that `serviceFields` marks for
+ * copying, and those that are rewritten here.
  */
 
 import { rightsOf } from '../../../model/container-rights.ts';
+import { pickFields } from '../../../model/definition.ts';
 import type { DesiredLrpSpec } from '../../../model/desired-lrp.ts';
 import { isWithin, timeFiles } from '../../../model/host-mounts.ts';
 import type { Mount } from '../../../model/mount.ts';
 import { serviceNameSchema, serviceNames } from '../../../model/service.ts';
+import { fieldsWith } from '../../../model/service-fields.ts';
 import type { Sidecar } from '../../../model/sidecar.ts';
 import { allLeaves, isLeaf, type Step } from '../../../model/step-tree.ts';
 
 /** Fields copied for both the main container and sidecars. */
-const containerFields = [
-  'image',
-  'pull',
-  'action',
-  'entrypoint',
-  'env',
-  'secrets',
-  'files',
-  'templates',
-  'memoryMb',
-  'memoryReservationMb',
-  'diskMb',
-  'cpuWeight',
-  'cpuMilli',
-  'maxPids',
-  'shmMb',
-  'tmpfs',
-  'dockerDefaults',
-  'capDrop',
-  'groupAdd',
-  'readOnly',
-  'init',
-  'tty',
-  'stopSignal',
-  'stopGraceMs',
-  'checks',
-  'healthcheck',
-  'readinessChecks',
-  'startTimeoutMs',
-  'completes',
-  'logLinesPerSecond',
-  'logBytesPerSecond',
-] as const;
-const lrpFields = ['restart', 'noRestart', 'hostname', 'domainname', 'extraHosts', 'dnsOptions'] as const;
+const containerFields = fieldsWith({ rehearsal: 'copy', scope: 'container' });
+const lrpFields = fieldsWith({ rehearsal: 'copy' });
 const sidecarFields = ['name', 'imageDigest', 'after', 'waitsFor'] as const;
 const placementFields = ['os', 'arch', 'tags', 'runtime', 'constraints'] as const;
-
-export const picked = <T extends object, K extends keyof T>(from: T, fields: readonly K[]): Pick<T, K> =>
-  Object.fromEntries(
-    fields.flatMap((name) => (from[name] === undefined ? [] : [[name, from[name]]])),
-  ) as Pick<T, K>;
 
 const some = <T>(list: T[]): T[] | undefined => (list.length > 0 ? list : undefined);
 
@@ -79,7 +44,7 @@ const mayHoldSocket = (source: string): boolean =>
 
 function mountOf(mount: Mount, everyCell: boolean, { hasDriver, isElsewhere, lacks }: Copying): Mount[] {
   if (mount.kind === 'volume' && !hasDriver(mount.volume)) {
-    const own = picked(mount, ['kind', 'volume', 'each', 'noCopy', 'subpath', 'path', 'readOnly']);
+    const own = pickFields(mount, ['kind', 'volume', 'each', 'noCopy', 'subpath', 'path', 'readOnly']);
     return [everyCell ? { ...own, each: true } : own];
   }
   if (mount.kind === 'volume') lacks(`volume ${mount.volume} at ${mount.path}, which is shared storage`);
@@ -98,7 +63,7 @@ function containerOf(real: DesiredLrpSpec | Sidecar, everyCell: boolean, copying
     copying.lacks(real.privileged ? 'privileges' : `the ${name} privilege`);
   if ((real.gpus ?? real.devices) !== undefined) copying.lacks('its devices');
   return {
-    ...picked(real, containerFields),
+    ...pickFields(real, containerFields),
     privileged: false,
     // Drops the labels, because programs on the host, such as a proxy, act on them.
     labels: {},
@@ -139,7 +104,7 @@ function namesOf(real: DesiredLrpSpec, { aliases }: Copying): NonNullable<Desire
   return {
     name,
     aliases: some(more.slice(0, 64)),
-    ...picked(real.service ?? {}, ['nameInstances', 'dnsrr']),
+    ...pickFields(real.service ?? {}, ['nameInstances', 'dnsrr']),
   };
 }
 
@@ -157,7 +122,7 @@ export function copyOf(real: DesiredLrpSpec, copying: Copying): DesiredLrpSpec {
       : { expose: exposedBy(real), service: { ...namesOf(real, copying), egress: [] } };
   return {
     ...containerOf(real, everyCell, copying),
-    ...picked(real, lrpFields),
+    ...pickFields(real, lrpFields),
     ...network,
     guid,
     domain,
@@ -166,9 +131,14 @@ export function copyOf(real: DesiredLrpSpec, copying: Copying): DesiredLrpSpec {
     main: withoutUploads(real.main),
     sidecars: real.sidecars?.map((one) => ({
       ...containerOf(one, everyCell, copying),
-      ...picked(one, sidecarFields),
+      ...pickFields(one, sidecarFields),
     })),
-    placement: { ...picked(real.placement, placementFields), volumeDrivers: [], sticky: false, notWith: [] },
+    placement: {
+      ...pickFields(real.placement, placementFields),
+      volumeDrivers: [],
+      sticky: false,
+      notWith: [],
+    },
     // A copy never preempts a real instance, and can be preempted by one.
     priority: -1_000,
     ports: [],
