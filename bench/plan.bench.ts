@@ -3,6 +3,7 @@
  * separate process. `plan_ms` is the server's time to plan an update of all services, in a cluster of 250,000 running
  * instances.
  */
+
 import { execFileSync, spawnSync } from 'node:child_process';
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -19,12 +20,11 @@ import { createSurvivalWatch } from '../src/scheduler/survival-watch.ts';
 import { applier } from '../src/server/applications/applier.ts';
 import { applyApplication, planApplication } from '../src/server/applications/handlers.ts';
 import type { ApiContext } from '../src/server/context.ts';
-import { createContext } from '../src/server/create-context.ts';
 import { encode } from '../src/store/core/codec.ts';
 import { actualKey, leaderKey, presenceKey } from '../src/store/core/keys.ts';
 import { createReplica } from '../src/store/follow-replica.ts';
 import { specOf, translated } from '../test/kit/applications/compose-apps.ts';
-import { testVault } from '../test/kit/secrets/vault.ts';
+import { testContext } from '../test/kit/server-context.ts';
 import { memoryBbs } from '../test/kit/store/memory/memory-bbs.ts';
 import { buildBundle } from './bundle.ts';
 import { fullUnits, instancesPerUnit, mixCells } from './mix.ts';
@@ -122,21 +122,10 @@ async function serverOf(units: number, signal: AbortSignal): Promise<ApiContext>
   void replica.run(signal);
   const survival = createSurvivalWatch({ replica, ...tools, signal });
   await replica.waitFor(bbs.store.revision, 600_000, signal);
-  const away = () => Promise.reject(new Error('no cell is connected'));
-  const dispatcher = {
-    serve: away,
-    openStream: away,
-    isConnected: () => false,
-    lateCells: () => [],
-    acceptStream() {},
-    close() {},
-  };
   const names = { clusterId: 'bench', server: 'bench', version: 'bench' };
-  return createContext({
+  return testContext({
     bbs,
     replica,
-    dispatcher,
-    vault: testVault(),
     planner: createPlanner(survival.cellsOf),
     ...tools,
     ...names,

@@ -12,6 +12,7 @@ import type { CellId } from '../../src/model/ids.ts';
 import type { Dispatcher } from '../../src/server/context.ts';
 import { LiveMetrics } from '../../src/server/live-metrics.ts';
 import type { ClusterState } from '../../src/store/core/state.ts';
+import { testDispatcher } from '../../test/kit/server-context.ts';
 import { socketPair } from '../../test/kit/socket-pair.ts';
 
 /** How often a cell reports the containers that are being viewed. */
@@ -62,14 +63,11 @@ export function startCells(state: ClusterState): Cells {
   return { figures, dispatcher, vary: (isOn) => void (varies = isOn) };
 }
 
-const dispatcher: Dispatcher = {
+const dispatcher = testDispatcher({
   serve: () => Promise.reject(new Error('these cells need no connection')),
   isConnected: () => true,
-  lateCells: () => [],
   openStream: (_cellId, request) => Promise.resolve(answerTo(request)),
-  acceptStream: () => undefined,
-  close: () => undefined,
-};
+});
 
 function answerTo(request: StreamRequest): Socket {
   const { left, right } = socketPair({ maxQueued: 2 * logLines });

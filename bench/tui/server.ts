@@ -3,19 +3,20 @@
  * its work is not charged to the UI. Run it as `node server.ts UNITS SOCKET`. It prints `ready`, then reads commands
  * from stdin: a key of `happenings`, or `application`.
  */
+
 import { createInterface } from 'node:readline';
 import { seededRng } from '../../src/base/core/rng.ts';
 import { silentLog } from '../../src/base/log.ts';
 import { systemClock } from '../../src/base/node/system-clock.ts';
 import { wsAccept } from '../../src/base/node/ws-socket.ts';
-import { createExplainer, createPlanner } from '../../src/scheduler/planner.ts';
-import { createContext } from '../../src/server/create-context.ts';
+import { createExplainer } from '../../src/scheduler/planner.ts';
 import { createApi } from '../../src/server/http/app.ts';
 import { listenApi } from '../../src/server/http/listen.ts';
 import { encode } from '../../src/store/core/codec.ts';
 import { MutableState } from '../../src/store/core/fold.ts';
 import { applicationKey } from '../../src/store/core/keys.ts';
 import type { Replica, ReplicaListener } from '../../src/store/replica.ts';
+import { testContext } from '../../test/kit/server-context.ts';
 import { memoryBbs } from '../../test/kit/store/memory/memory-bbs.ts';
 import { mixBuiltAt } from '../mix.ts';
 import { runningCluster } from '../running-mix.ts';
@@ -57,15 +58,13 @@ const replica: Replica = {
 };
 const cells = startCells(state);
 const api = createApi(
-  createContext({
+  testContext({
     identify: () => ({ name: 'bench', roles: [], how: 'open', address: undefined, actor: 'bench' }),
     replica,
     bbs: memoryBbs({ clock: systemClock }),
     dispatcher: cells.dispatcher,
     figures: cells.figures,
-    planner: createPlanner(),
     explainer: createExplainer(),
-    survives: () => undefined,
     clusterId: 'bench',
     server: 'bench',
     version: '0.0.0-bench',

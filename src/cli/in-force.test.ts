@@ -5,6 +5,7 @@ import { type ApiServer, startApiServer } from '../../test/kit/api-server.ts';
 import { buildCell, buildDesired, type ClusterRecords, clusterRecords } from '../../test/kit/builders.ts';
 import { runningPut } from '../../test/kit/cli/cli-fixture.ts';
 import { runCli } from '../../test/kit/cli/cli-run.ts';
+import { testDispatcher } from '../../test/kit/server-context.ts';
 import { until } from '../../test/kit/wait.ts';
 import { edgeLacks } from '../api/status/in-force.ts';
 import type { Clock } from '../base/clock.ts';
@@ -68,7 +69,10 @@ const edge = (...hosts: string[]) => ({ key: edgeSettingsKey, value: JSON.string
 
 beforeEach(async () => {
   [report, behind, unreached] = [() => well, [], new Map()];
-  api = await startApiServer({ dispatcher: dispatcher as Dispatcher, addressesOf: async () => ['10.0.0.1'] });
+  api = await startApiServer({
+    dispatcher: testDispatcher(dispatcher),
+    addressesOf: async () => ['10.0.0.1'],
+  });
   await seed({
     cells: [cell(first), cell(second)],
     desired: [buildDesired({ guid: 'web', instances: 1, ports: [80] })],

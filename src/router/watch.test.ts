@@ -1,5 +1,6 @@
 import { afterEach, beforeEach, expect, test } from 'vitest';
 import { buildActual, buildCell, buildDesired } from '../../test/kit/builders.ts';
+import { testVault } from '../../test/kit/secrets/vault.ts';
 import { socketPair } from '../../test/kit/socket-pair.ts';
 import { memoryBbs } from '../../test/kit/store/memory/memory-bbs.ts';
 import { stateReplica } from '../../test/kit/store/state-replica.ts';
@@ -183,7 +184,8 @@ function startServer(server: string) {
     ...Object.fromEntries(instances),
   });
   const bbs = memoryBbs({ clock });
-  return createDispatcher({ replica, bbs, clusterId: 'c', server, clock, rng: seededRng(1), log: silentLog });
+  const tools = { clock, rng: seededRng(1), log: silentLog, vault: testVault() };
+  return createDispatcher({ replica, bbs, clusterId: 'c', server, ...tools });
 }
 
 test('a 100-host cluster stops routing to a powered-off host within a second, even if it was a server', async () => {

@@ -25,7 +25,7 @@ export interface CellContext {
   readonly cellId: CellId;
   readonly replica: Replica;
   readonly bbs: Bbs;
-  readonly vault?: Vault | undefined;
+  readonly vault: Vault;
   readonly commits: CommitQueue;
   readonly events: CellEvents;
   /** For querying other cells. */

@@ -45,7 +45,7 @@ export interface Dispatcher {
   /** Serves the connection of one cell until it ends. A newer connection of the same cell ends the older one. */
   serve(cellId: CellId, socket: Socket, options?: { readonly hasUnknownRelease: boolean }): Promise<void>;
   /** The versions of the connected hosts that are refused as too old. */
-  refusedHosts?(): ReadonlyMap<CellId, string>;
+  refusedHosts(): ReadonlyMap<CellId, string>;
   isConnected(cellId: CellId): boolean;
   /**
    * Asks the cell to open a stream, and resolves with its connection. Throws `Unavailable` when the cell is not
@@ -64,13 +64,13 @@ export interface Dispatcher {
   /** Live cells that are behind on the service list. Their connections may go to old instances. */
   lateCells(): readonly LateCell[];
   /** Live cells whose network rules have not reached this store revision yet. */
-  cellsBehind?(revision: number): CellId[];
+  cellsBehind(revision: number): CellId[];
   /** Maps each unreachable host to the hosts that report it, or to undefined if all hosts avoid it. */
-  unreached?(): ReadonlyMap<CellId, readonly CellId[] | undefined>;
+  unreached(): ReadonlyMap<CellId, readonly CellId[] | undefined>;
   /** A connected cell's latest sink report. */
-  sinkReport?(cellId: CellId): SinkReport | undefined;
+  sinkReport(cellId: CellId): SinkReport | undefined;
   /** Traffic reports from the edge hosts. */
-  readonly edge?: EdgeReports;
+  readonly edge: EdgeReports;
   /** Ends all connections when the server stops. */
   close(): void;
 }
@@ -99,14 +99,14 @@ export interface CellContacts {
   onChange(listener: () => void): () => void;
 }
 
-interface ProblemMonitor {
+export interface ProblemMonitor {
   problems(state: ClusterState, now: Millis): FoundProblem[];
   /** Why none of the route's ready instances accepts connections. */
-  whyUnreachable?(state: ClusterState, route: string): string | undefined;
+  whyUnreachable(state: ClusterState, route: string): string | undefined;
   /** Takes into account the images that too few hosts have. */
-  withImageRisks?(survives: Survives): Survives;
+  withImageRisks(survives: Survives): Survives;
   /** Whether a service uses this tag, and only hosts have it. */
-  isBuiltOnHosts?(image: string): boolean;
+  isBuiltOnHosts(image: string): boolean;
 }
 
 // The API must not import the scheduler, so it gets placement explanations and dry runs through `Explainer` and
@@ -191,53 +191,52 @@ export interface Tickets {
   userOf(ticket: string): number | undefined;
 }
 
-/** Tests can omit the optional parts. The daemon's context is `Required`, so it cannot omit one by accident. */
+/** The daemon's context is `Required`, so it cannot omit an optional member by accident. */
 export interface ApiContext {
   readonly replica: Replica;
   readonly bbs: Bbs;
   /** Absent with an external etcd, which Skep does not manage. */
   readonly members?: Members | undefined;
-  /** The state of every member that answers within a second, by member id. */
+  /** The state of every member that answers within a second, by member id. Absent with an external etcd. */
   readonly memberStatuses?:
     | ((options: AskingStatuses) => Promise<ReadonlyMap<string, MemberStatus>>)
     | undefined;
   /** Absent with an external etcd. */
   readonly peerLinks?: PeerLinks | undefined;
-  /** Returns why `host:port` is unreachable, or '' if it is reachable. If absent, other agents are not probed. */
-  readonly reach?: ((address: string) => Promise<string>) | undefined;
+  /** Returns why `host:port` is unreachable, or '' if it is reachable. */
+  readonly reach: (address: string) => Promise<string>;
   /** Resolves a DNS name. Throws if the name server does not respond. */
-  readonly addressesOf?: ((host: string) => Promise<string[]>) | undefined;
+  readonly addressesOf: (host: string) => Promise<string[]>;
   /** Throws if this server's lego cannot use the provider. */
-  readonly checkProvider?: ((provider: DnsProvider, signal: AbortSignal) => Promise<void>) | undefined;
-  /** If absent, this server does not follow Git repositories. */
-  readonly git?: Git | undefined;
-  /** If absent, this server sends no alerts. */
-  readonly alertSender?: AlertSender | undefined;
-  /** This server's backups. If absent, the endpoints return `Unavailable`. */
-  readonly backups?: Backups | undefined;
-  /** Runs restic on this server. If absent, the server cannot back up to a target. */
-  readonly repositories?: FileRepositories | undefined;
-  readonly backupLock?: BackupLock | undefined;
+  readonly checkProvider: (provider: DnsProvider, signal: AbortSignal) => Promise<void>;
+  /** Reads the Git repositories that applications follow. */
+  readonly git: Git;
+  readonly alertSender: AlertSender;
+  /** This server's backups. */
+  readonly backups: Backups;
+  /** Runs restic on this server. */
+  readonly repositories: FileRepositories;
+  readonly backupLock: BackupLock;
   /** Checks the host and the store of this server. */
-  readonly doctor?: ((call: { readonly signal: AbortSignal }) => Promise<Doctor>) | undefined;
+  readonly doctor: (call: { readonly signal: AbortSignal }) => Promise<Doctor>;
   /** Metrics of this server's etcd member. Absent with an external etcd. */
   readonly etcdFigures?: ((call: { readonly signal: AbortSignal }) => Promise<EtcdMetrics>) | undefined;
   /** Current host problems, starting with this server's. */
-  readonly troubledHosts?: (() => readonly UnhealthyHost[]) | undefined;
+  readonly troubledHosts: () => readonly UnhealthyHost[];
   /** The latest report from each mesh host, by name. Absent if the cluster has no mesh. */
   readonly mesh?: MeshReports | undefined;
   readonly dispatcher: Dispatcher;
-  /** Current resource usage of containers and hosts. If absent, cells are not asked to report it. */
-  readonly figures?: LiveMetrics | undefined;
+  /** Current resource usage of containers and hosts. */
+  readonly figures: LiveMetrics;
   /** The problems that need a history, such as a disk that fills up. */
-  readonly monitor?: ProblemMonitor | undefined;
-  /** For a user who is limited to one application: the whole cluster, which its failover verdict depends on. */
+  readonly monitor: ProblemMonitor;
+  /** Set only for a user who is limited to one application: the whole cluster, for its failover verdict. */
   readonly unrestricted?: ApiContext | undefined;
-  /** Simulates changes. If absent, drains are not checked in advance. */
-  readonly planner?: Planner | undefined;
+  /** Simulates changes. */
+  readonly planner: Planner;
   /** Which failures the cluster would survive. Returns undefined until computed. */
-  readonly survives?: (() => Survives | undefined) | undefined;
-  /** Explains why an instance is where it is. */
+  readonly survives: () => Survives | undefined;
+  /** Explains placement. Absent for a user who is limited to one application, whose state is incomplete. */
   readonly explainer?: Explainer | undefined;
   /** Asks cells about images. */
   readonly images: ImageLookup;
@@ -246,9 +245,9 @@ export interface ApiContext {
   /** Signs certificates. Absent without TLS. */
   readonly certificates?: CertificateMaker | undefined;
   /** Encrypts secrets and passwords. */
-  readonly vault?: Vault | undefined;
-  /** Authentication tickets for the local socket. Absent if there is no such socket. */
-  readonly tickets?: Tickets | undefined;
+  readonly vault: Vault;
+  /** Authentication tickets for the local socket. */
+  readonly tickets: Tickets;
   readonly clusterId: string;
   /** The name of this server. */
   readonly server: string;
@@ -305,7 +304,7 @@ export async function currentState(context: ApiContext, signal: AbortSignal): Pr
     await replica.waitFor(0, replicaDeadlineMs, signal);
   } catch (error) {
     signal.throwIfAborted();
-    const lack = lackOf(context.server, context.troubledHosts?.());
+    const lack = lackOf(context.server, context.troubledHosts());
     const what = `server ${context.server} has not loaded the cluster state yet`;
     throw new SkepError('Unavailable', lack === undefined ? what : `${what}: ${lack.what}`, {
       hint:
@@ -329,15 +328,10 @@ export interface PeerLinks {
   ): Promise<string[] | undefined>;
 }
 
-/** Throws `Unavailable` on a server without a planner, and the errors of the planner. */
-export async function planOf(
-  { planner, clock, server }: ApiContext,
+/** Simulates a change. See `Planner.plan` for its errors. */
+export const planOf = (
+  { planner, clock }: ApiContext,
   state: ClusterState,
   question: Question,
   { signal }: Pick<Call, 'signal'>,
-): Promise<Plan> {
-  if (planner !== undefined) return planner.plan(state, question, clock, signal);
-  throw new SkepError('Unavailable', `planning is not available on server ${server}`, {
-    hint: 'try another server with --server HOST:PORT',
-  });
-}
+): Promise<Plan> => planner.plan(state, question, clock, signal);

@@ -5,19 +5,16 @@ import { FakeSender } from '../../test/kit/alerts/fake-sender.ts';
 import { buildService, buildShop, knowingCell } from '../../test/kit/applications/application-world.ts';
 import { buildCell, buildDesired, buildTask } from '../../test/kit/builders.ts';
 import { CellRequests } from '../../test/kit/cells/cell-requests.ts';
-import { testVault } from '../../test/kit/secrets/vault.ts';
+import { testContext } from '../../test/kit/server-context.ts';
 import { buildVolume } from '../../test/kit/volumes/volume-play.ts';
 import { routes } from '../api/endpoints.ts';
 import { withFailover } from '../api/failover/setting.ts';
-import { seededRng } from '../base/core/rng.ts';
-import { silentLog } from '../base/log.ts';
 import { x509Maker } from '../base/node/x509-maker.ts';
 import { desiredLrpSpecSchema } from '../model/desired-lrp.ts';
 import type { CellId } from '../model/ids.ts';
 import { scheduleSpecSchema } from '../model/schedule.ts';
 import type { Volume } from '../model/volume.ts';
 import { backupDefaults } from '../model/volume-backup.ts';
-import { createPlanner } from '../scheduler/planner.ts';
 import type { Bbs } from '../store/bbs.ts';
 import { encode } from '../store/core/codec.ts';
 import {
@@ -32,7 +29,6 @@ import {
   volumeKey,
 } from '../store/core/keys.ts';
 import type { ApiContext, Call } from './context.ts';
-import { createContext } from './create-context.ts';
 import { operations } from './http/operations.ts';
 import { leaderLoops } from './leader-loops.ts';
 import { rehearsalKey } from './rehearsals/records.ts';
@@ -111,7 +107,7 @@ const work: Record<string, (context: ApiContext, call: Call) => Promise<unknown>
     const facts = { changedAt: 0, changedBy: 'ann', doneUntil: 0, runs: [] };
     return seed(context, call, scheduleKey('night'), { v: 1, name: 'night', ...spec, ...facts });
   },
-  // The loop records that this server cannot run git.
+  // The loop records that it cannot read the repository.
   follow: (context, call) => {
     const body = routes.setFollow.body.parse({ url: 'https://git.test/shop' });
     return operations.setFollow(context, { params: { name: 'shop' }, body }, call);
@@ -161,14 +157,8 @@ async function lead(loop: (typeof leaderLoops)[number], successor?: string) {
   await server.begin();
   await server.put(presenceKey('a' as CellId), encode('presence', knowingCell('a')));
   const fence = elect('host-a');
-  const dispatcher = { isConnected: () => false, lateCells: () => [] };
-  const tools = { clock, rng: seededRng(1), log: silentLog, vault: testVault(), maker: x509Maker };
-  const parts = { bbs, replica, dispatcher, planner: createPlanner(), server: 'host-a' };
-  const context = createContext({
-    ...tools,
-    ...parts,
-    alertSender: new FakeSender(clock),
-  } as unknown as Issuing);
+  const parts = { bbs, replica, clock, maker: x509Maker, alertSender: new FakeSender(clock) };
+  const context = testContext(parts) as unknown as Issuing;
   const prepared = work[loop.name]?.(context, { actor: 'ann', signal: life.signal });
   await Promise.all([prepared, clock.advance(1_000)]);
 

@@ -69,7 +69,7 @@ async function mayElect(
 }
 
 function unchanged({ server, troubledHosts }: ApiContext, why: string, detail?: string): SkepError {
-  const lack = lackOf(server, troubledHosts?.());
+  const lack = lackOf(server, troubledHosts());
   const cause = lack?.what ?? detail;
   return new SkepError('Unavailable', `nothing was changed, because ${why}${cause ? `: ${cause}` : ''}`, {
     hint: lack?.remedy ?? `use another server, or try again later: ${seeStatus}`,

@@ -1,7 +1,7 @@
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
+import { testContext } from '../../test/kit/server-context.ts';
 import { type MemoryBbs, memoryBbs } from '../../test/kit/store/memory/memory-bbs.ts';
 import { type VirtualClock, virtualClock } from '../../test/kit/virtual-clock.ts';
-import { seededRng } from '../base/core/rng.ts';
 import { silentLog } from '../base/log.ts';
 import { defaults } from '../model/defaults.ts';
 import type { Bbs } from '../store/bbs.ts';
@@ -9,7 +9,6 @@ import { StoreFailure } from '../store/core/failure.ts';
 import { serverKey } from '../store/core/keys.ts';
 import { createReplica } from '../store/follow-replica.ts';
 import type { ApiContext } from './context.ts';
-import { createContext } from './create-context.ts';
 import { put, putEvent, write } from './write.ts';
 
 const key = '/skep/v1/desired/web';
@@ -26,17 +25,7 @@ beforeEach(async () => {
   const replica = createReplica({ bbs, clock, log: silentLog });
   following = replica.run(abort.signal);
   contextWith = (used) =>
-    createContext({
-      bbs: used,
-      replica,
-      clock,
-      rng: seededRng(1),
-      log: silentLog,
-      clusterId: 'c',
-      server: 's',
-      version: '1',
-      dispatcher: undefined as never,
-    });
+    testContext({ bbs: used, replica, clock, clusterId: 'c', server: 's', version: '1' });
   await clock.settle();
 });
 afterEach(async () => {

@@ -2,6 +2,7 @@
  * A complete API server for tests: in-memory store, replica, and a dispatcher whose cells are socket pairs controlled
  * by the test. Listens on a Unix socket and a free port. `close` cleans everything up.
  */
+
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -10,7 +11,6 @@ import { packFrame } from '../../src/api/cells/stream-frames.ts';
 import type { HeldImage } from '../../src/api/images/image-shapes.ts';
 import type { Survives } from '../../src/api/status/plan-shapes.ts';
 import { metricRegistry } from '../../src/base/core/metric-registry.ts';
-import { seededRng } from '../../src/base/core/rng.ts';
 import { silentLog } from '../../src/base/log.ts';
 import { proveUser } from '../../src/base/node/prove-user.ts';
 import { systemClock } from '../../src/base/node/system-clock.ts';
@@ -19,9 +19,8 @@ import { wsAccept, wsDial } from '../../src/base/node/ws-socket.ts';
 import type { Socket } from '../../src/base/socket.ts';
 import { type Client, createClient } from '../../src/client/client.ts';
 import type { CellId } from '../../src/model/ids.ts';
-import { createExplainer, createPlanner } from '../../src/scheduler/planner.ts';
-import type { ApiContext, Dispatcher } from '../../src/server/context.ts';
-import { createContext } from '../../src/server/create-context.ts';
+import { createExplainer } from '../../src/scheduler/planner.ts';
+import type { ApiContext, Dispatcher, ProblemMonitor } from '../../src/server/context.ts';
 import { createApi } from '../../src/server/http/app.ts';
 import { identifier } from '../../src/server/http/identify.ts';
 import { type Listening, listenApi } from '../../src/server/http/listen.ts';
@@ -31,7 +30,7 @@ import { LiveMetrics } from '../../src/server/live-metrics.ts';
 import type { Mutation } from '../../src/store/bbs.ts';
 import { createReplica } from '../../src/store/follow-replica.ts';
 import type { Replica } from '../../src/store/replica.ts';
-import { testVault } from './secrets/vault.ts';
+import { testContext, testDispatcher, testMonitor } from './server-context.ts';
 import { socketPair } from './socket-pair.ts';
 import { type MemoryBbs, memoryBbs } from './store/memory/memory-bbs.ts';
 
@@ -63,31 +62,12 @@ export interface ApiServer {
   close(): Promise<void>;
 }
 
-/** @param more components supplied by the test, such as backups or the doctor */
-export async function startApiServer({
-  edge,
-  ...more
-}: Pick<Dispatcher, 'edge'> &
-  Partial<
-    Pick<
-      ApiContext,
-      | 'alertSender'
-      | 'backups'
-      | 'doctor'
-      | 'git'
-      | 'members'
-      | 'memberStatuses'
-      | 'peerLinks'
-      | 'dispatcher'
-      | 'addressesOf'
-      | 'checkProvider'
-      | 'log'
-      | 'mesh'
-      | 'monitor'
-      | 'reach'
-      | 'troubledHosts'
-    >
-  > = {}): Promise<ApiServer> {
+/** The components that a test supplies, such as backups or the doctor. */
+type ServerParts = Partial<Omit<ApiContext, 'monitor'> & Pick<Dispatcher, 'edge'>> & {
+  readonly monitor?: Partial<ProblemMonitor>;
+};
+
+export async function startApiServer({ edge, monitor, ...more }: ServerParts = {}): Promise<ApiServer> {
   const folder = mkdtempSync(join(tmpdir(), 'skep-api-'));
   const abort = new AbortController();
   const clock = systemClock;
@@ -97,13 +77,12 @@ export async function startApiServer({
   const opened: ApiServer['opened'] = [];
   const links: ApiServer['links'] = [];
   const streams: ApiServer['streams'] = [];
-  const dispatcher: Dispatcher = {
+  const dispatcher = testDispatcher({
     async serve(cellId, socket) {
       links.push({ cellId, socket });
       await socket.closed;
     },
     isConnected: () => true,
-    lateCells: () => [],
     async openStream(cellId, request) {
       const { left, right } = socketPair();
       if (isProjectSearch(request)) {
@@ -115,9 +94,8 @@ export async function startApiServer({
       return left;
     },
     acceptStream: (streamId, socket) => void streams.push({ streamId, socket }),
-    close: () => undefined,
     ...(edge && { edge }),
-  };
+  });
   const figures = new LiveMetrics(clock);
   const socketPath = join(folder, 'skep.sock');
   const state: Pick<ApiServer, 'notReady' | 'survives' | 'heldImage'> = {
@@ -132,9 +110,8 @@ export async function startApiServer({
     rng: systemRng,
     log: silentLog,
   });
-  const context: Parameters<typeof createApi>[0] = createContext({
+  const context: Parameters<typeof createApi>[0] = testContext({
     tickets,
-    vault: testVault(),
     identify: identifier({
       isOpen: true,
       clusterId: 'test-cluster',
@@ -147,15 +124,13 @@ export async function startApiServer({
     bbs,
     dispatcher,
     figures,
-    planner: createPlanner(),
+    monitor: testMonitor(monitor),
     explainer: createExplainer(),
     survives: () => state.survives,
     clusterId: 'test-cluster',
     server: 'host-a',
     version: '0.0.0-test',
     clock,
-    rng: seededRng(1),
-    log: silentLog,
     ready: () => state.notReady,
     accept: wsAccept,
     ...more,

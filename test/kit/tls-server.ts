@@ -2,6 +2,7 @@
  * A TLS server for tests, with an in-memory store, a real listener and dispatcher, and its own CAs. The virtual clock
  * starts at the current time, because OpenSSL uses the real one. `close` cleans everything up.
  */
+
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -18,7 +19,6 @@ import type { Role } from '../../src/model/identity.ts';
 import type { CellId } from '../../src/model/ids.ts';
 import { issueCertificate } from '../../src/server/auth/issue.ts';
 import { recordPuts } from '../../src/server/auth/records.ts';
-import { createContext } from '../../src/server/create-context.ts';
 import { createDispatcher } from '../../src/server/dispatcher/dispatcher.ts';
 import { type Api, createApi } from '../../src/server/http/app.ts';
 import { identifier } from '../../src/server/http/identify.ts';
@@ -29,6 +29,7 @@ import { caSetKey } from '../../src/store/core/keys.ts';
 import { createReplica } from '../../src/store/follow-replica.ts';
 import type { Replica } from '../../src/store/replica.ts';
 import { testVault } from './secrets/vault.ts';
+import { testContext } from './server-context.ts';
 import { type MemoryBbs, memoryBbs } from './store/memory/memory-bbs.ts';
 import { type VirtualClock, virtualClock } from './virtual-clock.ts';
 
@@ -134,7 +135,7 @@ export async function startTlsServer({
     log,
   });
   const api = createApi(
-    createContext({
+    testContext({
       ...common,
       dispatcher,
       tickets,

@@ -5,11 +5,10 @@
 
 import { intBetween, seededRng } from '../../src/base/core/rng.ts';
 import { type Brain, createBrain } from '../../src/scheduler/brain.ts';
-import { createExplainer, createPlanner } from '../../src/scheduler/planner.ts';
+import { createExplainer } from '../../src/scheduler/planner.ts';
 import type { AlertSender } from '../../src/server/alerts/channels/sender.ts';
 import { watchMajority } from '../../src/server/alerts/majority.ts';
 import type { ApiContext } from '../../src/server/context.ts';
-import { createContext } from '../../src/server/create-context.ts';
 import { createDispatcher } from '../../src/server/dispatcher/dispatcher.ts';
 import type { Git } from '../../src/server/gitops/git.ts';
 import { leaderLoops } from '../../src/server/leader-loops.ts';
@@ -17,6 +16,7 @@ import { LiveMetrics } from '../../src/server/live-metrics.ts';
 import type { Fence } from '../../src/store/bbs.ts';
 import { createReplica } from '../../src/store/follow-replica.ts';
 import { testVault } from '../kit/secrets/vault.ts';
+import { testContext } from '../kit/server-context.ts';
 import { type MemoryElection, memoryElection } from '../kit/store/memory/memory-election.ts';
 import type { MemoryStore } from '../kit/store/memory/memory-store.ts';
 import { instantMaker, noAcme } from './issuer.ts';
@@ -120,10 +120,11 @@ export class SimServer {
     const view = viewOf(name, connection);
     const replica = createReplica({ bbs: view, clock, log });
     const following = replica.run(stop.signal);
-    const figures = hasApplications ? new LiveMetrics(clock) : undefined;
+    const figures = new LiveMetrics(clock);
     const tools = { clock, rng, log, figures, vault: testVault() };
     const common = { replica, bbs: view, clusterId, server: name, ...tools };
-    const dispatcher = createDispatcher(common);
+    // Only applications need metrics, so cells report none in other runs.
+    const dispatcher = createDispatcher({ ...common, figures: hasApplications ? figures : undefined });
     const brain = createBrain({
       bbs: viewOf(`${name}.brain`),
       replica,
@@ -141,17 +142,17 @@ export class SimServer {
       accept: (cellId, socket) => void dispatcher.serve(cellId, socket),
       acceptStream: (streamId, socket, dialler) => dispatcher.acceptStream(streamId, socket, dialler),
     });
+    const alertSender = this.#options.senderOf(process);
     const parts = {
       ...common,
       dispatcher,
-      planner: createPlanner(),
       explainer: createExplainer(),
       version: '0.6.0',
       ...world.target.serverParts(),
       git: this.#options.git ?? siteRepository(clock),
-      alertSender: this.#options.senderOf(process),
+      ...(alertSender && { alertSender }),
     };
-    const api = createContext(parts);
+    const api = testContext(parts);
     for (const { name: loop, run } of leaderLoops) {
       const bbs = new StoreView({
         ...connection,
@@ -161,7 +162,7 @@ export class SimServer {
       });
       void run({ ...api, bbs, maker: instantMaker, acme: noAcme, dnsCommand: undefined }, stop.signal);
     }
-    this.#watchMajority(api, process, stop.signal);
+    if (alertSender) this.#watchMajority(api, process, stop.signal);
     const ended = Promise.all([following, campaign]).then(() => undefined);
     stop.signal.addEventListener('abort', () => dispatcher.close());
     this.#running = { process, view, api, brain, election, stop, ended };

@@ -2,31 +2,28 @@
  * Commands accept any kind of resource that matches the name. No leader is running, so the tests do not wait for
  * changes.
  */
+
 import { beforeEach, expect, test, vi } from 'vitest';
 import { event, lostHosts, route, update } from '../../../test/kit/alerts/unhealthy-cluster.ts';
 import { knowingCell } from '../../../test/kit/applications/application-world.ts';
 import { buildDesired, buildTask } from '../../../test/kit/builders.ts';
 import { cliFixture, runningPut } from '../../../test/kit/cli/cli-fixture.ts';
 import { inDirectory } from '../../../test/kit/cli/in-directory.ts';
+import { testDispatcher } from '../../../test/kit/server-context.ts';
 import { virtualClock } from '../../../test/kit/virtual-clock.ts';
 import { buildVolume, mountOf, volumeTexts } from '../../../test/kit/volumes/volume-play.ts';
 import { until } from '../../../test/kit/wait.ts';
 import { SkepError } from '../../base/core/errors.ts';
 import type { CellId, ProcessGuid } from '../../model/ids.ts';
-import type { Dispatcher } from '../../server/context.ts';
 import { encode } from '../../store/core/codec.ts';
 import { applicationKey } from '../../store/core/keys.ts';
 
 vi.setConfig({ testTimeout: 120_000, hookTimeout: 120_000 });
 
-const dispatcher: Dispatcher = {
+const dispatcher = testDispatcher({
   openStream: () => Promise.reject(new SkepError('Unavailable', 'no cell plays along')),
-  serve: async () => undefined,
   isConnected: () => true,
-  acceptStream: () => undefined,
-  lateCells: () => [],
-  close: () => undefined,
-};
+});
 const fixture = cliFixture({ dispatcher });
 const skep = (line: string) => fixture.skep(line.split(' '), { clock });
 const state = () => fixture.api.replica.state;

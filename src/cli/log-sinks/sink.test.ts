@@ -1,4 +1,5 @@
 /** Tests `skep sink` with real log delivery from a cell. Only the cell's log store is faked. */
+
 import { mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -10,6 +11,7 @@ import { cliFixture } from '../../../test/kit/cli/cli-fixture.ts';
 import { syslogReceiver, textIn } from '../../../test/kit/log-sinks/syslog-receiver.ts';
 import { FakeLogStore, logLine, logSource } from '../../../test/kit/logs/fake-log-store.ts';
 import { testVault } from '../../../test/kit/secrets/vault.ts';
+import { testDispatcher } from '../../../test/kit/server-context.ts';
 import { eventually } from '../../../test/kit/wait.ts';
 import { Links } from '../../agent/links/links.ts';
 import { followSinks } from '../../agent/log-sinks/follow.ts';
@@ -27,15 +29,13 @@ import { root, serverKey } from '../../store/core/keys.ts';
 const parts = { clock: systemClock, rng: seededRng(1), log: silentLog };
 // Created later, because it needs the API server's store.
 let real: Dispatcher | undefined;
-const dispatcher: Dispatcher = {
+const dispatcher = testDispatcher({
   serve: async (...all) => await real?.serve(...all),
   openStream: (...all) => (real as Dispatcher).openStream(...all),
   acceptStream: (...all) => real?.acceptStream(...all),
-  sinkReport: (cellId) => real?.sinkReport?.(cellId),
+  sinkReport: (cellId) => real?.sinkReport(cellId),
   isConnected: () => true,
-  lateCells: () => [],
-  close: () => undefined,
-};
+});
 const fixture = cliFixture({ dispatcher });
 const skep = (line: string) => fixture.skep(line.split(' '));
 

@@ -1,9 +1,11 @@
 /** Tests HTTP/2, trusted proxies, rewrites and forward auth, from the flags through to an edge host's route list. */
+
 import { afterEach, beforeEach, expect, test } from 'vitest';
 import { z } from 'zod';
 import { type ApiServer, startApiServer } from '../../../test/kit/api-server.ts';
 import { buildCell, buildDesired, type ClusterRecords, clusterRecords } from '../../../test/kit/builders.ts';
 import { runCli } from '../../../test/kit/cli/cli-run.ts';
+import { testDispatcher } from '../../../test/kit/server-context.ts';
 import { type EdgeList, edgeListSchema } from '../../api/routes/edge-shapes.ts';
 import { featureFields } from '../../model/host-features.ts';
 import type { CellId } from '../../model/ids.ts';
@@ -41,7 +43,7 @@ function served(): EdgeList['routes'] {
 }
 
 beforeEach(async () => {
-  api = await startApiServer({ dispatcher: dispatcher as Dispatcher });
+  api = await startApiServer({ dispatcher: testDispatcher(dispatcher) });
   const desired = Object.entries({ web: [80], auth: [9_091], two: [80, 81] }).map(([guid, ports]) =>
     buildDesired({ guid, instances: 1, ports }),
   );

@@ -1,9 +1,11 @@
 /** Tests `skep route`, `skep routes`, `skep why ROUTE` and `--route` with simulated edge hosts. */
+
 import { afterEach, beforeEach, expect, test, vi } from 'vitest';
 import { type ApiServer, startApiServer } from '../../../test/kit/api-server.ts';
 import { buildCell, buildDesired, type ClusterRecords, clusterRecords } from '../../../test/kit/builders.ts';
 import { runningPut } from '../../../test/kit/cli/cli-fixture.ts';
 import { runCli } from '../../../test/kit/cli/cli-run.ts';
+import { testDispatcher } from '../../../test/kit/server-context.ts';
 import { socketPair } from '../../../test/kit/socket-pair.ts';
 import { packFrame } from '../../api/cells/stream-frames.ts';
 import type { EdgeTraffic } from '../../api/routes/edge-shapes.ts';
@@ -69,7 +71,7 @@ async function skep(line: string, input = ''): Promise<string> {
 beforeEach(async () => {
   program = 'nginx (pid 8)';
   [busy, traffic, dns] = [[], [], ['10.0.0.1']];
-  api = await startApiServer({ dispatcher: dispatcher as Dispatcher, addressesOf: async () => dns });
+  api = await startApiServer({ dispatcher: testDispatcher(dispatcher), addressesOf: async () => dns });
   const ports = { blue: [80], green: [8080], two: [80, 81], none: [] };
   const desired = Object.entries(ports).map(([guid, list]) =>
     buildDesired({ guid, instances: 1, ports: list }),

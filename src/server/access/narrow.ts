@@ -123,10 +123,8 @@ export function narrowed(context: ApiContext, application: string): ApiContext {
     (route === undefined || state.edge.routes.has(route)) &&
     (certificate === undefined || state.edge.certificates.has(certificate));
   const reports = () =>
-    new Map([...(edge?.reports() ?? [])].map(([id, one]) => [id, { ...one, gaps: one.gaps?.filter(isOwn) }]));
-  const dispatcher = edge
-    ? withParts(context.dispatcher, { edge: withParts(edge, { reports }) })
-    : context.dispatcher;
+    new Map([...edge.reports()].map(([id, one]) => [id, { ...one, gaps: one.gaps?.filter(isOwn) }]));
+  const dispatcher = withParts(context.dispatcher, { edge: withParts(edge, { reports }) });
   // Disable the explainer, which would treat other applications' capacity as free.
   return {
     ...context,

@@ -60,7 +60,7 @@ export class ChannelCopy {
       if (this.#text === undefined) return;
       const { sealed, state } = alertsFileSchema.parse(JSON.parse(this.#text));
       this.content = JSON.parse(
-        new TextDecoder().decode(await vault?.open(this.#boundTo, sealed, { signal })),
+        new TextDecoder().decode(await vault.open(this.#boundTo, sealed, { signal })),
       );
       this.#sealed = sealed;
       this.state = state;
@@ -78,7 +78,7 @@ export class ChannelCopy {
     } else if (!isDeepStrictEqual(content, this.content)) {
       const bytes = new TextEncoder().encode(JSON.stringify(content));
       // This also writes the key to the disk, which a server that has only decrypted may not have done yet.
-      this.#sealed = await this.#context.vault?.seal(this.#boundTo, bytes, { signal });
+      this.#sealed = await this.#context.vault.seal(this.#boundTo, bytes, { signal });
     }
     this.content = content;
     await this.save();

@@ -151,7 +151,6 @@ const testAlertChannel: Handler<'testAlertChannel'> = async (context, { params: 
   const { alertSender, clock, server } = context;
   const channel = (await latestState(context, call.signal)).alertChannels.get(name);
   if (channel === undefined) throw notFound(name);
-  if (alertSender === undefined) throw new SkepError('Unavailable', `server ${server} cannot send alerts`);
   const text = `This is a test of channel ${name}, sent by ${call.actor}. No action is needed.`;
   const message = ownMessage({ ...context, now: clock.now() }, randomName(context.rng), text);
   const began = clock.monotonic();

@@ -33,7 +33,6 @@ export const alerter = leaderLoop({
 
 function begin(context: ApiContext, { call, wake }: Term): Pass {
   const { replica, clock, alertSender: sender } = context;
-  if (sender === undefined) return async () => undefined;
   const { signal } = call;
   const outbox = new Outbox({
     ...context,

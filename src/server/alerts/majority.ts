@@ -33,7 +33,6 @@ const late = (): SkepError => new SkepError('Timeout', 'request timed out');
 /** Resolves when the signal has aborted, and the last write of the file has ended. */
 export async function watchMajority(context: ApiContext, file: CopyFile, signal: AbortSignal): Promise<void> {
   const { replica, clock, alertSender } = context;
-  if (alertSender === undefined) return;
   const copy = new ChannelCopy(context, file);
   await copy.load(signal);
   const pace = { ...context, signal, debounceMs: 20, maxDelayMs: 100 };

@@ -44,8 +44,7 @@ export async function openTarget(
   record: StoredRecord | undefined,
   signal: AbortSignal,
 ): Promise<AlertTarget> {
-  if (record === undefined || vault === undefined)
-    throw new SendError(`${closedText}: the URL is missing from the cluster state`);
+  if (record === undefined) throw new SendError(`${closedText}: the URL is missing from the cluster state`);
   try {
     return JSON.parse(new TextDecoder().decode(await vault.open(record.key, record.value, { signal })));
   } catch (error) {

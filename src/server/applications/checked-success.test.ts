@@ -7,6 +7,7 @@ import {
   buildShop,
   stepsOf,
 } from '../../../test/kit/applications/application-world.ts';
+import { testMonitor } from '../../../test/kit/server-context.ts';
 import type { ProcessGuid } from '../../model/ids.ts';
 import { awaitedPortsOf } from '../networking/core/client-ports.ts';
 import { BackendWatch } from '../routes/backend-watch.ts';
@@ -183,7 +184,7 @@ test('a route is a problem while its instances do not listen on its port', async
 test('after a host failure, a route and its application are down until a backend accepts connections', async () => {
   const world = await siteWorld();
   const watch = new BackendWatch(world.context);
-  Object.assign(world.context, { monitor: watch });
+  Object.assign(world.context, { monitor: testMonitor(watch) });
   void watch.run(world.server.life.signal);
   const areDown = async () => [
     (await world.call('listRoutes', { query: {} })).rows[0]?.isDown === true,

@@ -44,7 +44,7 @@ import { settleVolumes } from './volumes.ts';
 async function viewContextOf(context: ApiContext, { signal, caller }: Call): Promise<ViewContext> {
   const state = await currentState(context, signal);
   const now = context.clock.now();
-  const view = routeViewer(state, now, context.dispatcher.edge?.reports(), context.monitor);
+  const view = routeViewer(state, now, context.dispatcher.edge.reports(), context.monitor);
   return {
     state,
     now,

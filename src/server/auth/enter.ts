@@ -11,7 +11,7 @@ import { allCertificates, certificateKey, expiredKeys, putJson, readCaSet } from
 import { serversOf } from './tokens.ts';
 
 const challenge: Handler<'challenge'> = async (context, _input, call) => {
-  if (context.tickets === undefined || call.caller?.address !== undefined) {
+  if (call.caller?.address !== undefined) {
     throw new SkepError('InvalidRequest', 'authentication tickets are only valid on the local socket', {
       hint: 'use a client certificate to authenticate over TCP',
     });

@@ -54,7 +54,7 @@ function follow(context: ApiContext, term: Term): Pass {
     await Promise.all(writes);
   }
 
-  const unsubscribe = dispatcher.edge?.onReport(() => {
+  const unsubscribe = dispatcher.edge.onReport(() => {
     for (const [guid, { route }] of trafficOf(context).visits) {
       used.set(guid, route);
       const lrp = replica.state.desired.get(guid as ProcessGuid)?.value;

@@ -29,10 +29,10 @@ interface Traffic {
 }
 
 export function trafficOf({ dispatcher, replica: { state } }: ApiContext): Traffic {
-  const reports = dispatcher.edge?.reports();
+  const reports = dispatcher.edge.reports();
   const visits = new Map<string, Visits>();
   const heard = new Set<string>();
-  for (const [cellId, { rows, problem }] of reports ?? []) {
+  for (const [cellId, { rows, problem }] of reports) {
     if (problem === undefined) heard.add(cellId);
     for (const { guid, route, rate, open } of rows) {
       const sum = visits.get(guid) ?? { requests: 0, open: 0 };
@@ -79,5 +79,5 @@ const isReady = (record: ActualLrp): boolean =>
 
 function cpuOf({ figures, dispatcher, clock }: ApiContext, { cellId, instanceGuid, since }: ActualLrp) {
   const isKnown = cellId !== undefined && dispatcher.isConnected(cellId) && clock.now() - since >= warmUpMs;
-  return isKnown ? figures?.of(cellId, instanceGuid)?.cpuPercent : undefined;
+  return isKnown ? figures.of(cellId, instanceGuid)?.cpuPercent : undefined;
 }

@@ -11,7 +11,6 @@ import { type PassphraseLock, passphraseLockSchema } from '../../model/keyring.t
 import type { Put } from '../../store/bbs.ts';
 import type { ApiContext, Call, Handler } from '../context.ts';
 import { readKeyring } from '../secrets/keyring.ts';
-import type { BackupLock } from '../vault.ts';
 import { latestState, putEvent } from '../write.ts';
 import { noteIn, writeNote } from './notes.ts';
 import {
@@ -22,11 +21,6 @@ import {
   type Target,
   withRepository,
 } from './target.ts';
-
-function locksOf({ backupLock, server }: ApiContext): BackupLock {
-  if (backupLock !== undefined) return backupLock;
-  throw new SkepError('Unavailable', `server ${server} does not store secrets`);
-}
 
 export const passphraseLine = (context: ApiContext, call: Call, what: 'set' | 'removed'): Put =>
   putEvent(context, call, {
@@ -47,7 +41,7 @@ export async function lockToSet(
 ): Promise<PassphraseLock | undefined> {
   if (passphrase === undefined) return undefined;
   const { passphrase: old } = await readKeyring(context, call);
-  const lock = await locksOf(context).lockFor(passphrase, old?.salt);
+  const lock = await context.backupLock.lockFor(passphrase, old?.salt);
   if (lock.publicKey === old?.publicKey) return undefined;
   if (old === undefined || isProved) return lock;
   throw new SkepError('InvalidRequest', 'incorrect passphrase for this cluster: nothing was changed', {
@@ -59,7 +53,7 @@ export async function lockToSet(
 export const setBackupPassphrase: Handler<'setBackupPassphrase'> = async (context, { body }, call) => {
   const { lock, passphrase } = body;
   const setLock = () =>
-    locksOf(context).setPassphrase(
+    context.backupLock.setPassphrase(
       lock ?? undefined,
       passphraseLine(context, call, lock === null ? 'removed' : 'set'),
       call,
@@ -76,7 +70,7 @@ export const setBackupPassphrase: Handler<'setBackupPassphrase'> = async (contex
     );
   else if (
     passphrase === undefined ||
-    (await locksOf(context).lockFor(passphrase, lock.salt)).publicKey !== lock.publicKey
+    (await context.backupLock.lockFor(passphrase, lock.salt)).publicKey !== lock.publicKey
   )
     throw new SkepError(
       'InvalidRequest',
@@ -142,7 +136,7 @@ export function syncLock(
     const note = noteIn(lockNote, snapshots);
     if (note?.keys.every((id) => keys.includes(id))) {
       if (note.lock.publicKey !== lock?.publicKey)
-        await locksOf(context).setPassphrase(note.lock, passphraseLine(context, call, 'set'), call);
+        await context.backupLock.setPassphrase(note.lock, passphraseLine(context, call, 'set'), call);
       return true;
     }
 

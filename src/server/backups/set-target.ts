@@ -324,7 +324,7 @@ export async function setTarget(context: ApiContext, call: Call, options: Option
   });
   await ensureRepository(context, repositoryIn(target, imagesPath), signal);
   if (lock !== undefined)
-    await context.backupLock?.setPassphrase(lock, passphraseLine(context, call, 'set'), call);
+    await context.backupLock.setPassphrase(lock, passphraseLine(context, call, 'set'), call);
   const sealed = await sealedPut(context, clusterBackupKeysKey, JSON.stringify(keys), signal);
   const repository = derive(keys.seed, 'id').slice(0, 16);
   await write(context, call, [clusterBackupKey], ([record]) => {

@@ -70,12 +70,11 @@ export const repositoryIn = ({ target, login, password, seed }: Target, path: st
   repositoryAt(target, path, login, path === storePath ? password : derive(seed, path));
 
 export function withRepository<T>(
-  { repositories, server }: ApiContext,
+  { repositories }: ApiContext,
   repository: Repository,
   signal: AbortSignal,
   use: (open: FileRepository) => Promise<T>,
 ): Promise<T> {
-  if (repositories === undefined) throw new SkepError('Unavailable', `server ${server} cannot run restic`);
   return repositories.open(repository, signal, use);
 }
 

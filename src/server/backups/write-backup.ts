@@ -20,7 +20,6 @@ import { isDamaged } from '../../model/restorable.ts';
 import type { Volume } from '../../model/volume.ts';
 import { volumeText } from '../../model/volume-use.ts';
 import type { ApiContext, Call } from '../context.ts';
-import { backupsOf } from '../quorum/store.ts';
 import { latestState } from '../write.ts';
 import { backUpDirectories } from './bind-mounts/back-up.ts';
 import { coveredVolumes, lastingGaps } from './core/coverage.ts';
@@ -49,7 +48,7 @@ export async function writeBackup(context: ApiContext, call: Call, target: Targe
 
   // Snapshot the store first, so that the manifest covers every volume and image that it refers to.
   const at = context.clock.now();
-  const store = await buffer(backupsOf(context).stream({ signal, at }));
+  const store = await buffer(context.backups.stream({ signal, at }));
   const state = await latestState(context, signal);
   const [hosts, gaps] = [hostsOf(state), lastingGaps(state)];
   const needed = await neededImages(context, signal);

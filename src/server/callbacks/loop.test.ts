@@ -1,10 +1,12 @@
 /** Tests callbacks with the real handlers, brain and retry rounds on a virtual clock, with fake cells and receivers. */
+
 import { expect, onTestFinished, test } from 'vitest';
 import { knowingCell } from '../../../test/kit/applications/application-world.ts';
 import { buildTask } from '../../../test/kit/builders.ts';
 import { CellRequests } from '../../../test/kit/cells/cell-requests.ts';
 import { refusal } from '../../../test/kit/refusal.ts';
 import { testVault } from '../../../test/kit/secrets/vault.ts';
+import { testContext, testDispatcher } from '../../../test/kit/server-context.ts';
 import { socketPair } from '../../../test/kit/socket-pair.ts';
 import { sendData } from '../../agent/links/send.ts';
 import { HttpError } from '../../agent/steps/core/step-error.ts';
@@ -25,7 +27,6 @@ import { type Task, type TaskInput, taskSpecSchema } from '../../model/task.ts';
 import { createBrain } from '../../scheduler/brain.ts';
 import { encode } from '../../store/core/codec.ts';
 import { leaderKey, presenceKey, taskKey } from '../../store/core/keys.ts';
-import type { ApiContext } from '../context.ts';
 import { operations } from '../http/operations.ts';
 import { callbackProblems } from '../workloads/problems.ts';
 import { callbackSender } from './loop.ts';
@@ -60,9 +61,9 @@ async function fixture(answers: Answer[], cells: CellPresence[] = [knowingCell('
     );
     return left;
   };
+  const dispatcher = testDispatcher({ isConnected: () => true, openStream });
   const tools = { bbs, replica, clock, rng: seededRng(1), log: silentLog, vault: testVault() };
-  const dispatcher = { isConnected: () => true, openStream };
-  const context = { ...tools, dispatcher, server: 'host-a' } as unknown as ApiContext;
+  const context = testContext({ ...tools, dispatcher });
   const call = { actor: 'ann', signal: life.signal };
   const settled = async <T>(work: Promise<T>): Promise<T> =>
     (await Promise.all([work, clock.advance(500)]))[0];

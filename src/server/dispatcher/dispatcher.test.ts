@@ -1,5 +1,6 @@
 import { afterEach, beforeEach, expect, test, vi } from 'vitest';
 import { buildCell } from '../../../test/kit/builders.ts';
+import { testVault } from '../../../test/kit/secrets/vault.ts';
 import { socketPair } from '../../../test/kit/socket-pair.ts';
 import { type MemoryBbs, memoryBbs } from '../../../test/kit/store/memory/memory-bbs.ts';
 import { type VirtualClock, virtualClock } from '../../../test/kit/virtual-clock.ts';
@@ -36,7 +37,7 @@ beforeEach(() => {
   follow = () => void replica.run(life.signal);
   const options = { replica, bbs, clusterId: 'c', server: 's-1', clock, rng: seededRng(1), log: silentLog };
   figures = new LiveMetrics(clock);
-  dispatcher = createDispatcher({ ...options, figures });
+  dispatcher = createDispatcher({ ...options, vault: testVault(), figures });
 });
 afterEach(() => {
   dispatcher.close();
@@ -381,7 +382,7 @@ test.each([
   await link.socket.send(JSON.stringify({ type: 'request', id: 1, method: 'register', params }));
   await clock.advance(1_000);
   expect(link.assignments().map(guids)).toEqual(assigned);
-  expect([...(dispatcher.refusedHosts?.() ?? [])]).toEqual(assigned.length > 0 ? [] : [[cell, version]]);
+  expect([...dispatcher.refusedHosts()]).toEqual(assigned.length > 0 ? [] : [[cell, version]]);
 });
 
 test('a request that the previous release does not know is not sent to it', async () => {

@@ -43,7 +43,7 @@ function gatherMsFor(cellCount: number): number {
 export interface DispatcherOptions {
   readonly replica: Replica;
   readonly bbs: Bbs;
-  readonly vault?: Vault | undefined;
+  readonly vault: Vault;
   readonly clusterId: string;
   /** The name of this server. */
   readonly server: string;

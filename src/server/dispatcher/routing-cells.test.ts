@@ -1,7 +1,9 @@
 /** Tests how a server tracks its cells' routing rules, using the dispatcher and fake sockets. */
+
 import { afterEach, beforeEach, expect, test } from 'vitest';
 import { buildActual, buildCell, buildDesired } from '../../../test/kit/builders.ts';
 import { recordingLog } from '../../../test/kit/recording-log.ts';
+import { testVault } from '../../../test/kit/secrets/vault.ts';
 import { socketPair } from '../../../test/kit/socket-pair.ts';
 import { memoryBbs } from '../../../test/kit/store/memory/memory-bbs.ts';
 import { type StateReplica, stateReplica } from '../../../test/kit/store/state-replica.ts';
@@ -44,7 +46,7 @@ async function serve(cells: readonly string[], ageMs = 60_000): Promise<void> {
     clock,
     rng: seededRng(1),
   };
-  dispatcher = createDispatcher({ ...options, log: recording.log });
+  dispatcher = createDispatcher({ ...options, vault: testVault(), log: recording.log });
   await clock.advance(ageMs);
 }
 

@@ -12,16 +12,7 @@ import { refuseWithoutAddresses } from '../rehearsals/plan.ts';
 import { readCertificates } from '../routes/https/chain.ts';
 import { decodeRecord, latestState, put, write } from '../write.ts';
 import { followView } from './core/view.ts';
-import {
-  digestOf,
-  findingLines,
-  gitOf,
-  loginOf,
-  planOf,
-  requestOf,
-  type SealedLogin,
-  sourceOf,
-} from './read.ts';
+import { digestOf, findingLines, loginOf, planOf, requestOf, type SealedLogin, sourceOf } from './read.ts';
 import { withPersonalValues } from './values.ts';
 
 const viewOf = ({ replica }: ApiContext, follow: Follow, { caller }: Call) =>
@@ -39,7 +30,7 @@ const wrong = (field: string, message: string, hint: string): SkepError =>
 const scanGitHost: Handler<'scanGitHost'> = async (context, { body: { url } }, { signal }) => {
   if (parseGitUrl(url).kind !== 'ssh')
     throw wrong('url', 'host keys apply only to SSH URLs', 'use git@HOST:PATH');
-  return { keys: await gitOf(context).hostKeysOf(url, signal) };
+  return { keys: await context.git.hostKeysOf(url, signal) };
 };
 
 /** @param before the existing record, if it is for the same Git server */
@@ -68,7 +59,7 @@ async function accessOf(
       "the Git server's host keys are required",
       "'skep app follow' fetches the host keys automatically",
     );
-  const { key, publicKey } = await gitOf(context).keyPair(body.key ?? kept?.key, `skep-${name}`, signal);
+  const { key, publicKey } = await context.git.keyPair(body.key ?? kept?.key, `skep-${name}`, signal);
   return { shown: { login: 'key', publicKey, hostKeys }, sealed: { url, key } };
 }
 
@@ -179,7 +170,7 @@ const planFollow: Handler<'planFollow'> = async (context, { params: { name } }, 
     await sourceOf(context, follow, signal),
     await requestOf(context, follow, signal),
   ];
-  const read = await gitOf(context).read(source, request, undefined, signal);
+  const read = await context.git.read(source, request, undefined, signal);
   if (read.spec === undefined || digestOf(read.spec) !== digest) throw movedOn(name);
   const plan = await planOf(context, name, await withPersonalValues(context, read.spec, signal), call);
   return { commit: follow.head?.commit ?? read.commit, plan, details: findingLines(read) };

@@ -25,7 +25,6 @@ import {
   detailsOf,
   digestOf,
   findingLines,
-  gitOf,
   placeText,
   planOf,
   requestOf,
@@ -115,7 +114,7 @@ async function findHead(looking: Looking) {
   const { context, call, follow } = looking;
   const ask = async (source: Source) => ({
     source,
-    commit: await gitOf(context).headOf(source, call.signal),
+    commit: await context.git.headOf(source, call.signal),
   });
   const source = await sourceOf(context, follow, call.signal);
   try {
@@ -131,7 +130,7 @@ async function findHead(looking: Looking) {
 
 async function lookAtHead(looking: Looking): Promise<void> {
   const { context, call, follow } = looking;
-  const git = gitOf(context);
+  const { git } = context;
   const { source, commit } = await findHead(looking);
   if (commit === follow.head?.commit && follow.head.state !== 'rehearsing' && !follow.isDue) {
     if (follow.failure !== undefined)

@@ -17,13 +17,8 @@ import type { ApiContext, Call } from '../context.ts';
 import { readRevision } from '../records/applications.ts';
 import { loginKey } from '../records/gitops.ts';
 import { openSealed } from '../records/sealed.ts';
-import type { Git, Login, Source } from './git.ts';
+import type { Login, Source } from './git.ts';
 import { storedVariables } from './values.ts';
-
-export function gitOf({ git, server }: ApiContext): Git {
-  if (git === undefined) throw new SkepError('Unavailable', `server ${server} cannot run git`);
-  return git;
-}
 
 /**
  * Credentials are encrypted together with their URL, so they are never sent to a different Git server after the record

@@ -72,7 +72,7 @@ const listCells: Handler<'listCells'> = async (context, { query }, call) => {
 
 function usedView({ figures }: ApiContext, state: ClusterState, cellId: CellId): CellView | undefined {
   const view = cellView(state, cellId);
-  return view && { ...view, ...usageField(figures?.ofHost(cellId)) };
+  return view && { ...view, ...usageField(figures.ofHost(cellId)) };
 }
 
 const getCell: Handler<'getCell'> = async (context, { params }, call) => {

@@ -41,7 +41,7 @@ export async function planDrain(
   { signal }: Call,
 ): Promise<Plan | undefined> {
   const cells = presentOf(state, [host, ...alongside]);
-  return cells.length === 0 ? undefined : await planner?.plan(state, { kind: 'drain', cells }, clock, signal);
+  return cells.length === 0 ? undefined : await planner.plan(state, { kind: 'drain', cells }, clock, signal);
 }
 
 const presentOf = (state: ClusterState, hosts: readonly CellId[]): CellId[] =>

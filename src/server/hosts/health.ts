@@ -49,7 +49,7 @@ function clientLacks(context: ApiContext, state: ClusterState, host: CellId): st
   const off = state.cells.get(host)?.value.troubles?.some(({ code }) => code === 'network.off');
   if (off === true) return ['service networking is unavailable on the host'];
   if (!edgeFactsOf(state, host).isEdge) return [];
-  const edge = hostState(state, host, context.dispatcher.edge?.reports().get(host));
+  const edge = hostState(state, host, context.dispatcher.edge.reports().get(host));
   const isDrained = state.cellSpecs.get(host)?.value.drain !== undefined;
   const unready = addressViews(state).filter(
     ({ holders, standby }) =>

@@ -49,8 +49,8 @@ async function planOf(
   const { planner, clock } = context;
   const own = await askHost(context, state, host, call);
   if (!state.cells.has(host)) return { host, ...own, risks: [], moves: 0, tasks: 0, pauses: [], notes: [] };
-  const plan = await planner?.plan(state, { kind: 'drain', cells: [host] }, clock, call.signal);
-  const held = heldOn(state, host, plan?.unplaced);
+  const plan = await planner.plan(state, { kind: 'drain', cells: [host] }, clock, call.signal);
+  const held = heldOn(state, host, plan.unplaced);
   const { notes, ...survival } = await survivalNow(context, state, host, held, call);
   const spec = state.cellSpecs.get(host)?.value;
   const drain = isPreparingDrain(spec) ? spec?.pendingDrain : spec?.drain;

@@ -34,7 +34,7 @@ const planHostRemoval: Handler<'planHostRemoval'> = async (context, { params: { 
   const isServer = ((await members?.list(call)) ?? []).some(({ server }) => server === id);
   const plan =
     cell === 'present'
-      ? await planner?.plan(state, { kind: 'drain', cells: [id] }, clock, call.signal)
+      ? await planner.plan(state, { kind: 'drain', cells: [id] }, clock, call.signal)
       : undefined;
   const volumes = volumeMoves(state, id, plan);
   const helped = new Set(plan?.volumes?.flatMap(({ instances }) => instances));

@@ -14,6 +14,7 @@ import {
 } from '../../../test/kit/builders.ts';
 import { runCli } from '../../../test/kit/cli/cli-run.ts';
 import { refusal } from '../../../test/kit/refusal.ts';
+import { testDispatcher } from '../../../test/kit/server-context.ts';
 import { socketPair } from '../../../test/kit/socket-pair.ts';
 import { buildVolume, mountOf, volumeTexts } from '../../../test/kit/volumes/volume-play.ts';
 import { eventually } from '../../../test/kit/wait.ts';
@@ -24,7 +25,6 @@ import { featureFields } from '../../model/host-features.ts';
 import type { CellId } from '../../model/ids.ts';
 import { encode } from '../../store/core/codec.ts';
 import { leaderKey } from '../../store/core/keys.ts';
-import type { Dispatcher } from '../context.ts';
 
 let server: ApiServer;
 let orders: string[];
@@ -41,18 +41,14 @@ function answerOf(cellId: string, request: StreamRequest): object {
   return { hostBoot: 'first', uptimeMs: 200_000 };
 }
 
-const dispatcher: Dispatcher = {
-  serve: async () => undefined,
+const dispatcher = testDispatcher({
   isConnected: () => true,
-  lateCells: () => [],
-  acceptStream: () => undefined,
-  close: () => undefined,
   async openStream(cellId, request) {
     const { left, right } = socketPair();
     await right.send(packFrame('stdout', Buffer.from(JSON.stringify(answerOf(cellId, request)))));
     return left;
   },
-};
+});
 
 beforeEach(async () => {
   [orders, imagesOn] = [[], {}];

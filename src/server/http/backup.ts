@@ -7,7 +7,6 @@ import type { FastifyInstance } from 'fastify';
 import { backupMime, backupPath } from '../../api/paths.ts';
 import { messageOf, SkepError } from '../../base/core/errors.ts';
 import type { Right } from '../../model/identity.ts';
-import { backupsOf } from '../quorum/store.ts';
 import { type ApiOptions, starting } from './options.ts';
 
 export function serveBackup(app: FastifyInstance, options: ApiOptions): void {
@@ -17,7 +16,7 @@ export function serveBackup(app: FastifyInstance, options: ApiOptions): void {
     if (notReady !== undefined) throw starting(options.server, notReady);
     const gone = new AbortController();
     reply.raw.once('close', () => gone.abort(new SkepError('Cancelled', 'the client disconnected')));
-    const bytes = backupsOf(options).stream({ signal: gone.signal })[Symbol.asyncIterator]();
+    const bytes = options.backups.stream({ signal: gone.signal })[Symbol.asyncIterator]();
     // Read the first chunk before responding, so an early failure gets a proper status code.
     const first = await bytes.next();
     reply.type(backupMime);

@@ -52,7 +52,7 @@ interface IdentifyOptions {
   readonly clusterId: string;
   readonly replica: { readonly state: ClusterState };
   readonly clock: Clock;
-  readonly tickets?: Tickets | undefined;
+  readonly tickets: Tickets;
   /** The roles of users in the socket's group. Root has all rights. */
   readonly socketRoles: readonly Role[];
 }
@@ -85,7 +85,7 @@ const nobody = (address: string | undefined, refusal?: string): Caller => ({
 
 function localCaller({ tickets, isOpen, socketRoles }: IdentifyOptions, request: IncomingMessage): Caller {
   const ticket = request.headers[ticketHeader];
-  const userId = typeof ticket === 'string' ? tickets?.userOf(ticket) : undefined;
+  const userId = typeof ticket === 'string' ? tickets.userOf(ticket) : undefined;
   if (userId !== undefined) {
     const name = `uid ${userId}`;
     const roles = userId === 0 ? rootRoles : socketRoles;

@@ -26,7 +26,7 @@ export async function serveCopy(context: ApiContext, query: CopyQuery, socket: S
   const wire = new ImageWire(socket, `host ${cell}`, context.clock);
   const copy = async (): Promise<void> => {
     const [pushed] = await readPushed(context.bbs, [image], wire.signal);
-    const isBuilt = query.ifBuilt && context.monitor?.isBuiltOnHosts?.(image) === true;
+    const isBuilt = query.ifBuilt && context.monitor.isBuiltOnHosts(image);
     const isOn = pushed !== undefined || query.pullFailed || isBuilt;
     const platform = isOn ? await admit(context, query, pushed) : undefined;
     await wire.send({ kind: 'search', isOn }, pieceDeadlineMs);

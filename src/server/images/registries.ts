@@ -78,8 +78,6 @@ function storing(context: ApiContext, call: Call, registry: Registry, deed: stri
 }
 
 async function sealedPut({ vault }: ApiContext, host: string, password: string, signal: AbortSignal) {
-  if (vault === undefined)
-    throw new SkepError('Unavailable', 'this server cannot encrypt the registry password');
   const key = loginKey(host);
   return { key, value: await vault.seal(key, new TextEncoder().encode(password), { signal }) };
 }

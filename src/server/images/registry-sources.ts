@@ -47,7 +47,7 @@ async function readRegistry({ bbs, vault }: Reading, repository: string, signal:
   const at = found.findIndex((registry) => registry !== undefined);
   const { username, ca, plainHttp } = found[at] ?? {};
   const sealed = username === undefined ? undefined : records[places.length + at];
-  const opened = sealed && (await vault?.open(sealed.key, sealed.value, { signal }));
+  const opened = sealed && (await vault.open(sealed.key, sealed.value, { signal }));
   const login = username && opened ? { username, password: new TextDecoder().decode(opened) } : undefined;
   const host = hostOfPlace(repository).toLowerCase();
   return { source: { host, login, ca, plainHttp }, mirrors: found.at(-1)?.mirrors ?? [] };

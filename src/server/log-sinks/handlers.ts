@@ -29,7 +29,7 @@ const auditEvents = (context: ApiContext, call: Call, subject: string, message: 
 ];
 
 export const sinksSeen = ({ dispatcher }: Pick<ApiContext, 'dispatcher'>, state: ClusterState): SinkView[] =>
-  sinkViews(state, (cellId) => dispatcher.sinkReport?.(cellId));
+  sinkViews(state, (cellId) => dispatcher.sinkReport(cellId));
 
 const listSinks: Handler<'listSinks'> = async (context, _input, call) => ({
   sinks: sinksSeen(context, await currentState(context, call.signal)),

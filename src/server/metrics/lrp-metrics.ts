@@ -33,7 +33,7 @@ export function readLrps(metrics: Metrics, context: Pick<ApiContext, 'replica' |
         lrp,
         desired: wanted.get(lrp) ?? 0,
         missing: state.lrpWatch.missing(lrp),
-        usage: figures?.ofLrp(state, lrp),
+        usage: figures.ofLrp(state, lrp),
       }));
     last = { at: clock.monotonic(), lrps, omitted: wanted.size - lrps.length };
     return last;

@@ -74,7 +74,7 @@ const traceConnection: Handler<'traceConnection'> = async (context, { query }, c
     mayReach,
     lateCells: context.dispatcher.lateCells().map(({ cellId }) => cellId),
     withoutAddresses: withoutAddresses(state),
-    unreached: context.dispatcher.unreached?.(),
+    unreached: context.dispatcher.unreached(),
     troubles: new Map([...state.cells].map(([cell, { value }]) => [cell, value.troubles ?? []])),
   });
   return { ...traced, steps: [...traced.steps, ...meshSteps(context, found?.service.instances ?? [])] };
@@ -105,7 +105,7 @@ export async function traceInstances(
   const facts = {
     listening: await listeningOf(context, service, signal),
     withoutAddresses: withoutAddresses(state),
-    unreached: context.dispatcher.unreached?.(),
+    unreached: context.dispatcher.unreached(),
   };
   return [
     ...instanceSteps(service, undefined, { port, protocol: 'tcp' }, facts),

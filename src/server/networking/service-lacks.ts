@@ -39,7 +39,7 @@ export function serviceLacks(
       Math.max(most, state.desired.get(guid)?.revision ?? 0, state.services.get(guid)?.revision ?? 0),
     0,
   );
-  const behind = (dispatcher.cellsBehind?.(revision) ?? []).map((cellId) => ({
+  const behind = dispatcher.cellsBehind(revision).map((cellId) => ({
     text: `${cellId}: firewall rules are out of date. For details, log in to that host and run: skep doctor`,
     isUnderWay: true,
   }));

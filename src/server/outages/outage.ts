@@ -127,7 +127,7 @@ function recoveriesFrom(
       ({ guid }) => guid,
     );
     const isReachable = (guid: ProcessGuid): boolean =>
-      [...(state.edge.routesTo.get(guid) ?? [])].every((route) => !monitor?.whyUnreachable?.(state, route));
+      [...(state.edge.routesTo.get(guid) ?? [])].every((route) => !monitor.whyUnreachable(state, route));
     const unready = services.flatMap((guid) => unreadyInstances(state, guid));
 
     const isSwitched = progress.phase === 'switched';

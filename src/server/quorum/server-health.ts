@@ -91,7 +91,6 @@ async function agentProblems(
   signal: AbortSignal,
 ): Promise<ReadonlyMap<string, { readonly agentProblem: string }>> {
   const { reach, clock, server } = context;
-  if (reach === undefined) return new Map();
   const others = [...state.servers.values()].filter(({ value }) => value.server !== server);
   const late = () => new SkepError('Timeout', `no response within ${agentDeadlineMs / 1_000} s`);
   const asked = await Promise.all(

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
+import { testContext } from '../../../test/kit/server-context.ts';
 import { memoryBbs } from '../../../test/kit/store/memory/memory-bbs.ts';
 import { virtualClock } from '../../../test/kit/virtual-clock.ts';
-import { seededRng } from '../../base/core/rng.ts';
 import { silentLog } from '../../base/log.ts';
 import { encode } from '../../store/core/codec.ts';
 import { serverKey } from '../../store/core/keys.ts';
@@ -40,8 +40,8 @@ async function answerOf(change: Partial<ApiContext>) {
   await bbs.commit([{ compare: [], puts }], { signal: stop.signal });
   const replica = createReplica({ bbs, clock, log: silentLog });
   const following = replica.run(stop.signal);
-  const context = { replica, bbs, clock, rng: seededRng(1), log: silentLog, server: 'a', ...change };
-  const answer = storeMetrics(context as unknown as ApiContext, {}, { signal: stop.signal } as Call);
+  const context = testContext({ replica, bbs, clock, server: 'a', ...change });
+  const answer = storeMetrics(context, {}, { signal: stop.signal } as Call);
   await clock.advance(5_000);
   const result = await answer;
   stop.abort();

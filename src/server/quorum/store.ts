@@ -3,51 +3,38 @@
 import type { BackupView, StoreMetrics } from '../../api/status/doctor-shapes.ts';
 import { withDeadline } from '../../base/clock.ts';
 import { messageOf, SkepError } from '../../base/core/errors.ts';
-import type { Backups, StoredBackup } from '../../store/backup-keeper.ts';
+import type { StoredBackup } from '../../store/backup-keeper.ts';
 import { type ApiContext, currentState, type Handler } from '../context.ts';
 import { readKeyring } from '../secrets/keyring.ts';
 import { endDryRun } from '../write.ts';
 
-const doctor: Handler<'doctor'> = async (context, _input, { signal }) => {
-  if (context.doctor !== undefined) return await context.doctor({ signal });
-  throw new SkepError('Unavailable', `diagnostics are not available on server ${context.server}`, {
-    hint: 'use another server: --server HOST:PORT',
-  });
-};
+const doctor: Handler<'doctor'> = (context, _input, { signal }) => context.doctor({ signal });
 
 const listBackups: Handler<'listBackups'> = async (context) => {
-  const backups = await backupsOf(context).list();
+  const backups = await context.backups.list();
   return { server: context.server, rows: backups.map(viewOf) };
 };
 
 const saveBackup: Handler<'saveBackup'> = async (context, _input, { signal }) => {
-  const saved = await backupsOf(context).save({ signal });
+  const saved = await context.backups.save({ signal });
   if (saved.trailer?.counts['sealed'] === undefined) return viewOf(saved);
   const { passphrase } = await readKeyring(context, { signal });
   return { ...viewOf(saved), needsServerKey: passphrase === undefined };
 };
 
 const removeBackup: Handler<'removeBackup'> = async (context, { params }, call) => {
-  if (call.isDryRun && !(await backupsOf(context).list()).some(({ name }) => name === params.name))
+  if (call.isDryRun && !(await context.backups.list()).some(({ name }) => name === params.name))
     throw new SkepError('ResourceNotFound', `backup "${params.name}" not found`, {
       hint: 'to list the backups: skep backup ls',
     });
   endDryRun(call);
-  await backupsOf(context).remove(params.name);
+  await context.backups.remove(params.name);
   return {};
 };
 
 function viewOf({ name, path, bytes, header, trailer, problem }: StoredBackup): BackupView {
   const { at, revision, version } = header ?? {};
   return { name, path, bytes, at, revision, version, records: trailer?.records, problem };
-}
-
-/** Throws `Unavailable` on a server without backups. */
-export function backupsOf({ backups, server }: ApiContext): Backups {
-  if (backups !== undefined) return backups;
-  throw new SkepError('Unavailable', `backups are not available on server ${server}`, {
-    hint: 'use another server: --server HOST:PORT',
-  });
 }
 
 const deadlineMs = 3_000;

@@ -9,7 +9,6 @@ import { replicaDeadlineMs } from '../context.ts';
 type Keeping = Pick<CellContext, 'bbs' | 'vault'>;
 
 export async function sealedPut({ vault }: Keeping, key: string, pem: string, signal: AbortSignal) {
-  if (vault === undefined) throw new SkepError('Unavailable', 'this server cannot encrypt private keys');
   return { key, value: await vault.seal(key, new TextEncoder().encode(pem), { signal }) };
 }
 
@@ -20,7 +19,7 @@ export async function openSealed(
   signal: AbortSignal,
 ): Promise<string | undefined> {
   const [record] = (await bbs.read([key], { signal })).records;
-  const opened = record && (await vault?.open(key, record.value, { signal }).catch(() => undefined));
+  const opened = record && (await vault.open(key, record.value, { signal }).catch(() => undefined));
   return opened && new TextDecoder().decode(opened);
 }
 

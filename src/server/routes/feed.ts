@@ -37,10 +37,10 @@ export interface EdgeReport {
 }
 
 /** Treats hosts that have revision `since` as current, so a command waits only for its own change. */
-export function reportsSince(reports: ReadonlyMap<CellId, EdgeReport> | undefined, since = Infinity) {
+export function reportsSince(reports: ReadonlyMap<CellId, EdgeReport>, since = Infinity) {
   const judged = (one: EdgeReport): EdgeReport =>
     (one.revision ?? -1) >= since ? { ...one, isCurrent: true } : one;
-  return new Map([...(reports ?? [])].map(([cellId, one]) => [cellId, judged(one)]));
+  return new Map([...reports].map(([cellId, one]) => [cellId, judged(one)]));
 }
 
 export interface EdgeReports {

@@ -29,7 +29,7 @@ const listRoutes: Handler<'listRoutes'> = async (context, { query }, call) => {
   const routes = sortedRoutes(state)
     .filter((route) => name === undefined || routeName(route) === name)
     .filter(({ targets }) => query.guid === undefined || targets.some(({ guid }) => guid === query.guid));
-  const reports = reportsSince(context.dispatcher.edge?.reports(), query.since);
+  const reports = reportsSince(context.dispatcher.edge.reports(), query.since);
   return {
     revision: state.revision,
     rows: routes.map(routeViewer(state, context.clock.now(), reports, context.monitor)),
@@ -132,7 +132,7 @@ async function save(
     specOf: (before, portsOf) => changedRoute(place, before, changeOf(before), portsOf),
   });
   if (stored === undefined) throw noSuchRoute(state, routeName(place));
-  const route = routeViewer(state, context.clock.now(), context.dispatcher.edge?.reports())(stored);
+  const route = routeViewer(state, context.clock.now(), context.dispatcher.edge.reports())(stored);
   return { revision, route, notes: notesOf(state, stored) };
 }
 

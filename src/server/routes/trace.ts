@@ -23,7 +23,7 @@ const traceRoute: Handler<'traceRoute'> = async (context, { query }, call) => {
   const visit = parseVisit(query.name);
   const record = routeFor(state, visit);
   if (record === undefined) throw noSuchRoute(state, routeName(visit));
-  const reports = context.dispatcher.edge?.reports();
+  const reports = context.dispatcher.edge.reports();
   const [route, edge] = [
     routeViewer(state, context.clock.now(), reports, context.monitor)(record),
     edgeView(state, reports),
@@ -59,7 +59,7 @@ async function nameSteps(
   { hosts, proxyFrom }: EdgeView,
   { trustedProxies }: Route,
 ): Promise<TraceStep[]> {
-  if (host === undefined || addressesOf === undefined || hosts.length === 0) return [];
+  if (host === undefined || hosts.length === 0) return [];
   const moving = state.edge.addresses?.value.all.map(({ address }) => address) ?? [];
   const own = hosts.flatMap(({ address }) => address ?? []);
   const hint = `point it to ${(moving.length > 0 ? moving : own).join(', ') || 'an edge host'}`;

@@ -123,7 +123,7 @@ export function routeViewer(
         ...(instances.length > 0 && { instances }),
       };
     });
-    const outage = whyDown(state, route) ?? monitor?.whyUnreachable?.(state, name);
+    const outage = whyDown(state, route) ?? monitor?.whyUnreachable(state, name);
     const problem =
       working.length === 0
         ? noEdge

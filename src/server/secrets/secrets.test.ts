@@ -1,8 +1,10 @@
 /** Tests secret access control, version retention and automatic updates. */
+
 import { beforeEach, expect, test } from 'vitest';
 import { buildActual, buildTask } from '../../../test/kit/builders.ts';
 import { cliFixture } from '../../../test/kit/cli/cli-fixture.ts';
 import { testVault } from '../../../test/kit/secrets/vault.ts';
+import { testContext, testDispatcher } from '../../../test/kit/server-context.ts';
 import { socketPair } from '../../../test/kit/socket-pair.ts';
 import { packFrame } from '../../api/cells/stream-frames.ts';
 import { silentLog } from '../../base/log.ts';
@@ -13,8 +15,6 @@ import type { SecretUse } from '../../model/secret.ts';
 import { definitionKey, desiredKey, leaderKey, rolloutKey, sealedPrefix } from '../../store/core/keys.ts';
 import { returnUpdate } from '../../store/core/updates.ts';
 import type { CellContext } from '../cell-report.ts';
-import type { ApiContext } from '../context.ts';
-import { createContext } from '../create-context.ts';
 import { AssignmentTracker } from '../dispatcher/cell-assignments.ts';
 import { beginDueUpdates } from '../updates/secret-updater.ts';
 import { put } from '../write.ts';
@@ -66,8 +66,9 @@ function pass(volumes: string[] | null = []): Promise<void> {
     return left;
   };
   const tools = { clock: systemClock, rng: systemRng, log: silentLog };
-  const context = { ...tools, bbs, replica, server: 'host-b', dispatcher: { openStream } };
-  return beginDueUpdates(createContext(context as unknown as ApiContext), { actor: 'server host-b', signal });
+  const dispatcher = testDispatcher({ openStream, isConnected: () => true });
+  const context = testContext({ ...tools, bbs, replica, server: 'host-b', dispatcher });
+  return beginDueUpdates(context, { actor: 'server host-b', signal });
 }
 
 async function ask(cellId: string, name: string, version?: number): Promise<string> {

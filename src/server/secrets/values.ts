@@ -10,17 +10,10 @@ import { lrpOf } from '../../store/core/definitions.ts';
 import { secretKey, secretValueKey } from '../../store/core/keys.ts';
 import type { CellContext } from '../cell-report.ts';
 import type { ApiContext } from '../context.ts';
-import type { Vault } from '../vault.ts';
 import { decodeRecord } from '../write.ts';
 import { noSuchSecret, noSuchVersion } from './pin.ts';
 
 type Store = Pick<ApiContext, 'bbs' | 'vault'>;
-
-function vaultOf({ vault }: Store): Vault {
-  if (vault === undefined)
-    throw new SkepError('Unavailable', 'this server does not have the encryption key for secrets');
-  return vault;
-}
 
 /** Reads the secret from a quorum. */
 export async function readSecret(
@@ -53,7 +46,7 @@ export async function openValue(
 ): Promise<Buffer> {
   return kind === 'file'
     ? Buffer.from(stored, 'base64')
-    : Buffer.from(await vaultOf(store).open(key, stored, { signal }));
+    : Buffer.from(await store.vault.open(key, stored, { signal }));
 }
 
 export async function putValue(
@@ -65,7 +58,7 @@ export async function putValue(
 ): Promise<Put> {
   const key = secretValueKey(id, version);
   if (id.kind === 'file') return { key, value: value.toString('base64') };
-  return { key, value: await vaultOf(store).seal(key, value, { signal }) };
+  return { key, value: await store.vault.seal(key, value, { signal }) };
 }
 
 /** A cell gets only the versions that its instances and tasks use, and those it must redact from a task's log. */

@@ -1,4 +1,5 @@
 /** Problems that need a history or a clock: disks, errors of routes, certificates and backups. */
+
 import { describe, expect, onTestFinished, test } from 'vitest';
 import {
   event,
@@ -11,6 +12,7 @@ import {
   running,
 } from '../../../test/kit/alerts/unhealthy-cluster.ts';
 import { buildCell, builtAt } from '../../../test/kit/builders.ts';
+import { contextAt, testDispatcher } from '../../../test/kit/server-context.ts';
 import { memoryBbs } from '../../../test/kit/store/memory/memory-bbs.ts';
 import { stateReplica } from '../../../test/kit/store/state-replica.ts';
 import { virtualClock } from '../../../test/kit/virtual-clock.ts';
@@ -21,7 +23,6 @@ import type { CellId } from '../../model/ids.ts';
 import { backupDefaults } from '../../model/volume-backup.ts';
 import { serverKey } from '../../store/core/keys.ts';
 import { recordPuts } from '../auth/records.ts';
-import type { ApiContext } from '../context.ts';
 import { DiskTrends } from '../hosts/disk-trends.ts';
 import { Monitor } from './monitor.ts';
 import { readProblems } from './problem-metrics.ts';
@@ -144,7 +145,7 @@ test('reports expiring CA and host certificates until they are renewed', async (
     clock,
     log: silentLog,
     server: 'a',
-    dispatcher: {} as never,
+    dispatcher: testDispatcher(),
     images: {} as never,
     figures: { ofHost: () => undefined },
   };
@@ -203,9 +204,9 @@ test('reports a failed store backup until one succeeds', () => {
 test('the problems metric limits its subjects and omits expected conditions', async () => {
   const down = Array.from({ length: 150 }, (_, at) => lrp(`w${at}`, [refused({ code: 'no-room' })]));
   const replica = stateReplica(joined([...down, lrp('new', [running, { state: 'CLAIMED', cellId: 'a' }])]));
-  const context = { replica, dispatcher: {}, server: 'a', clock: { now: () => builtAt + 2 * minute } };
+  const context = contextAt(replica, builtAt + 2 * minute);
   const metrics = metricRegistry(new Set(['server']));
-  readProblems(metrics, context as unknown as ApiContext, new AbortController().signal);
+  readProblems(metrics, context, new AbortController().signal);
   const lines = (await metrics.text(() => undefined))
     .split('\n')
     .filter((one) => one.startsWith('skep_problems'));

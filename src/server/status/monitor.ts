@@ -66,7 +66,7 @@ export class Monitor {
   async run(signal: AbortSignal): Promise<void> {
     const { replica, dispatcher, figures, clock } = this.#options;
     const { edge } = dispatcher;
-    const stop = edge?.onReport(() =>
+    const stop = edge.onReport(() =>
       this.#routes.count(replica.state, () => edge.reports().values(), clock.now()),
     );
     const others = Promise.all([
@@ -78,7 +78,7 @@ export class Monitor {
     do {
       this.#disks.sample(replica.state, figures, clock.now());
     } while (await pause(clock, diskSampleMs, signal));
-    stop?.();
+    stop();
     await others;
   }
 }

@@ -1,4 +1,5 @@
 /** Tests the problem list, PROBLEM lines and status line derived from records. */
+
 import { describe, expect, test, vi } from 'vitest';
 import {
   type ActualChange,
@@ -10,6 +11,7 @@ import {
   builtAt,
   type ClusterRecords,
 } from '../../../test/kit/builders.ts';
+import { contextAt } from '../../../test/kit/server-context.ts';
 import { stateReplica } from '../../../test/kit/store/state-replica.ts';
 import { buildVolume, mountOf, volumeTexts } from '../../../test/kit/volumes/volume-play.ts';
 import { listedMax } from '../../api/status/problem.ts';
@@ -19,7 +21,6 @@ import { hostProblemCodes } from '../../model/host-problem.ts';
 import type { CellId } from '../../model/ids.ts';
 import type { RosterMember } from '../../model/roster.ts';
 import { leaderKey, routeKey } from '../../store/core/keys.ts';
-import type { ApiContext } from '../context.ts';
 import { status } from './status.ts';
 
 const leader = { [leaderKey]: JSON.stringify({ v: 1, server: 'a', since: 0, raftTerm: 2 }) };
@@ -28,10 +29,9 @@ const minute = 60_000;
 /** @param more parts of the server's context */
 async function ask(records: ClusterRecords, more: object = {}, afterMs = 0): Promise<Status> {
   const replica = stateReplica({ cells: ['a'], ...records, raw: { ...leader, ...records.raw } });
-  const clock = { now: () => builtAt + afterMs };
-  const context = { replica, clock, dispatcher: {}, clusterId: 'c', server: 'a', version: '0', ...more };
+  const context = contextAt(replica, builtAt + afterMs, { clusterId: 'c', version: '0', ...more });
   const call = { actor: '', signal: new AbortController().signal };
-  return statusSchema.parse(await status(context as unknown as ApiContext, {}, call));
+  return statusSchema.parse(await status(context, {}, call));
 }
 
 const signs = { ok: '+', warn: '!', bad: 'x' } as const;

@@ -2,7 +2,7 @@
 
 import { engineProblems, recordProblems, serverProblems } from '../../api/status/cluster-problems.ts';
 import type { FoundProblem } from '../../api/status/problem.ts';
-import type { CellId, Millis } from '../../model/ids.ts';
+import type { Millis } from '../../model/ids.ts';
 import type { ClusterState } from '../../store/core/state.ts';
 import { alertProblems } from '../alerts/problems.ts';
 import { originalProblems } from '../applications/original-problems.ts';
@@ -58,9 +58,9 @@ function allProblems(
 ): FoundProblem[] {
   const { server, replica, figures, dispatcher, troubledHosts, monitor, mesh } = context;
   const cells = [...state.cells.values()].map(({ value }) => value);
-  const refused = dispatcher.refusedHosts?.() ?? new Map<CellId, string>();
+  const refused = dispatcher.refusedHosts();
   return [
-    ...hostProblems(troubledHosts?.() ?? []),
+    ...hostProblems(troubledHosts()),
     ...storeFullProblems(statuses),
     ...serverProblems({
       server,
@@ -80,11 +80,11 @@ function allProblems(
     ...[...engineProblems(cells), ...lostCellProblems(state, now, refused)].map((lost) =>
       isLeaderless(statuses) ? lost : withOutage(context, state, lost, now),
     ),
-    ...reachProblems(state, trulyUnreached(state, mesh, dispatcher.unreached?.())),
+    ...reachProblems(state, trulyUnreached(state, mesh, dispatcher.unreached())),
     ...poolProblems(state),
     ...diskProblems(
       cells.flatMap(({ cellId, volumeDisk }) => {
-        const host = figures?.ofHost(cellId);
+        const host = figures.ofHost(cellId);
         if (volumeDisk?.pool?.state === 'mounted' && host?.fullestDisk?.mountPoint === volumeDisk.folder)
           return [];
         return { cellId, percent: host?.diskPercent ?? 0, ...host?.fullestDisk };
@@ -116,6 +116,6 @@ function allProblems(
     ...sinkProblems(sinksSeen({ dispatcher }, state), now),
     ...storeBackupProblems(state),
     ...clusterBackupProblems(state, now),
-    ...(monitor?.problems(state, now) ?? []),
+    ...monitor.problems(state, now),
   ];
 }

@@ -1,8 +1,8 @@
 import { expect, test } from 'vitest';
 import { buildCell } from '../../../test/kit/builders.ts';
+import { testContext } from '../../../test/kit/server-context.ts';
 import { memoryBbs } from '../../../test/kit/store/memory/memory-bbs.ts';
 import { virtualClock } from '../../../test/kit/virtual-clock.ts';
-import { seededRng } from '../../base/core/rng.ts';
 import { silentLog } from '../../base/log.ts';
 import { encode } from '../../store/core/codec.ts';
 import { leaderKey, presenceKey, serverKey } from '../../store/core/keys.ts';
@@ -45,21 +45,18 @@ async function answerOf(
   await bbs.commit([{ compare: [], puts }], { signal: stop.signal });
   const replica = createReplica({ bbs, clock, log: silentLog });
   const following = replica.run(stop.signal);
-  const context = {
+  const context = testContext({
     replica,
     bbs,
     clock,
-    rng: seededRng(1),
-    log: silentLog,
-    dispatcher: {},
     memberStatuses: ask,
-    reach,
-    members: more.members && { list: async () => more.members },
-    survives: more.survives,
+    ...(reach && { reach }),
+    members: more.members && ({ list: async () => more.members } as unknown as ApiContext['members']),
+    ...(more.survives && { survives: more.survives }),
     clusterId: 'c',
     server: 'a',
     version: '0',
-  } as unknown as ApiContext;
+  });
   const answer = status(context, {}, { actor: '', signal: stop.signal });
   await clock.advance(2_500);
   const { servers, leader, problems, survives } = await answer;

@@ -100,9 +100,9 @@ function verdictOf(
 
 /** Computed periodically, so the cached result may predate the first cell. */
 function survivesOf(context: ApiContext, state: ClusterState): Status['survives'] {
-  const last = context.survives?.();
+  const last = context.survives();
   if (last === undefined || (last.cellCount === 0 && state.cells.size > 0)) return undefined;
-  return context.monitor?.withImageRisks?.(last) ?? last;
+  return context.monitor.withImageRisks(last);
 }
 
 function rebalanceOf(state: ClusterState): Status['rebalance'] {

@@ -25,7 +25,7 @@ const listInstances: Handler<'listInstances'> = async (context, { query }, call)
       ? {
           definition: 1,
           ...instanceWithPull(state, asKnown(state, lrp)),
-          ...usageField(context.figures?.of(lrp.cellId, lrp.instanceGuid)),
+          ...usageField(context.figures.of(lrp.cellId, lrp.instanceGuid)),
         }
       : undefined,
   );

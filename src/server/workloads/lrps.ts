@@ -63,7 +63,7 @@ const getLrp: Handler<'getLrp'> = async (context, { params }, call) => {
 
 function knownView({ figures }: ApiContext, state: ClusterState, desired: DesiredLrp, now: number): LrpView {
   const view = lrpView(state, desired, { see: (lrp) => asKnown(state, lrp), now });
-  return { ...view, ...usageField(figures?.ofLrp(state, desired.guid)) };
+  return { ...view, ...usageField(figures.ofLrp(state, desired.guid)) };
 }
 
 /** Throws `ResourceExists` if the name is in use, including by a removed LRP whose instances are still stopping. */

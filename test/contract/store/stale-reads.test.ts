@@ -2,19 +2,19 @@
  * Tests three servers and etcd members under network faults. A read more than a second old must be marked stale, and
  * acknowledged writes must survive. `npm run reliability` has a longer version on separate hosts.
  */
+
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { seededRng } from '../../../src/base/core/rng.ts';
 import { silentLog } from '../../../src/base/log.ts';
 import { systemClock as clock } from '../../../src/base/node/system-clock.ts';
 import { wsAccept } from '../../../src/base/node/ws-socket.ts';
-import type { Dispatcher } from '../../../src/server/context.ts';
-import { createContext } from '../../../src/server/create-context.ts';
 import { type Api, createApi } from '../../../src/server/http/app.ts';
 import { identifier } from '../../../src/server/http/identify.ts';
 import { type EtcdBbs, etcdBbs } from '../../../src/store/etcd/etcd-bbs.ts';
 import { memberStatus } from '../../../src/store/etcd/member-client.ts';
 import { createReplica } from '../../../src/store/follow-replica.ts';
 import { freePorts } from '../../kit/ports.ts';
+import { noTickets, testContext } from '../../kit/server-context.ts';
 import { CountedReads } from '../../kit/store/counted-reads.ts';
 import { startEtcd, type TestEtcd } from '../../kit/store/etcd.ts';
 import { type TcpProxy, tcpProxy } from '../../kit/tcp-proxy.ts';
@@ -64,15 +64,6 @@ afterAll(async () => {
   }
 });
 
-const noCells: Dispatcher = {
-  serve: () => Promise.resolve(),
-  isConnected: () => false,
-  lateCells: () => [],
-  openStream: () => Promise.reject(new Error('there are no cells')),
-  acceptStream: () => undefined,
-  close: () => undefined,
-};
-
 function serverOn(name: string, etcd: TestEtcd, peers: TcpProxy): Server {
   const rng = seededRng(names.indexOf(name) + 1);
   const bbs = etcdBbs({ endpoints: etcd.endpoints, clock, log: silentLog, rng });
@@ -80,11 +71,10 @@ function serverOn(name: string, etcd: TestEtcd, peers: TcpProxy): Server {
   following.push(replica.run(over.signal));
   const common = { replica, bbs, clusterId: 'test', server: name, clock, rng, log: silentLog };
   const api = createApi(
-    createContext({
+    testContext({
       ...common,
-      dispatcher: noCells,
       version: '0.6.0-test',
-      identify: identifier({ ...common, isOpen: true, socketRoles: ['admin'] }),
+      identify: identifier({ ...common, isOpen: true, tickets: noTickets, socketRoles: ['admin'] }),
       ready: () => (replica.staleReason === undefined ? 'loading the cluster state' : undefined),
       accept: wsAccept,
     }),

@@ -1,4 +1,5 @@
 /** Servers that run the real alert loops on an in-memory store and a virtual clock. Tests inject the problems. */
+
 import { onTestFinished } from 'vitest';
 import type { AlertMessage } from '../../../src/api/alerts/alert-message.ts';
 import { type RouteInput, routes } from '../../../src/api/endpoints.ts';
@@ -15,7 +16,7 @@ import type { Put } from '../../../src/store/bbs.ts';
 import { leaderKey, presenceKey } from '../../../src/store/core/keys.ts';
 import { createReplica } from '../../../src/store/follow-replica.ts';
 import { knowingCell } from '../applications/application-world.ts';
-import { testVault } from '../secrets/vault.ts';
+import { testContext } from '../server-context.ts';
 import { memoryBbs } from '../store/memory/memory-bbs.ts';
 import { virtualClock } from '../virtual-clock.ts';
 import { FakeSender } from './fake-sender.ts';
@@ -66,20 +67,16 @@ export class AlertWorld {
     const life = new AbortController();
     onTestFinished(() => life.abort());
     const replica = createReplica({ bbs, clock, log: silentLog });
-    const context = {
+    const context = testContext({
       bbs,
       replica,
       clock,
       rng: seededRng(++this.#starts),
-      log: silentLog,
-      vault: testVault(),
       server,
-      clusterId: 'test',
       alertSender: this.sender,
-      dispatcher: { lateCells: () => [] },
       troubledHosts: () => [{ host: 'a', troubles: this.troubles }],
       ...more,
-    } as unknown as ApiContext;
+    });
     const write = async (text: string | undefined): Promise<void> => {
       if (this.isDiskFull) throw new Error('no space left on device');
       this.files.set(server, text);

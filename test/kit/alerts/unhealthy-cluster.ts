@@ -1,14 +1,15 @@
 /** Builds the records of an unhealthy cluster, and the incidents a server derives from them. */
+
 import type { ActualLrp } from '../../../src/model/actual-lrp.ts';
 import type { ClusterEvent } from '../../../src/model/event.ts';
 import type { CellId } from '../../../src/model/ids.ts';
 import type { RefusalCause } from '../../../src/model/refusal-cause.ts';
-import type { ApiContext } from '../../../src/server/context.ts';
 import { incidentsOf } from '../../../src/server/incidents/incidents.ts';
 import type { ServerHealth } from '../../../src/server/quorum/server-health.ts';
 import { findProblems } from '../../../src/server/status/problems.ts';
 import { eventKey, leaderKey, rolloutKey, routeKey } from '../../../src/store/core/keys.ts';
 import type { ClusterState } from '../../../src/store/core/state.ts';
+import type { Replica } from '../../../src/store/replica.ts';
 import {
   type ActualChange,
   buildActual,
@@ -17,6 +18,7 @@ import {
   builtAt,
   type ClusterRecords,
 } from '../builders.ts';
+import { contextAt } from '../server-context.ts';
 import { stateReplica } from '../store/state-replica.ts';
 
 export const running = { state: 'RUNNING', cellId: 'a', routable: true } as const;
@@ -116,7 +118,7 @@ export function lookAt(state: ClusterState, now: number, { context, servers = {}
     reason: '',
   } as unknown as ServerHealth;
   const replica = { state, staleReason: '' };
-  const api = { server: 'a', replica, dispatcher: {}, ...context } as unknown as ApiContext;
+  const api = contextAt(replica as Replica, now, context);
   const problems = findProblems(api, state, health, now);
   return { state, now, problems, incidents: incidentsOf(state, problems, now) };
 }

@@ -25,11 +25,9 @@ import { featureFields, serverWords } from '../../../src/model/host-features.ts'
 import type { CellId, ProcessGuid } from '../../../src/model/ids.ts';
 import type { ImageDirectories } from '../../../src/model/image-data.ts';
 import { createBrain } from '../../../src/scheduler/brain.ts';
-import { createPlanner } from '../../../src/scheduler/planner.ts';
 import { applier } from '../../../src/server/applications/applier.ts';
 import { imageWatcher } from '../../../src/server/auto-update/loop.ts';
 import type { ApiContext, Dispatcher } from '../../../src/server/context.ts';
-import { createContext } from '../../../src/server/create-context.ts';
 import {
   reportCrashed,
   reportStarted,
@@ -47,7 +45,7 @@ import { leaderKey, presenceKey, serverKey } from '../../../src/store/core/keys.
 import type { ClusterState } from '../../../src/store/core/state.ts';
 import { buildCell } from '../builders.ts';
 import { CellRequests, netInfo } from '../cells/cell-requests.ts';
-import { testVault } from '../secrets/vault.ts';
+import { testContext, testDispatcher } from '../server-context.ts';
 import { socketPair } from '../socket-pair.ts';
 import { FakeGit } from './fake-git.ts';
 
@@ -148,10 +146,8 @@ export class ApplicationWorld {
 
   constructor() {
     const { bbs, replica, clock } = this.server;
-    const dispatcher: Dispatcher = {
-      serve: async () => undefined,
+    const dispatcher = testDispatcher({
       isConnected: () => true,
-      lateCells: () => [],
       // All host ports are reported as free.
       openStream: async (cellId, request, { signal }) => {
         if (request.kind === 'listening' && this.listensDelayMs > 0)
@@ -195,9 +191,7 @@ export class ApplicationWorld {
           await right.send(packFrame('control', Buffer.from('{"kind":"exit","code":0}')));
         return left;
       },
-      acceptStream: () => undefined,
-      close: () => undefined,
-    };
+    });
     const names = { clusterId: 'test', server: 'host-a', version: 'test' };
     const tools = { clock, rng: seededRng(3), log: silentLog };
     const context = {
@@ -205,12 +199,10 @@ export class ApplicationWorld {
       replica,
       dispatcher,
       git: this.git,
-      vault: testVault(),
-      planner: createPlanner(),
       ...names,
       ...tools,
     };
-    this.#context = createContext(context);
+    this.#context = testContext(context);
   }
 
   #fromRegistry(request: StreamRequest): object | undefined {

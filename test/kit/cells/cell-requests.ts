@@ -2,6 +2,7 @@
  * Shared fixture for cell request tests: a fresh in-memory store and replica per test, a virtual clock, the LRP `web`,
  * and requests from `cell-1`.
  */
+
 import { afterEach, beforeEach } from 'vitest';
 import type { CellRequestName } from '../../../src/api/cells/cell-protocol.ts';
 import { seededRng } from '../../../src/base/core/rng.ts';
@@ -16,6 +17,7 @@ import { decode } from '../../../src/store/core/codec.ts';
 import { type ActualSlot, actualKey } from '../../../src/store/core/keys.ts';
 import { createReplica } from '../../../src/store/follow-replica.ts';
 import type { Replica } from '../../../src/store/replica.ts';
+import { testVault } from '../secrets/vault.ts';
 import { type MemoryBbs, memoryBbs } from '../store/memory/memory-bbs.ts';
 import { type VirtualClock, virtualClock } from '../virtual-clock.ts';
 
@@ -80,6 +82,7 @@ export class CellRequests {
       cellId,
       replica: seen,
       bbs,
+      vault: testVault(),
       events: createCellEvents({ ...common, server: 's-1' }),
       reports: new Map(),
       dispatcher: { openStream: () => Promise.reject(new Error('no cell is connected')) },

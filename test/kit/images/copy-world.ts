@@ -2,6 +2,7 @@
  * The API, the leader's jobs and the volume copy code of three cells, with in-memory disks. `db/0` runs on cell `a`
  * with the volumes `data` and `wal`. As with the real brain, it stops during a hold and starts on the volume's host.
  */
+
 import { onTestFinished } from 'vitest';
 import { sendData, sendError } from '../../../src/agent/links/send.ts';
 import type { Container, Runtime } from '../../../src/agent/runtime.ts';
@@ -18,7 +19,7 @@ import type { CellId, ProcessGuid } from '../../../src/model/ids.ts';
 import type { Volume } from '../../../src/model/volume.ts';
 import { volumeIdOf } from '../../../src/model/volume-use.ts';
 import { createExplainer } from '../../../src/scheduler/planner.ts';
-import type { ApiContext, Dispatcher } from '../../../src/server/context.ts';
+import type { Dispatcher } from '../../../src/server/context.ts';
 import { jobKinds } from '../../../src/server/job-kinds.ts';
 import { volumeJobs } from '../../../src/server/volumes/jobs.ts';
 import { encodeAt, type RecordValue } from '../../../src/store/core/codec.ts';
@@ -27,6 +28,7 @@ import { volumeOf } from '../../../src/store/core/volumes.ts';
 import { startApiServer } from '../api-server.ts';
 import { buildActual, buildDesired } from '../builders.ts';
 import { runCli } from '../cli/cli-run.ts';
+import { testContext, testDispatcher } from '../server-context.ts';
 import { socketPair } from '../socket-pair.ts';
 import { fakeCopier } from '../volumes/fake-copier.ts';
 import { fakeVolumeDirectories } from '../volumes/fake-volume-directories.ts';
@@ -89,14 +91,10 @@ function copyCell(cellId: string, runsHere: () => boolean, signal: AbortSignal) 
 }
 
 export async function copyWorld(lrp: Partial<Omit<DesiredLrp, 'guid'>> = {}) {
-  const dispatcher: Dispatcher = {
+  const dispatcher = testDispatcher({
     openStream: async (cellId, request) => cells[cellId as Name].openStream(request),
-    serve: async () => undefined,
     isConnected: () => true,
-    acceptStream: () => undefined,
-    lateCells: () => [],
-    close: () => undefined,
-  };
+  });
   const api = await startApiServer({ dispatcher });
   onTestFinished(() => api.close());
   const { replica, bbs, signal } = api;
@@ -140,7 +138,7 @@ export async function copyWorld(lrp: Partial<Omit<DesiredLrp, 'guid'>> = {}) {
   const elect = () => put(leaderKey, { v: 1, server: 'host-a', since: 0, raftTerm: ++term });
   await elect();
   const context = { replica, bbs, dispatcher, explainer: createExplainer(), server: 'host-a', clock, log };
-  void volumeJobs(jobKinds).run({ ...context, rng: seededRng(2) } as unknown as ApiContext, signal);
+  void volumeJobs(jobKinds).run(testContext({ ...context, rng: seededRng(2) }), signal);
   const start = (words: string, terminal = false) =>
     runCli(words.split(' '), { server: api.socketPath, terminal });
   return {

@@ -26,6 +26,7 @@ import { presenceKey, taskKey } from '../../../src/store/core/keys.ts';
 import { type ApiServer, startApiServer } from '../api-server.ts';
 import { buildCell, buildTask } from '../builders.ts';
 import { runCli } from '../cli/cli-run.ts';
+import { testDispatcher } from '../server-context.ts';
 import { socketPair } from '../socket-pair.ts';
 import { FakeImageEngine } from './fake-image-engine.ts';
 
@@ -98,11 +99,7 @@ class ImageCell {
 type Name = 'a' | 'b' | 'c';
 
 export async function imageWorld() {
-  const dispatcher: Dispatcher = {
-    serve: async () => undefined,
-    acceptStream: () => undefined,
-    lateCells: () => [],
-    close: () => undefined,
+  const dispatcher = testDispatcher({
     isConnected: () => true,
     async openStream(cellId, request): Promise<Socket> {
       const pair = socketPair({ maxQueued: 1 });
@@ -119,9 +116,9 @@ export async function imageWorld() {
           pair.left.send(typeof data === 'string' ? data : cell.onPiece(data, () => pair.cut())),
       };
     },
-  };
+  });
   const isBuiltOnHosts = (image: string): boolean => secondCopies.isBuiltOnHosts(image);
-  const server = await startApiServer({ dispatcher, monitor: { problems: () => [], isBuiltOnHosts } });
+  const server = await startApiServer({ dispatcher, monitor: { isBuiltOnHosts } });
   const cellOf = (name: Name) => new ImageCell(name, server, dispatcher);
   const cells = { a: cellOf('a'), b: cellOf('b'), c: cellOf('c') };
   const files = mkdtempSync(join(tmpdir(), 'skep-archives-'));

@@ -1,4 +1,5 @@
 /** An API whose cells search real files, and whose engines serve log lines supplied by the test. */
+
 import { onTestFinished } from 'vitest';
 import { sendControl, sendError } from '../../../src/agent/links/send.ts';
 import type { StreamRequest } from '../../../src/api/cells/cell-protocol.ts';
@@ -7,6 +8,7 @@ import { SkepError } from '../../../src/base/core/errors.ts';
 import type { Socket } from '../../../src/base/socket.ts';
 import type { ClusterRecords } from '../builders.ts';
 import { cliFixture } from '../cli/cli-fixture.ts';
+import { testDispatcher } from '../server-context.ts';
 import { socketPair } from '../socket-pair.ts';
 import { searchingCell } from './searching-cells.ts';
 
@@ -31,19 +33,15 @@ export function logFixture() {
   }
 
   const scene = cliFixture({
-    dispatcher: {
-      serve: () => Promise.resolve(),
+    dispatcher: testDispatcher({
       isConnected: () => true,
-      lateCells: () => [],
-      acceptStream: () => undefined,
-      close: () => undefined,
       async openStream(cellId, request) {
         const { left, right } = socketPair();
         if (request.kind === 'logs') serveEngine(right, request).catch(() => undefined);
         else void (cells.get(cellId)?.serve(right, request) ?? right.close(1006, ''));
         return left;
       },
-    },
+    }),
   });
 
   /** Adds the cells `a` and `b`, which support log search. Call it inside a test. */

@@ -11,7 +11,6 @@ import type { BackupAsk, BackupPart, DirectoryFacts } from '../../../src/api/vol
 import { SkepError } from '../../../src/base/core/errors.ts';
 import { seededRng } from '../../../src/base/core/rng.ts';
 import { readText } from '../../../src/base/file-repository.ts';
-import { silentLog } from '../../../src/base/log.ts';
 import {
   backupsIn,
   imageTag,
@@ -29,7 +28,6 @@ import { clusterBackups } from '../../../src/server/backups/loop.ts';
 import { backupJob } from '../../../src/server/backups/volumes/backup-job.ts';
 import { restoreJob } from '../../../src/server/backups/volumes/restore-job.ts';
 import type { ApiContext, Call } from '../../../src/server/context.ts';
-import { createContext } from '../../../src/server/create-context.ts';
 import { operations } from '../../../src/server/http/operations.ts';
 import { volumeJobs } from '../../../src/server/volumes/jobs.ts';
 import { put } from '../../../src/server/write.ts';
@@ -37,7 +35,7 @@ import { keyringKey, leaderKey, presenceKey, volumeKey } from '../../../src/stor
 import { volumeOf } from '../../../src/store/core/volumes.ts';
 import { knowingCell } from '../applications/application-world.ts';
 import { CellRequests } from '../cells/cell-requests.ts';
-import { testVault } from '../secrets/vault.ts';
+import { testContext, testDispatcher } from '../server-context.ts';
 import { socketPair } from '../socket-pair.ts';
 import { MemoryTarget } from './memory-target.ts';
 import { buildVolume } from './volume-play.ts';
@@ -75,11 +73,11 @@ export class BackupWorld {
     const { bbs, replica, life } = this.server;
     this.target = shared ?? new MemoryTarget(this.clock);
     const openStream = async (cellId: CellId, request: StreamRequest) => this.#serve(cellId, request);
-    const tools = { clock: this.clock, rng: seededRng(clusterId.length), log: silentLog, vault: testVault() };
+    const tools = { clock: this.clock, rng: seededRng(clusterId.length) };
     const parts = {
       bbs,
       replica,
-      dispatcher: { openStream, isConnected: () => true },
+      dispatcher: testDispatcher({ openStream, isConnected: () => true }),
       ...this.target.serverParts(),
       backupLock: {
         lockFor: async (text: string) => fakeLock(text),
@@ -89,8 +87,7 @@ export class BackupWorld {
         },
       },
     };
-    const context = { ...tools, ...parts, server: 'a', clusterId, version: '9.9.9' } as unknown as ApiContext;
-    this.context = createContext(context);
+    this.context = testContext({ ...tools, ...parts, server: 'a', clusterId, version: '9.9.9' });
     onTestFinished(() => life.abort());
   }
 

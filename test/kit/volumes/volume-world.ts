@@ -1,4 +1,5 @@
 /** One cell with volumes, connected to a real dispatcher on a virtual clock. The test acts as the brain. */
+
 import { onTestFinished } from 'vitest';
 import { startCell } from '../../../src/agent/cell.ts';
 import { seededRng } from '../../../src/base/core/rng.ts';
@@ -17,6 +18,7 @@ import { fakeMeter } from '../cells/fake-meter.ts';
 import { fakeRuntime } from '../cells/fake-runtime.ts';
 import { fakeEmulator } from '../console/fake-emulator.ts';
 import { recordingLog } from '../recording-log.ts';
+import { testVault } from '../secrets/vault.ts';
 import { socketPair } from '../socket-pair.ts';
 import { fakeHostPaths, fakeVolumeDirectories } from './fake-volume-directories.ts';
 
@@ -42,6 +44,7 @@ export async function volumeWorld(allowed: Partial<HostMounts> = {}) {
   await server.begin();
   const { clock, bbs, replica } = server;
   const dispatcher = createDispatcher({
+    vault: testVault(),
     replica,
     bbs,
     clusterId: 'c',

@@ -23,7 +23,7 @@ export async function sealSettings(
 ): Promise<string | undefined> {
   if (replica.state.clusterBackup !== undefined) return undefined;
   const text = JSON.stringify(storedBackupSettingsSchema.parse(volume.backup));
-  return await vault?.seal(labelOf(volume), Buffer.from(text), { signal }).catch(() => undefined);
+  return await vault.seal(labelOf(volume), Buffer.from(text), { signal }).catch(() => undefined);
 }
 
 /** Applies the settings of the latest backup, if that backup is newer than the restored state. */
@@ -36,7 +36,7 @@ export async function reapplySettings(context: ApiContext, call: Call, volume: V
   const { backups, settings: sealed } = await listing(context, homeWithData(state, volume), repository, call);
   if (sealed === undefined || backups[0]?.id === backup.last?.id) return;
 
-  const opened = await context.vault?.open(labelOf(volume), sealed, call).catch(() => undefined);
+  const opened = await context.vault.open(labelOf(volume), sealed, call).catch(() => undefined);
   const settings = opened && readJson(storedBackupSettingsSchema, Buffer.from(opened).toString());
   if (settings === undefined || isDeepStrictEqual(settings, storedBackupSettingsSchema.parse(backup))) return;
 

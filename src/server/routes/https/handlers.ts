@@ -34,7 +34,7 @@ const listRouteCertificates: Handler<'listRouteCertificates'> = async (context, 
   rows: certificateViews(
     await currentState(context, call.signal),
     context.clock.now(),
-    context.dispatcher.edge?.reports(),
+    context.dispatcher.edge.reports(),
   ),
 });
 
@@ -107,7 +107,7 @@ const getHttpsSettings: Handler<'getHttpsSettings'> = async (context, _input, ca
 
 async function sealedProvider(context: ApiContext, provider: DnsProvider, signal: AbortSignal) {
   const problem =
-    providerProblem(provider) ?? (await context.checkProvider?.(provider, signal).catch(messageOf));
+    providerProblem(provider) ?? (await context.checkProvider(provider, signal).catch(messageOf));
   if (problem !== undefined) throw new SkepError('InvalidRequest', `nothing was saved: ${problem}`);
   return await sealedPut(context, dnsProviderKey, JSON.stringify(provider), signal);
 }
