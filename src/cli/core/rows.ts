@@ -12,6 +12,7 @@ import { formatMb } from '../../base/core/text.ts';
 import { pullingWords } from '../../base/core/words.ts';
 import type { ActualLrp } from '../../model/actual-lrp.ts';
 import { outerOf, withPort } from '../../model/address.ts';
+import { hostState } from '../../model/display-state.ts';
 import { instanceName } from '../../model/instance-name.ts';
 import { isBound } from '../../model/instance-problem.ts';
 import { noNewContainers } from '../../model/new-containers.ts';
@@ -187,7 +188,7 @@ export function cellColumns(now: number): Column<CellView>[] {
   });
   return [
     { title: 'CELL', cell: (v) => v.presence.cellId },
-    { title: 'STATE', cell: cellState },
+    { title: 'STATE', cell: hostState },
     { title: 'ZONE', cell: (v) => v.presence.zone },
     { title: 'INSTANCES', align: 'right', cell: (v) => String(v.instances) },
     { title: 'TASKS', align: 'right', cell: (v) => String(v.tasks) },
@@ -242,14 +243,6 @@ function awayReason({ lostAt, drained, isUnheard }: AwayCell, now: number): stri
   if (drained !== undefined) return byWhom(drained);
   const age = formatAge(lostAt, now);
   return isUnheard === true ? `since the restore, ${age} ago` : `not seen for ${age}`;
-}
-
-/** A short lowercase label for the cell's state. */
-function cellState({ presence, spec, instances, tasks }: CellView): string {
-  if (!presence.engine.ok) return 'engine down';
-  if (isPreparingDrain(spec)) return 'draining';
-  if (spec?.drain !== undefined) return instances + tasks === 0 ? 'drained' : 'draining';
-  return spec?.cordon === undefined ? 'ready' : 'cordoned';
 }
 
 /** Explains why placement on the cell is blocked or restricted. */

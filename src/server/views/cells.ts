@@ -6,9 +6,9 @@ import { outerOf } from '../../model/address.ts';
 import type { CellPresence } from '../../model/cell.ts';
 import { cellLabels } from '../../model/cell-labels.ts';
 import type { CellSpec } from '../../model/cell-spec.ts';
+import { hostState } from '../../model/display-state.ts';
 import { type CellId, instanceName } from '../../model/ids.ts';
 import { noNewContainers } from '../../model/new-containers.ts';
-import { isPreparingDrain } from '../../model/pending-drain.ts';
 import { rootlessText } from '../../model/rootless.ts';
 import { memberOf, zoneOf } from '../../store/core/lookups.ts';
 import type { ClusterState } from '../../store/core/state.ts';
@@ -21,7 +21,7 @@ import { clipText, labelText, RosterChanges, rounded, type Values, type ViewSour
 interface Known {
   readonly presence: CellPresence | undefined;
   readonly spec: CellSpec | undefined;
-  readonly claims: number;
+  readonly instances: number;
   readonly tasks: number;
   readonly lostAt: number | undefined;
 }
@@ -30,32 +30,22 @@ interface Known {
 function known(state: ClusterState, cellId: CellId): Known | undefined {
   const presence = state.cells.get(cellId)?.value;
   const spec = state.cellSpecs.get(cellId)?.value;
-  const claims = state.claimsByCell.get(cellId)?.size ?? 0;
+  const instances = state.claimsByCell.get(cellId)?.size ?? 0;
   const tasks = state.tasksByCell.get(cellId)?.size ?? 0;
   const member = memberOf(state, cellId);
   const isTold = spec?.cordon !== undefined || spec?.drain !== undefined;
-  if (presence === undefined && claims + tasks === 0 && member === undefined && !isTold) return undefined;
-  return { presence, spec, claims, tasks, lostAt: member?.lostAt };
-}
-
-/** Returns the cell's display state, one of those in view-columns.ts. */
-function cellState({ presence, spec, claims, tasks }: Known): string {
-  const isDrained = spec?.drain?.doneAt !== undefined && claims + tasks === 0;
-  if (presence === undefined) return isDrained ? 'drained' : 'lost';
-  if (!presence.engine.ok) return 'engine down';
-  if (isPreparingDrain(spec)) return 'draining';
-  if (spec?.drain !== undefined) return isDrained ? 'drained' : 'draining';
-  return spec?.cordon === undefined ? 'ready' : 'cordoned';
+  if (presence === undefined && instances + tasks === 0 && member === undefined && !isTold) return undefined;
+  return { presence, spec, instances, tasks, lostAt: member?.lostAt };
 }
 
 /** Maximum number of workloads named in a reason. */
 const namedMax = 3;
 
 function healthOf(state: ClusterState, cellId: CellId, cell: Known, metrics: LiveMetrics): RowHealth {
-  const { presence, spec, claims, tasks } = cell;
+  const { presence, spec, instances, tasks } = cell;
   const ran = presence === undefined ? workNames(state, cellId) : [];
   const diskPercent = presence && metrics.ofHost(cellId)?.diskPercent;
-  return cellHealth({ state: cellState(cell), presence, spec, work: claims + tasks, ran, diskPercent });
+  return cellHealth({ state: hostState(cell), presence, spec, work: instances + tasks, ran, diskPercent });
 }
 
 function workNames(state: ClusterState, cellId: CellId): string[] {
@@ -67,10 +57,10 @@ function workNames(state: ClusterState, cellId: CellId): string[] {
   return names;
 }
 
-function reasonOf({ presence, spec, claims, tasks }: Known): string {
+function reasonOf({ presence, spec, instances, tasks }: Known): string {
   const reasons: string[] = [];
   if (presence === undefined) {
-    const holds = claims + tasks === 0 ? '' : `, with ${claims} instances and ${tasks} tasks`;
+    const holds = instances + tasks === 0 ? '' : `, with ${instances} instances and ${tasks} tasks`;
     reasons.push(`its agent is down${holds}`);
   } else if (!presence.engine.ok)
     reasons.push(presence.engine.reason ?? 'the container engine is not responding');
@@ -150,7 +140,7 @@ export function cellsSource({ figures }: SourceContext): ViewSource {
     stateOf(state, id, { cell }) {
       if (cell !== undefined && cell !== id) return undefined;
       const found = known(state, id as CellId);
-      return found && cellState(found);
+      return found && hostState(found);
     },
     healthOf(state, id) {
       const found = known(state, id as CellId);
@@ -164,9 +154,9 @@ export function cellsSource({ figures }: SourceContext): ViewSource {
         ...away,
         ...usage(state, cellId),
         cell: id,
-        state: cellState(found),
+        state: hostState(found),
         zone: zoneOf(state, cellId),
-        instances: found.claims,
+        instances: found.instances,
         tasks: found.tasks,
         reason: reasonOf(found),
         since: found.presence?.registeredAt ?? found.lostAt ?? null,

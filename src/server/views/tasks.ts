@@ -2,6 +2,7 @@
 
 import { explainRefusal } from '../../api/status/why-instance.ts';
 import { taskHealth } from '../../api/workloads/row-health.ts';
+import { taskListState } from '../../model/display-state.ts';
 import type { TaskGuid } from '../../model/ids.ts';
 import type { Task } from '../../model/task.ts';
 import { callbackProblem } from '../../model/task-callback.ts';
@@ -12,12 +13,6 @@ import { clipText, noLabels, type Scope, usedValues, type ViewSource } from './s
 
 const taskOf = (state: ClusterState, guid: string): Task | undefined =>
   state.tasks.get(guid as TaskGuid)?.value;
-
-/** Returns the task's display state, one of those in view-columns.ts. */
-function taskState({ state, failed }: Task): string {
-  if (state !== 'COMPLETED') return state;
-  return failed ? 'FAILED' : 'SUCCEEDED';
-}
 
 function reasonOf(task: Task): string {
   if (task.failed) return task.failureReason ?? '';
@@ -45,7 +40,7 @@ export const tasksSource = (context: SourceContext): ViewSource => ({
   estimate: (state) => state.tasks.size,
   stateOf(state, guid, scope) {
     const task = taskOf(state, guid);
-    return task === undefined || !isInScope(task, scope) ? undefined : taskState(task);
+    return task === undefined || !isInScope(task, scope) ? undefined : taskListState(task);
   },
   healthOf(state, guid) {
     const task = taskOf(state, guid);
@@ -56,7 +51,7 @@ export const tasksSource = (context: SourceContext): ViewSource => ({
     if (task === undefined) return undefined;
     return {
       task: guid,
-      state: taskState(task),
+      state: taskListState(task),
       result: clipText(resultOf(task)),
       cell: task.cellId ?? '',
       memoryMb: task.memoryMb,

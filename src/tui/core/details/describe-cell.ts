@@ -7,7 +7,7 @@ import { formatMb } from '../../../base/core/text.ts';
 import { roughSpan } from '../../../base/core/words.ts';
 import { outerOf } from '../../../model/address.ts';
 import { cellLabels } from '../../../model/cell-labels.ts';
-import { isPreparingDrain } from '../../../model/pending-drain.ts';
+import { hostState } from '../../../model/display-state.ts';
 import { requiredTagsOf, rootlessText } from '../../../model/rootless.ts';
 import { grouped } from '../columns-format.ts';
 import { hostProblemLines } from '../hosts/host-summary.ts';
@@ -15,15 +15,8 @@ import type { PageContext } from '../page.ts';
 import type { TextLine } from '../text-line.ts';
 import { gap, heading, timeText } from './lines.ts';
 
-/** The state label, matching the cell list. */
-export function cellState(cell: CellView | undefined): string {
-  if (cell === undefined) return 'unknown';
-  const { presence, spec } = cell;
-  if (!presence.engine.ok) return 'engine down';
-  if (isPreparingDrain(spec)) return 'draining';
-  if (spec?.drain !== undefined) return spec.drain.doneAt === undefined ? 'draining' : 'drained';
-  return spec?.cordon === undefined ? 'ready' : 'cordoned';
-}
+/** The host's state, or `unknown` until its record arrives. */
+export const cellState = (cell: CellView | undefined): string => (cell ? hostState(cell) : 'unknown');
 
 export function cellLines(
   cell: CellView,

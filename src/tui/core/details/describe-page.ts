@@ -1,6 +1,7 @@
 /** Three text pages for a subject: its description, its raw records, and an explanation of its placement. */
 
 import type { Yaml } from '../../../client/core/edit-text.ts';
+import { taskListState } from '../../../model/display-state.ts';
 import { instanceName } from '../../../model/instance-name.ts';
 import { type Facts, rowsOf } from '../facts.ts';
 import { diskSummaryLines, disksWant } from '../hosts/host-summary.ts';
@@ -140,6 +141,5 @@ export function resourceIn(subject: Subject, facts: Facts): Resource {
   const why = answerOf(facts, 'why', 'why');
   const task = answerOf(facts, 'task', 'getTask') ?? why?.task?.task;
   if (task === undefined) return resourceOf(subject, { cell: why?.instances[0]?.actual.cellId ?? '' });
-  const state = task.state !== 'COMPLETED' ? task.state : task.failed ? 'FAILED' : 'SUCCEEDED';
-  return resourceOf(subject, { state, cell: task.cellId ?? '' });
+  return resourceOf(subject, { state: taskListState(task), cell: task.cellId ?? '' });
 }

@@ -1,0 +1,34 @@
+/** The states that lists and descriptions show. Imports no schemas, so that listing does not load zod. */
+import type { CellPresence } from './cell.ts';
+import type { CellSpec } from './cell-spec.ts';
+import { isPreparingDrain } from './pending-drain.ts';
+import type { Task } from './task.ts';
+
+export type HostState = 'ready' | 'cordoned' | 'draining' | 'drained' | 'engine down' | 'lost';
+
+interface HostRecords {
+  /** Undefined while the host is offline. */
+  readonly presence: CellPresence | undefined;
+  readonly spec?: CellSpec | undefined;
+  readonly instances: number;
+  readonly tasks: number;
+}
+
+/**
+ * A host is drained when a drain was requested and nothing is left on it. `drain.doneAt` plays no part, because the
+ * leader only records it afterwards.
+ */
+export function hostState({ presence, spec, instances, tasks }: HostRecords): HostState {
+  const isDrained = spec?.drain !== undefined && instances + tasks === 0;
+  if (presence === undefined) return isDrained ? 'drained' : 'lost';
+  if (!presence.engine.ok) return 'engine down';
+  if (isPreparingDrain(spec)) return 'draining';
+  if (spec?.drain !== undefined) return isDrained ? 'drained' : 'draining';
+  return spec?.cordon === undefined ? 'ready' : 'cordoned';
+}
+
+/** The task's state in the API's lists, which replaces COMPLETED with the outcome. */
+export function taskListState({ state, failed }: Task): string {
+  if (state !== 'COMPLETED') return state;
+  return failed ? 'FAILED' : 'SUCCEEDED';
+}
