@@ -21,9 +21,10 @@ const allowed: Readonly<Record<string, readonly string[]>> = {
   agent: ['model', 'base', 'api', 'router'],
   client: ['model', 'base', 'api'],
   compose: ['model', 'base', 'api'],
+  wording: ['model', 'base', 'api'],
   daemon: ['model', 'base', 'store', 'agent', 'server', 'api', 'client'],
-  tui: ['model', 'base', 'api', 'client', 'compose'],
-  cli: ['model', 'base', 'api', 'client', 'compose'],
+  tui: ['model', 'base', 'api', 'client', 'compose', 'wording'],
+  cli: ['model', 'base', 'api', 'client', 'compose', 'wording'],
 };
 
 /** The daemon manages etcd, certificates and sockets, so it builds these adapters itself. */

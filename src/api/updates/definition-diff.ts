@@ -161,9 +161,9 @@ export function factsOf(defined: Defined): Facts {
         ),
       ),
     ],
-    ['health checks', listText(defined.checks.map(checkText))],
+    ['health checks', listText(defined.checks.map((check) => checkText(check)))],
     ['healthcheck', defined.healthcheck ? healthcheckText(defined.healthcheck) : none],
-    ['readiness checks', listText(defined.readinessChecks.map(checkText))],
+    ['readiness checks', listText(defined.readinessChecks.map((check) => checkText(check)))],
     ['start timeout', defined.startTimeoutMs === 0 ? noLimit : timeText(defined.startTimeoutMs)],
     ['time to stop', timeText(defined.stopGraceMs)],
     ['log limit', logLimitText(defined) ?? noLimit],
@@ -244,12 +244,14 @@ function timeText(ms: number): string {
 const commandText = (args: readonly string[]): string =>
   args.length === 0 ? ofImage : args.map(shellWord).join(' ');
 
-/** Formats a check as in `skep run --check`, omitting default values. */
-function checkText(check: Check): string {
+/** Formats a check as in `skep run --check`. The default timeout and interval are omitted unless requested. */
+export function checkText(check: Check, showsDefaults = false): string {
   const { kind, timeoutMs, intervalMs, failures } = check;
+  const timing = (name: string, ms: number, usual: number): string[] =>
+    ms === usual && !showsDefaults ? [] : [`${name}=${timeText(ms)}`];
   const pace = [
-    ...(timeoutMs === defaults.checkTimeoutMs ? [] : [`timeout=${timeText(timeoutMs)}`]),
-    ...(intervalMs === defaults.checkHealthyIntervalMs ? [] : [`every=${timeText(intervalMs)}`]),
+    ...timing('timeout', timeoutMs, defaults.checkTimeoutMs),
+    ...timing('every', intervalMs, defaults.checkHealthyIntervalMs),
     ...(failures === undefined ? [] : [`failures=${failures}`]),
     ...(kind === 'http' && check.host ? [`host=${check.host}`] : []),
     ...(kind === 'http' ? (check.statuses ?? []).map((range) => `status=${range}`) : []),

@@ -31,6 +31,9 @@ export const clipped = (text: string, max: number): string =>
 /** The suffix for a truncated list, such as ` and 3 more`. Empty if `rest` is 0. */
 export const andMore = (rest: number): string => (rest > 0 ? ` and ${rest} more` : '');
 
+/** Adds thousands separators, as in `12,345`, even to four-digit numbers. */
+export const grouped = (count: number): string => String(count).replace(/\B(?=(\d{3})+$)/g, ',');
+
 /** Lists up to `max` items: `a, b and 3 more`. Use `;` if the items contain commas: `a; b; and 3 more`. */
 export function someOf(items: readonly (string | number)[], max: number, separator: ',' | ';' = ','): string {
   const more = andMore(items.length - max);

@@ -5,8 +5,7 @@ import type { ContainerMetrics, HostMetrics } from '../../api/cells/usage-shapes
 import type { CellView, InstanceView, LrpView } from '../../api/endpoints.ts';
 import { wantedPorts } from '../../api/networking/service-text.ts';
 import { asleepWords, isAsleep } from '../../api/workloads/autoscale-text.ts';
-import { lastCrashText, taskFailureText } from '../../api/workloads/crash-text.ts';
-import type { TaskView } from '../../api/workloads/row-shapes.ts';
+import { lastCrashText } from '../../api/workloads/crash-text.ts';
 import { endedSidecarsText, imageWithSidecars } from '../../api/workloads/sidecar-text.ts';
 import { formatMb } from '../../base/core/text.ts';
 import { pullingWords } from '../../base/core/words.ts';
@@ -21,7 +20,7 @@ import { reservedDiskMb, reservedMb } from '../../model/resources.ts';
 import { nextStartOf } from '../../model/restart-policy.ts';
 import { rootlessText } from '../../model/rootless.ts';
 import type { Task } from '../../model/task.ts';
-import { callbackProblem } from '../../model/task-callback.ts';
+import { taskReason, taskState } from '../../wording/descriptions/task-status.ts';
 import { formatAge, formatDuration } from './format.ts';
 import type { Column } from './table.ts';
 
@@ -269,21 +268,6 @@ export function taskColumns(now: number): Column<Task>[] {
   ];
 }
 
-/** The state in one lower-case word. */
-export function taskState(task: Task): string {
-  if (task.state === 'COMPLETED' || task.state === 'RESOLVING') return task.failed ? 'failed' : 'completed';
-  return task.state.toLowerCase();
-}
-
 function tookOf(task: Task, now: number): string {
   return task.startedAt === undefined ? '' : formatDuration((task.firstCompletedAt ?? now) - task.startedAt);
-}
-
-/** Explains why the task failed or is not running yet. */
-export function taskReason(task: TaskView): string {
-  const callback = callbackProblem(task);
-  if (task.failed) return taskFailureText(task) + (callback === undefined ? '' : `; ${callback}`);
-  if (callback !== undefined) return callback;
-  if (task.state !== 'PENDING') return task.step ?? pullingWords(task.pulling);
-  return task.placementError?.message ?? task.rejectionReason ?? '';
 }

@@ -89,7 +89,7 @@ test.each([
 });
 
 test.each([
-  ['show web', /^service +shop_web\n.*^image +busybox.*^shop_web\/0 +running/ms],
+  ['show web', /^Service: +shop_web\n.*^Image: +busybox.*^shop_web\/0 +running/ms],
   ['ps c-1 -o name', /^shop_db\/0\nshop_web\/0\n$/],
   ['routes --app shop -o name', /^shop.test\n$/],
   ['schedules --app shop -o name', /^dump\n$/],

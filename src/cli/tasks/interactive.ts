@@ -1,13 +1,13 @@
 /** `skep task run -i`: attaches this terminal to a task, which starts on attach and stops on disconnect. */
 import { SkepError } from '../../base/core/errors.ts';
 import type { Task } from '../../model/task.ts';
+import { taskReason } from '../../wording/descriptions/task-status.ts';
 import type { Cli } from '../cli.ts';
 import { openOrFail } from '../console/pick-instance.ts';
 import { ScreenFollower } from '../console/screen-follower.ts';
 import { tidyTerminal } from '../console/session.ts';
 import { joinConsole } from '../console/terminal.ts';
 import { exitCodes } from '../core/exit-codes.ts';
-import { taskReason } from '../core/rows.ts';
 import { type End, watchTask } from './watch.ts';
 
 const cancelDeadlineMs = 3_000;

@@ -1,19 +1,15 @@
 /** `skep task ls`, `show`, `cancel` and `rm`. */
 
-import { stepsText } from '../../api/workloads/steps-text.ts';
-import { formatMb } from '../../base/core/text.ts';
-import { withSidecarName } from '../../model/sidecar-use.ts';
-import { shownUrl } from '../../model/step-tree.ts';
 import type { Task } from '../../model/task.ts';
+import { describeTask } from '../../wording/descriptions/task.ts';
 import { isData, printData, printListing, runCli } from '../cli.ts';
 import { Command } from '../command.ts';
-import { escapeLines } from '../core/escape.ts';
-import { formatAge, formatDuration } from '../core/format.ts';
-import { taskColumns, taskReason, taskState } from '../core/rows.ts';
+import { taskColumns } from '../core/rows.ts';
 import { withGlobals } from '../flags.ts';
 import type { Host } from '../io.ts';
 import { liveTable } from '../live-table.ts';
 import { findTask, listTasks, requireWholeName } from '../lookup.ts';
+import { printDescription, timeFormatOf } from '../print-description.ts';
 import { confirm } from '../prompt.ts';
 
 const cancelManual = `
@@ -123,39 +119,9 @@ export function taskShowCommand(host: Host): Command {
         const task = await findTask(cli, name);
         if (isData(cli)) await printData(cli, task);
         else if (cli.format === 'name') cli.print(task.guid);
-        else for (const line of taskLines(task, cli.io.clock.now())) cli.print(line);
+        else printDescription(cli, 'task', task.guid, describeTask(task, timeFormatOf(cli)));
         return undefined;
       }),
     );
   return withGlobals(command);
-}
-
-function taskLines(task: Task, now: number): string[] {
-  const started = task.startedAt;
-  const facts: [string, string | undefined][] = [
-    ['Task', task.guid],
-    ['State', taskState(task)],
-    ['Why', taskReason(task) || undefined],
-    ['Schedule', task.schedule],
-    ['Host', task.cellId],
-    ['Inside', task.inside && withSidecarName(task.inside.instance, task.inside.sidecar)],
-    ['Image', task.image],
-    ['Command', task.action.args.length === 0 ? undefined : JSON.stringify(task.action.args)],
-    ['Setup', task.setup && stepsText(task.setup)],
-    ['Steps', task.main && stepsText(task.main)],
-    ['Time limit', task.timeLimitMs === undefined ? undefined : formatDuration(task.timeLimitMs)],
-    ['Callback', task.completionCallbackUrl && shownUrl(task.completionCallbackUrl)],
-    ['Memory', formatMb(task.memoryMb)],
-    ['Age', formatAge(task.createdAt, now)],
-    ['Took', started === undefined ? undefined : formatDuration((task.firstCompletedAt ?? now) - started)],
-    ['Exit status', task.exitCode === undefined ? undefined : String(task.exitCode)],
-    [
-      'Rejections',
-      task.rejectionCount === 0 ? undefined : `${task.rejectionCount}, last error: ${task.rejectionReason}`,
-    ],
-  ];
-  const lines = facts.flatMap(([title, text]) => (text === undefined ? [] : [`${title.padEnd(12)} ${text}`]));
-  if (task.result !== undefined && task.result !== '')
-    lines.push('Result', ...escapeLines(task.result.trimEnd()).split('\n'));
-  return lines;
 }

@@ -158,7 +158,7 @@ describe('tasks', () => {
     await fixture.api.seed(put({ state: 'RUNNING', cellId: 'c-1' }));
     expect((await skep(['task', 'ls'])).out).toMatch(/^t1 +running +c-1/m);
     expect((await skep(['task', 'cancel', 't1'])).code).toBe(0);
-    expect((await skep(['task', 'show', 't1'])).out).toMatch(/^Why +task was cancelled$/m);
+    expect((await skep(['task', 'show', 't1'])).out).toMatch(/^Why: +task was cancelled$/m);
     expect(JSON.parse((await skep(['task', 'show', 't1', '-o', 'json'])).out)).toMatchObject({
       state: 'COMPLETED',
     });

@@ -2,7 +2,7 @@
 import { briefly } from '../../api/status/event-text.ts';
 import type { ViewColumn } from '../../api/views/view-columns.ts';
 import type { Scalar } from '../../api/views/view-shapes.ts';
-import { formatMb } from '../../base/core/text.ts';
+import { formatMb, grouped } from '../../base/core/text.ts';
 import { roughSpan } from '../../base/core/words.ts';
 import type { Settings } from './page.ts';
 
@@ -68,9 +68,6 @@ export function formatCount(count: number): string {
   if (!Number.isInteger(count)) return count.toFixed(1);
   return Math.abs(count) < 10_000 ? String(count) : grouped(count);
 }
-
-/** Adds thousands separators, as in `12,345`, even to four-digit numbers. */
-export const grouped = (count: number): string => String(count).replace(/\B(?=(\d{3})+$)/g, ',');
 
 const dayMs = 86_400_000;
 

@@ -3,13 +3,12 @@
 import type { CellView } from '../../../api/endpoints.ts';
 import type { ViewRow } from '../../../api/views/view-shapes.ts';
 import { offerFacts } from '../../../api/workloads/option-facts.ts';
-import { formatMb } from '../../../base/core/text.ts';
+import { formatMb, grouped } from '../../../base/core/text.ts';
 import { roughSpan } from '../../../base/core/words.ts';
 import { outerOf } from '../../../model/address.ts';
 import { cellLabels } from '../../../model/cell-labels.ts';
 import { hostState } from '../../../model/display-state.ts';
 import { requiredTagsOf, rootlessText } from '../../../model/rootless.ts';
-import { grouped } from '../columns-format.ts';
 import { hostProblemLines } from '../hosts/host-summary.ts';
 import type { PageContext } from '../page.ts';
 import type { TextLine } from '../text-line.ts';

@@ -3,6 +3,8 @@
 import type { Yaml } from '../../../client/core/edit-text.ts';
 import { taskListState } from '../../../model/display-state.ts';
 import { instanceName } from '../../../model/instance-name.ts';
+import { describeService } from '../../../wording/descriptions/service.ts';
+import { describeTask } from '../../../wording/descriptions/task.ts';
 import { type Facts, rowsOf } from '../facts.ts';
 import { diskSummaryLines, disksWant } from '../hosts/host-summary.ts';
 import type { Page, PageContext } from '../page.ts';
@@ -11,7 +13,7 @@ import { type Subject, subjectName } from '../subject.ts';
 import type { TextLine } from '../text-line.ts';
 import { type TextSpec, textPage } from '../text-page.ts';
 import { cannotLandLines, cellLines, cellState } from './describe-cell.ts';
-import { lrpLines, taskLines } from './describe-workload.ts';
+import { descriptionLines, timeFormatOf } from './description-lines.ts';
 import { eventLines } from './event-lines.ts';
 import { crashLines, factLines } from './instance-lines.ts';
 import { answerOf, eventsOf, gap, heading, problemLines, whyLines } from './lines.ts';
@@ -44,16 +46,19 @@ function describedLines(facts: Facts, context: PageContext): readonly TextLine[]
   const task = answerOf(facts, 'task', 'getTask');
   const lrp = answerOf(facts, 'lrp', 'getLrp');
   const instances = answerOf(facts, 'instances', 'listInstances')?.rows ?? [];
+  const time = timeFormatOf(context);
   return [
     ...(cell === undefined ? [] : cellLines(cell, diskSummaryLines(facts), context)),
-    ...(task === undefined ? [] : taskLines(task, context)),
+    ...(task === undefined ? [] : descriptionLines(describeTask(task, time))),
     ...instances.flatMap((record) => [
       heading(`Instance ${instanceName(record.guid, record.index)}`),
       ...factLines(record, context),
       ...crashLines(record, [], context),
       gap,
     ]),
-    ...(lrp === undefined ? [] : [heading(`Service ${lrp.desired.guid}`), ...lrpLines(lrp, context)]),
+    ...(lrp === undefined
+      ? []
+      : [heading(`Service ${lrp.desired.guid}`), ...descriptionLines(describeService(lrp, time))]),
   ];
 }
 

@@ -3,10 +3,10 @@
  */
 
 import type { DrainRow, DrainView } from '../../../api/cells/cell-shapes.ts';
+import { grouped } from '../../../base/core/text.ts';
 import { roughSpan } from '../../../base/core/words.ts';
 import type { CellId } from '../../../model/ids.ts';
 import { instanceName } from '../../../model/instance-name.ts';
-import { grouped } from '../columns-format.ts';
 import { type Page, type PageContext, poll, type Want } from '../page.ts';
 import type { PageFactories } from '../pages.ts';
 import type { Role } from '../screen/theme.ts';

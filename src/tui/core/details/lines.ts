@@ -6,11 +6,11 @@ import { type ScoreRow, scoreColumns, scoreSentences } from '../../../api/status
 import { helpLines, shortfallColumns } from '../../../api/status/shortfall.ts';
 import { type WhyGroup, whyGroups } from '../../../api/status/why-groups.ts';
 import type { Why } from '../../../api/status/why-shapes.ts';
-import { formatMb } from '../../../base/core/text.ts';
+import { formatMb, grouped } from '../../../base/core/text.ts';
 import { roughSpan } from '../../../base/core/words.ts';
 import type { Refusal } from '../../../model/actual-lrp.ts';
 import type { Millis } from '../../../model/ids.ts';
-import { formatTime, grouped } from '../columns-format.ts';
+import { formatTime } from '../columns-format.ts';
 import type { Facts } from '../facts.ts';
 import type { PageContext } from '../page.ts';
 import { fit, widthOf } from '../screen/text.ts';

@@ -5,8 +5,9 @@
 
 import { survivesText } from '../../../api/status/status-text.ts';
 import type { Severity } from '../../../api/views/view-columns.ts';
+import { grouped } from '../../../base/core/text.ts';
 import { roughSpan } from '../../../base/core/words.ts';
-import { formatTime, grouped } from '../columns-format.ts';
+import { formatTime } from '../columns-format.ts';
 import { type Facts, viewOf } from '../facts.ts';
 import type { DrawContext } from '../page.ts';
 import type { Canvas } from '../screen/frame.ts';

@@ -1,6 +1,7 @@
 /** The task page: state, result and explanation. */
 
 import { plainText } from '../../../base/core/log-text.ts';
+import { describeTask } from '../../../wording/descriptions/task.ts';
 import type { Facts } from '../facts.ts';
 import type { LogRequest } from '../log-request.ts';
 import type { LogLine } from '../logs/log-buffer.ts';
@@ -9,7 +10,7 @@ import type { Subject } from '../subject.ts';
 import type { TextLine } from '../text-line.ts';
 import { textPage } from '../text-page.ts';
 import { resourceIn } from './describe-page.ts';
-import { taskLines } from './describe-workload.ts';
+import { descriptionLines, timeFormatOf } from './description-lines.ts';
 import { answerOf, gap, heading, problemLines, whyLines } from './lines.ts';
 import { recordWants, whyWant } from './subject-feeds.ts';
 
@@ -34,7 +35,9 @@ export function taskPage(guid: string): Page {
         ...problemLines(facts),
         ...(why === undefined ? [] : [...whyLines(why, context), gap]),
         ...outputLines(facts),
-        ...(task === undefined ? [] : [heading('Task'), ...taskLines(task, context)]),
+        ...(task === undefined
+          ? []
+          : [heading('Task'), ...descriptionLines(describeTask(task, timeFormatOf(context)))]),
       ];
     },
     command: () => `skep task show ${guid}`,

@@ -33,9 +33,9 @@ describe('describe', () => {
   test('describes an LRP with readable labels and units', () => {
     const { screen } = fed(describePage(lrp));
     expect(screen).toContain('36 of 40 ready');
-    expect(screen).toMatch(/memory: +512M\n/);
+    expect(screen).toMatch(/memory: +512 MiB\n/);
     expect(screen).toMatch(/total: +20G of memory/);
-    expect(screen).toMatch(/placement: +tags ssd, spread by rack, at most 4 per host/);
+    expect(screen).toMatch(/placement tags: +ssd\n spread by: +rack\n max per host: +4\n/);
     expect(screen).not.toMatch(/memoryMb|isHere|\[object/);
   });
   test('shows limits, privileged mode and a pending removal', () => {
@@ -43,13 +43,13 @@ describe('describe', () => {
     const desired = { ...lrpView.desired, memoryMb: 0, cpuMilli: 1_500, privileged: true, removedAt: now };
     driver.send(answer('lrp', { ...lrpView, desired }));
     expect(driver.screen()).toMatch(/memory: +no limit\n/);
-    expect(driver.screen()).toContain('at most 1.5 cores');
+    expect(driver.screen()).toMatch(/cores: +1\.5\n/);
     expect(driver.screen()).toContain('privileged');
     expect(driver.screen()).toContain('being removed');
   });
   test.each([
     ['cell', fed(describePage(cell('host-08'))), 'Remaining workloads will be stopped in 51m.'],
-    ['task', fed(describePage({ kind: 'task', guid: 'nightly-003' })), 'COMPLETED: failed'],
+    ['task', fed(describePage({ kind: 'task', guid: 'nightly-003' })), 'exited with status 2'],
     [
       'instance',
       fed(describePage({ kind: 'instance', guid: 'payments-worker', index: 18 })),

@@ -1,8 +1,7 @@
 /** Dialogs for cordoning, uncordoning and undraining cells. */
 
-import { shellWord } from '../../../base/core/text.ts';
+import { grouped, shellWord } from '../../../base/core/text.ts';
 import type { CellId } from '../../../model/ids.ts';
-import { grouped } from '../columns-format.ts';
 import { call, type Page } from '../page.ts';
 import type { Target } from '../subject.ts';
 import { actionDialog } from './action-dialog.ts';

@@ -1,6 +1,7 @@
 /** The rolling restart dialog. The server performs the restart, and the header shows its progress. */
+
+import { grouped } from '../../../base/core/text.ts';
 import type { ProcessGuid } from '../../../model/ids.ts';
-import { grouped } from '../columns-format.ts';
 import { call, type Page } from '../page.ts';
 import type { Target } from '../subject.ts';
 import { actionDialog } from './action-dialog.ts';

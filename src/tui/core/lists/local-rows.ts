@@ -2,7 +2,7 @@
 
 import type { Severity, ViewColumn } from '../../../api/views/view-columns.ts';
 import { expressionOf } from '../../../base/core/expression.ts';
-import { grouped } from '../columns-format.ts';
+import { grouped } from '../../../base/core/text.ts';
 import { type Facts, viewOf } from '../facts.ts';
 import type { Row } from '../page.ts';
 import type { Sort } from '../table.ts';

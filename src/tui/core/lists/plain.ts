@@ -4,8 +4,9 @@
  */
 import { type ViewColumn, viewColumns } from '../../../api/views/view-columns.ts';
 import type { Scalar, ViewKind, ViewMessage, ViewRow } from '../../../api/views/view-shapes.ts';
+import { grouped } from '../../../base/core/text.ts';
 import { spanOf } from '../../../base/core/words.ts';
-import { formatValue, grouped } from '../columns-format.ts';
+import { formatValue } from '../columns-format.ts';
 
 export type ViewRows = Extract<ViewMessage, { type: 'rows' }>;
 

@@ -1,7 +1,7 @@
 /** The state of a logs page, including its visible window. */
 
 import type { CompileLinear } from '../../../base/core/expression.ts';
-import { grouped } from '../columns-format.ts';
+import { grouped } from '../../../base/core/text.ts';
 import type { LogRequest, LogResume } from '../log-request.ts';
 import type { Size } from '../screen/key.ts';
 import { widthOf } from '../screen/text.ts';

@@ -1,0 +1,22 @@
+/** Renders the description of a resource as lines of a text page. */
+
+import { roughSpan } from '../../../base/core/words.ts';
+import type { Description, Fact, TimeFormat } from '../../../wording/descriptions/description.ts';
+import type { PageContext } from '../page.ts';
+import type { TextLine } from '../text-line.ts';
+import { gap, heading, timeText, withLocalTimes } from './lines.ts';
+
+export const timeFormatOf = (context: PageContext): TimeFormat => ({
+  now: context.now,
+  ago: (at) => timeText(at, context),
+  duration: roughSpan,
+  localize: (message) => withLocalTimes(message, context),
+});
+
+export const factLine = ({ label, text, tone }: Fact): TextLine => ({ key: label, text, role: tone });
+
+export const descriptionLines = (description: Description): TextLine[] =>
+  description.flatMap(({ title, facts }) => [
+    ...(title === undefined ? [] : [gap, heading(title)]),
+    ...facts.map(factLine),
+  ]);
