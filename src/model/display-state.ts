@@ -18,8 +18,12 @@ interface HostRecords {
  * A host is drained when a drain was requested and nothing is left on it. `drain.doneAt` plays no part, because the
  * leader only records it afterwards.
  */
-export function hostState({ presence, spec, instances, tasks }: HostRecords): HostState {
-  const isDrained = spec?.drain !== undefined && instances + tasks === 0;
+export const isHostDrained = ({ spec, instances, tasks }: HostRecords): boolean =>
+  spec?.drain !== undefined && instances + tasks === 0;
+
+export function hostState(host: HostRecords): HostState {
+  const { presence, spec } = host;
+  const isDrained = isHostDrained(host);
   if (presence === undefined) return isDrained ? 'drained' : 'lost';
   if (!presence.engine.ok) return 'engine down';
   if (isPreparingDrain(spec)) return 'draining';

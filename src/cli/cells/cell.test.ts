@@ -211,9 +211,9 @@ test('show prints the pace of a drain and the per-container overhead', async () 
     specs: [buildDrained('a', { at: Date.now() - 60_000, instances: 2, maxParallel: 1 })],
   });
   const { out } = await skep(['cell', 'show', 'a']);
-  expect(out).toMatch(/^OVERHEAD +16M per container$/m);
-  expect(out).toMatch(/^MEMORY +116M\/1000M/m);
-  expect(out).toMatch(/^PACE +1 at a time, about 1m\d*s? to go$/m);
+  expect(out).toMatch(/^Overhead: +16M of memory per container$/m);
+  expect(out).toMatch(/^Memory: +884M of 1000M unreserved$/m);
+  expect(out).toMatch(/^Pace: +1 at a time, about 1m\d*s? to go$/m);
   expect(out).toContain('  web/0 is queued');
 });
 
@@ -221,10 +221,10 @@ test("show prints a cell's drain status and remaining workloads", async () => {
   await seed({ desired: [buildDesired()], actual: [onA('ORDINARY')] });
   await skep(['cell', 'drain', 'a', '--reason', 'disk', '--detach']);
   const { out } = await skep(['cell', 'show', 'a']);
-  expect(out).toMatch(/^CELL +a$/m);
-  expect(out).toMatch(/^STATE +draining$/m);
-  expect(out).toMatch(/^DRAINED +by uid .*: disk$/m);
-  expect(out).toMatch(/^DEADLINE +in 59m/m);
+  expect(out).toMatch(/^Host: +a$/m);
+  expect(out).toMatch(/^State: +draining$/m);
+  expect(out).toMatch(/^Unschedulable: being drained, requested .* by uid .*: disk$/m);
+  expect(out).toMatch(/^Remaining workloads will be stopped in 59m/m);
   expect(out).toContain('  web/0 is waiting for its replacement to be scheduled');
 });
 

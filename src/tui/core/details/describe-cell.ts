@@ -1,49 +1,32 @@
-/** Describes a cell: its properties, its reservations and what cannot run there. */
+/** The text of a host's describe and why pages. */
 
 import type { CellView } from '../../../api/endpoints.ts';
 import type { ViewRow } from '../../../api/views/view-shapes.ts';
-import { offerFacts } from '../../../api/workloads/option-facts.ts';
-import { formatMb, grouped } from '../../../base/core/text.ts';
-import { roughSpan } from '../../../base/core/words.ts';
-import { outerOf } from '../../../model/address.ts';
-import { cellLabels } from '../../../model/cell-labels.ts';
+import { formatMb } from '../../../base/core/text.ts';
 import { hostState } from '../../../model/display-state.ts';
 import { requiredTagsOf, rootlessText } from '../../../model/rootless.ts';
+import type { Fact } from '../../../wording/descriptions/description.ts';
+import {
+  describeHost,
+  obstacleFacts,
+  reservationFacts,
+  tagFacts,
+} from '../../../wording/descriptions/host.ts';
 import { hostProblemLines } from '../hosts/host-summary.ts';
 import type { PageContext } from '../page.ts';
 import type { TextLine } from '../text-line.ts';
-import { gap, heading, timeText } from './lines.ts';
+import { descriptionLines, factLine, timeFormatOf } from './description-lines.ts';
+import { gap, heading } from './lines.ts';
 
 /** The host's state, or `unknown` until its record arrives. */
 export const cellState = (cell: CellView | undefined): string => (cell ? hostState(cell) : 'unknown');
 
-export function cellLines(
-  cell: CellView,
-  disks: readonly TextLine[],
-  context: PageContext,
-): readonly TextLine[] {
-  const { presence } = cell;
-  const labels = Object.entries(cellLabels(presence, cell.spec)).map(([name, value]) => `${name}=${value}`);
-  const optional = (key: string, text: string): readonly TextLine[] => (text === '' ? [] : [{ key, text }]);
+export function cellLines(cell: CellView, disks: readonly Fact[], context: PageContext): readonly TextLine[] {
+  const { cellId, outerAddress } = cell.presence;
   return [
-    ...hostProblemLines(presence.cellId, context),
-    { key: 'state', text: cellState(cell), role: 'strong' },
-    ...obstacleLines(cell, context),
-    ...disks,
-    { key: 'running', text: `${grouped(cell.instances)} instances, ${grouped(cell.tasks)} tasks` },
-    ...roomLines(cell),
-    { key: 'zone', text: presence.zone },
-    ...optional('labels', labels.join(' ')),
-    ...tagLines(cell),
-    ...optional('volume drivers', presence.volumeDrivers.join(' ')),
-    { key: 'platform', text: `${presence.os}/${presence.arch}, ${presence.engine.name}` },
-    ...optional('runtimes', presence.runtimes.join(' ')),
-    { key: 'address', text: outerOf(presence) },
-    ...optional('mesh', presence.outerAddress ? `${presence.address}; see ":paths ${presence.cellId}"` : ''),
-    {
-      key: 'agent',
-      text: `version ${presence.version}, connected ${timeText(presence.registeredAt, context)}`,
-    },
+    ...hostProblemLines(cellId, context),
+    ...descriptionLines(describeHost(cell, timeFormatOf(context), { disks })),
+    ...(outerAddress === undefined ? [] : [{ key: 'connections', text: `see ":paths ${cellId}"` }]),
   ];
 }
 
@@ -51,10 +34,13 @@ export function cellLines(
 export function cannotLandLines(
   cell: CellView,
   largest: readonly ViewRow[],
-  disks: readonly TextLine[],
+  disks: readonly Fact[],
   context: PageContext,
 ): readonly TextLine[] {
-  const obstacles = [...hostProblemLines(cell.presence.cellId, context), ...obstacleLines(cell, context)];
+  const obstacles = [
+    ...hostProblemLines(cell.presence.cellId, context),
+    ...obstacleFacts(cell, timeFormatOf(context)).map(factLine),
+  ];
   const tags = requiredTagsOf(cell.presence);
   const { rootless } = cell.presence;
   const takes =
@@ -64,69 +50,13 @@ export function cannotLandLines(
     ...(tags.length === 0
       ? []
       : [{ text: `Reserved for workloads with the tags ${tags.join(' ')}.`, role: 'warn' as const }]),
-    ...disks,
+    ...disks.map(factLine),
     gap,
     heading('Reservations'),
-    ...roomLines(cell),
-    ...tagLines(cell),
+    ...[...reservationFacts(cell), ...tagFacts(cell.presence)].map(factLine),
     { key: 'zone', text: cell.presence.zone },
     { key: 'platform', text: `${cell.presence.os}/${cell.presence.arch}` },
     ...tooLargeLines(cell, largest),
-  ];
-}
-
-/** Explains why the cell is unschedulable. Empty if it accepts new instances. */
-function obstacleLines({ presence, spec }: CellView, context: PageContext): readonly TextLine[] {
-  const lines: TextLine[] = [];
-  const { engine } = presence;
-  if (!engine.ok)
-    lines.push({
-      text: `Unschedulable: the container engine is not responding: ${engine.reason ?? 'unknown reason'}`,
-      role: 'bad',
-    });
-  const drained = spec?.drain?.doneAt === undefined ? 'being drained' : 'drained';
-  for (const [what, order] of [
-    ['cordoned', spec?.cordon],
-    [drained, spec?.drain],
-  ] as const) {
-    if (order === undefined) continue;
-    const reason = order.reason === '' ? '' : `: ${order.reason}`;
-    const when = `requested ${timeText(order.at, context)} by ${order.by}`;
-    lines.push({ text: `Unschedulable: ${what}, ${when}${reason}`, role: 'warn' });
-  }
-  const deadlineAt = spec?.drain?.doneAt === undefined ? spec?.drain?.deadlineAt : undefined;
-  if (deadlineAt !== undefined)
-    lines.push({
-      text: `Remaining workloads will be stopped in ${roughSpan(deadlineAt - context.now)}.`,
-      role: 'warn',
-    });
-  return lines;
-}
-
-function roomLines(cell: CellView): readonly TextLine[] {
-  const { presence, used } = cell;
-  const { capacity, overheadMemoryMb = 0 } = presence;
-  const room = (key: string, has: number, taken: number, say: (amount: number) => string): TextLine => ({
-    key,
-    text: `${say(Math.max(0, has - taken))} of ${say(has)} unreserved${taken > has ? `, overcommitted by ${say(taken - has)}` : ''}`,
-    role: taken >= has ? 'bad' : 'text',
-  });
-  return [
-    room('memory', capacity.memoryMb, used.memoryMb, formatMb),
-    room('disk', capacity.diskMb, used.diskMb, formatMb),
-    room('containers', capacity.containers, used.containers, grouped),
-    ...(overheadMemoryMb === 0
-      ? []
-      : [{ key: 'overhead', text: `${formatMb(overheadMemoryMb)} of memory per container` }]),
-    ...offerFacts(cell),
-  ];
-}
-
-function tagLines({ presence }: CellView): readonly TextLine[] {
-  const [requiredTags, optionalTags] = [requiredTagsOf(presence), presence.optionalTags];
-  return [
-    ...(requiredTags.length === 0 ? [] : [{ key: 'required tags', text: requiredTags.join(' ') }]),
-    ...(optionalTags.length === 0 ? [] : [{ key: 'optional tags', text: optionalTags.join(' ') }]),
   ];
 }
 

@@ -6,7 +6,7 @@ import { instanceName } from '../../../model/instance-name.ts';
 import { describeService } from '../../../wording/descriptions/service.ts';
 import { describeTask } from '../../../wording/descriptions/task.ts';
 import { type Facts, rowsOf } from '../facts.ts';
-import { diskSummaryLines, disksWant } from '../hosts/host-summary.ts';
+import { diskSummaryFacts, disksWant } from '../hosts/host-summary.ts';
 import type { Page, PageContext } from '../page.ts';
 import { type Resource, resourceOf } from '../resources/resource.ts';
 import { type Subject, subjectName } from '../subject.ts';
@@ -48,7 +48,7 @@ function describedLines(facts: Facts, context: PageContext): readonly TextLine[]
   const instances = answerOf(facts, 'instances', 'listInstances')?.rows ?? [];
   const time = timeFormatOf(context);
   return [
-    ...(cell === undefined ? [] : cellLines(cell, diskSummaryLines(facts), context)),
+    ...(cell === undefined ? [] : cellLines(cell, diskSummaryFacts(facts), context)),
     ...(task === undefined ? [] : descriptionLines(describeTask(task, time))),
     ...instances.flatMap((record) => [
       heading(`Instance ${instanceName(record.guid, record.index)}`),
@@ -131,7 +131,7 @@ export function whyText(subject: Subject): TextSpec {
         ...(why === undefined ? [] : whyLines(why, context)),
         ...(cell === undefined
           ? []
-          : cannotLandLines(cell, rowsOf(facts, largestWant.id), diskSummaryLines(facts), context)),
+          : cannotLandLines(cell, rowsOf(facts, largestWant.id), diskSummaryFacts(facts), context)),
         ...(events.length === 0 ? [] : [gap, heading('Events'), ...events]),
       ];
     },

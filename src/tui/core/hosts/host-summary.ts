@@ -4,6 +4,7 @@ import { composeProjectText } from '../../../api/applications/compose-projects.t
 import { diskSummary, usedPercent } from '../../../api/cells/host-inspection.ts';
 import { groupsOfHost, problemGroups, withOutages } from '../../../api/status/problem-groups.ts';
 import type { CellId } from '../../../model/ids.ts';
+import type { Fact } from '../../../wording/descriptions/description.ts';
 import { answerOf, withLocalTimes } from '../details/lines.ts';
 import type { Facts } from '../facts.ts';
 import type { PageContext, Want } from '../page.ts';
@@ -20,10 +21,10 @@ export const hostProblemLines = (id: string, context: PageContext): (TextLine & 
 export const disksWant = (id: string): Want =>
   poll('disks', 'getHostDisks', { params: { id: id as CellId } }, 3_000);
 
-export const diskSummaryLines = (facts: Facts): TextLine[] =>
+export const diskSummaryFacts = (facts: Facts): Fact[] =>
   (answerOf(facts, 'disks', 'getHostDisks')?.fileSystems ?? []).map((disk) => {
     const level = levelRole(usedPercent(disk));
-    return { key: 'file system', text: diskSummary(disk), role: level === 'ok' ? 'text' : level };
+    return { label: 'file system', text: diskSummary(disk), tone: level === 'ok' ? undefined : level };
   });
 
 export const composeProjectsWant = (id: string): Want =>
