@@ -7,12 +7,12 @@ import {
   nextText,
   placeText,
   resultText,
-  rulesText,
   scheduleProblemText,
   slotsText,
   timeIn,
 } from '../../api/schedules/schedule-text.ts';
 import { SkepError } from '../../base/core/errors.ts';
+import { describeSchedule } from '../../wording/descriptions/schedule.ts';
 import { membersOf } from '../applications/members.ts';
 import { type Cli, isData, printData, printListing, runCli } from '../cli.ts';
 import { Command } from '../command.ts';
@@ -21,6 +21,7 @@ import { type Column, renderTable } from '../core/table.ts';
 import { withGlobals } from '../flags.ts';
 import type { Host } from '../io.ts';
 import { type LogFlags, withLogFlags } from '../logs/log-flags.ts';
+import { printDescription } from '../print-description.ts';
 import { printStoredTasks, printTaskLog } from '../tasks/logs.ts';
 
 export const getSchedule = ({ client, signal }: Cli, name: string): Promise<ScheduleView> =>
@@ -91,28 +92,18 @@ export function scheduleShowCommand(host: Host): Command {
         const schedule = await getSchedule(cli, name);
         if (isData(cli)) await printData(cli, schedule);
         else if (cli.format === 'name') cli.print(name);
-        else for (const line of scheduleLines(schedule, cli.io.clock.now())) cli.print(line);
+        else {
+          printDescription(cli, 'schedule', schedule.name, describeSchedule(schedule));
+          for (const line of runLines(schedule, cli.io.clock.now())) cli.print(line);
+        }
         return undefined;
       }),
     );
   return withGlobals(command);
 }
 
-function scheduleLines(schedule: ScheduleView, now: number): string[] {
-  const { name, cron, timeZone, job, paused, application, next, runs } = schedule;
-  const facts: [string, string | undefined][] = [
-    ['Schedule', name],
-    ['When', `${cron} (${timeZone})`],
-    ['Job', jobText(job)],
-    ['Rules', rulesText(schedule)],
-    ['From', application && `the Compose file for ${application}`],
-    ['Changed', `${timeIn(timeZone, schedule.changedAt)} by ${schedule.changedBy}`],
-    ['Paused', paused && `${timeIn(timeZone, paused.at)} by ${paused.by}`],
-    ['Next', next.map((at) => timeIn(timeZone, at)).join(', ') || undefined],
-    ['Cannot run', schedule.obstacle],
-  ];
-  const lines = facts.flatMap(([title, text]) => (text === undefined ? [] : `${title.padEnd(11)} ${text}`));
-  if (runs.length === 0) return [...lines, '', 'No runs yet.'];
+function runLines({ timeZone, runs }: ScheduleView, now: number): string[] {
+  if (runs.length === 0) return ['', 'No runs yet.'];
   const columns: Column<RunView>[] = [
     { title: 'RUN', cell: (run) => slotsText(timeZone, run) },
     {
@@ -125,7 +116,7 @@ function scheduleLines(schedule: ScheduleView, now: number): string[] {
     { title: 'RESULT', cell: resultText },
   ];
   const hint = runs.some(({ hasLog }) => hasLog) ? ['', "To view a run's logs: skep task logs LOG"] : [];
-  return [...lines, '', ...renderTable(columns, runs, { headers: true, wide: false }), ...hint];
+  return ['', ...renderTable(columns, runs, { headers: true, wide: false }), ...hint];
 }
 
 const logsManual = `

@@ -1,17 +1,16 @@
 /** `skep volume ls` and `skep volume show`. */
 
-import { mirrorText } from '../../api/mirror/text.ts';
-import { protectionText } from '../../api/volumes/volume-copy-text.ts';
 import type { VolumeView } from '../../api/volumes/volume-routes.ts';
 import { setName, setText, volumeFacts } from '../../api/volumes/volume-text.ts';
-import { movedToPool } from '../../model/volume.ts';
 import { volumeText } from '../../model/volume-use.ts';
+import { describeVolume } from '../../wording/descriptions/volume.ts';
 import { type Cli, isData, printData, printListing, runCli } from '../cli.ts';
 import { Command } from '../command.ts';
 import { escapeText, painted } from '../core/escape.ts';
-import { formatAge, type Paint } from '../core/format.ts';
+import { type Paint } from '../core/format.ts';
 import { withGlobals } from '../flags.ts';
 import type { Host } from '../io.ts';
+import { printDescription, timeFormatOf } from '../print-description.ts';
 import { findVolume, volumeArgument } from './find.ts';
 
 interface ListFlags {
@@ -80,36 +79,16 @@ export async function showVolume(cli: Cli, text: string): Promise<undefined> {
   else if (cli.format === 'name') cli.print(volume.text);
   else {
     if (volume.outage !== undefined) cli.print(volume.outage);
-    for (const line of volumeLines(volume, cli.io.clock.now(), cli.paint)) cli.print(painted(line));
+    printDescription(cli, 'volume', volume.text, describeVolume(volume, timeFormatOf(cli)));
+    for (const line of copyAndProblemLines(volume, cli.io.clock.now(), cli.paint)) cli.print(painted(line));
   }
 }
 
-function volumeLines(volume: VolumeView, now: number, paint: Paint): string[] {
-  const { driver, hold, sets, problems } = volume;
-  const options = Object.entries(driver?.options ?? {}).map(([name, value]) => `${name}=${value}`);
-  const facts = [
-    ['Volume', volume.text],
-    ...volumeFacts.map((fact) => [fact.label, (fact.long ?? fact.cell)(volume, now)]),
-    ['Failover', protectionText(volume)],
-    ['PostgreSQL', mirrorText(volume)],
-    ['Mounted by', volume.mountedBy.join(', ')],
-    ['Locked', hold && `${hold.text}. The volume cannot be mounted right now`],
-    // Mask passwords on screen. `-o json` includes them.
-    [
-      'Driver',
-      driver && [driver.name, ...options].join(' ').replace(/(pass\w*|secret\w*)=[^,\s]*/gi, '$1=…'),
-    ],
-    ['Adopted', adoptedText(volume)],
-    ['Directory', volume.isNew === true ? undefined : volume.folder],
-    ['Epoch', driver ? undefined : `${volume.epoch}`],
-    ['Created', `${formatAge(volume.createdAt, now)} ago`],
-  ];
+function copyAndProblemLines(volume: VolumeView, now: number, paint: Paint): string[] {
+  const { sets, problems } = volume;
   const older = sets.filter(({ kind }) => kind !== 'standby');
 
   return [
-    ...facts.flatMap(([label, value]) =>
-      value && value !== '-' ? [`${`${label}:`.padEnd(13)}${escapeText(value)}`] : [],
-    ),
     ...(older.length === 0 ? [] : ['', "Old copies (retained until you delete them with 'skep volume rm'):"]),
     ...older.map((set) => escapeText(`  ${setName(volume, set)}  ${setText(set, now)}`)),
     ...problems.flatMap(({ severity, text, hint }) => [
@@ -118,13 +97,4 @@ function volumeLines(volume: VolumeView, now: number, paint: Paint): string[] {
       `  ${paint('cyan', 'Try:')} ${escapeText(hint)}`,
     ]),
   ];
-}
-
-function adoptedText({ adopted, data, isHandedBack }: VolumeView): string | undefined {
-  if (adopted === undefined) return isHandedBack ? 'a copy. Docker Compose has the current data' : undefined;
-
-  const source = `Docker volume ${adopted.name} on ${adopted.cellId}`;
-  if (isHandedBack) return `${source}, which was handed back to Docker Compose`;
-  if (adopted.set === movedToPool) return `${source}, which no longer holds the data`;
-  return adopted.set === data ? source : `${source}, which is now out of date`;
 }

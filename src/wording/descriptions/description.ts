@@ -9,6 +9,8 @@ export interface Fact {
   readonly label?: string | undefined;
   readonly text: string;
   readonly tone?: Tone | undefined;
+  /** Left out where there is only room for a summary. */
+  readonly isDetail?: boolean | undefined;
 }
 
 export interface Section {
@@ -36,6 +38,9 @@ export const fact = (label: string, text: string | undefined, tone?: Tone): Fact
 
 export const present = (facts: readonly (Fact | undefined)[]): Fact[] =>
   facts.filter((one) => one !== undefined);
+
+export const details = (facts: readonly (Fact | undefined)[]): Fact[] =>
+  present(facts).map((one) => ({ ...one, isDetail: true }));
 
 /** Returns a description with one section, or with none if there are no facts. */
 export function section(title: string | undefined, facts: readonly (Fact | undefined)[]): Description {

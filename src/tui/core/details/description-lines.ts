@@ -20,3 +20,17 @@ export const descriptionLines = (description: Description): TextLine[] =>
     ...(title === undefined ? [] : [gap, heading(title)]),
     ...facts.map(factLine),
   ]);
+
+/**
+ * Renders a description for a small pane, without its details.
+ * @param together the labels of short facts that share one line
+ */
+export function summaryLines(description: Description, together: readonly string[]): TextLine[] {
+  const shown = description.flatMap(({ facts }) => facts).filter(({ isDetail }) => isDetail !== true);
+  const short = shown.filter(({ label = '' }) => together.includes(label));
+  const inline = ({ label, text }: Fact): string => (label ? `${label}: ${text}` : text);
+  return shown.flatMap((one) => {
+    if (!short.includes(one)) return { text: inline(one), role: one.tone };
+    return one === short[0] ? { text: short.map(inline).join('   ') } : [];
+  });
+}

@@ -8,6 +8,7 @@ import { setName, setPlace, sizeText, volumeFacts } from '../../../api/volumes/v
 import type { DataSet } from '../../../model/volume.ts';
 import type { Backup } from '../../../model/volume-backup.ts';
 import { type VolumeId, volumeIdOf, volumeText } from '../../../model/volume-use.ts';
+import { endedJobs } from '../../../wording/descriptions/volume.ts';
 import type { Command } from '../app/command-settings.ts';
 import { withLocalTimes } from '../details/lines.ts';
 import { asks, copies, opens, prompts } from '../keys.ts';
@@ -21,7 +22,7 @@ import { localColumn } from '../table.ts';
 import { filesPage } from './files-page.ts';
 import { removeDialog, standbyOffDialog } from './remove-dialogs.ts';
 import { restoreDialog } from './volume-dialogs.ts';
-import { endsOf, offersTakeover, volumeDetails } from './volume-lines.ts';
+import { offersTakeover, volumeDetails } from './volume-lines.ts';
 
 const everyMs = 2_000;
 export const volumesWant = poll('volumes', 'listVolumes', { query: {} }, everyMs);
@@ -50,7 +51,7 @@ export function volumeRow(volume: VolumeView, context: PageContext): Row {
   const cells = Object.fromEntries(volumeFacts.map(({ title, cell }) => [title, cell(volume, context.now)]));
   const doing = job && !isRoutineSync(volume) ? `${jobText(volume)}: ${progressText(job)}` : undefined;
   const copy = offersTakeover(volume) && `can fail over (copy ${cells['COPY']} old)`;
-  const [end] = endsOf(volume);
+  const [end] = endedJobs(volume);
   const hasFailed = end?.outcome === 'failed' && context.now - end.at < failureShownMs;
   const warning = hasFailed ? `the ${end.noun} failed: ${end.text}` : problem?.text;
   const isBad = problem?.severity === 'error';
