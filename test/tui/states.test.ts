@@ -7,9 +7,12 @@ import { cellsSource } from '../../src/server/views/cells.ts';
 import type { SourceContext } from '../../src/server/views/health.ts';
 import { cellView } from '../../src/server/views/rows.ts';
 import type { ClusterState } from '../../src/store/core/state.ts';
+import { headLines } from '../../src/tui/core/applications/application-lines.ts';
 import { describePage } from '../../src/tui/core/details/describe-page.ts';
+import type { PageContext } from '../../src/tui/core/page.ts';
 import { buildActual, buildDesired, buildDrained, buildState, builtAt } from '../kit/builders.ts';
 import { drivePage } from '../kit/tui/page-driver.ts';
+import { shop } from '../kit/tui/tui-applications.ts';
 
 const listedState = (state: ClusterState) => cellsSource({} as SourceContext).stateOf?.(state, 'a', {});
 const instance = buildActual({ state: 'RUNNING', cellId: 'a' });
@@ -38,4 +41,10 @@ test('an empty host that is drained while offline is not lost', () => {
   const state = buildState({ cells: [], specs: [buildDrained('a')] });
   expect(awayCells(state)).toMatchObject([{ cellId: 'a', drained: {} }]);
   expect(listedState(state)).toBe('drained');
+});
+
+test('the UI calls an application stopped when `skep apps` does', () => {
+  const context = { now: builtAt, settings: { times: 'utc' } } as PageContext;
+  const [head] = headLines({ ...shop, state: 'up', outage: undefined, isStopped: true }, context);
+  expect(head?.text).toMatch(/^shop is stopped: /);
 });

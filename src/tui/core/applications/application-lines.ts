@@ -25,8 +25,9 @@ function failoverLines({ failover, outage }: ApplicationRow): TextLine[] {
 
 export function headLines(row: ApplicationRow, context: PageContext): TextLine[] {
   const { name, state, revision, at, by, addresses } = row;
+  const deployed = row.isStopped === true ? 'is stopped' : 'is up';
   const stands = {
-    up: row.outage === undefined ? 'is up' : 'is affected by a host failure',
+    up: row.outage === undefined ? deployed : 'is affected by a host failure',
     changing: 'is deploying',
     failed: 'failed to deploy',
     stopping: 'is stopping',
