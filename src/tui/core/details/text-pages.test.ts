@@ -181,8 +181,8 @@ describe('drain', () => {
 describe('task page', () => {
   test("shows a finished task's result and passes its state to the delete dialog", () => {
     const { act, screen } = fed(taskPage('nightly-003'));
-    expect(screen).toMatch(/exit code: +2/);
-    expect(screen).toMatch(/ran for: +36 min/);
+    expect(screen).toMatch(/exit status: +2/);
+    expect(screen).toMatch(/ran for: +36m30s/);
     expect(act('delete')).toEqual([
       'deleteDialog [[{"subject":{"kind":"task","guid":"nightly-003"},"values":{"state":"FAILED","cell":"host-04"}}]]',
     ]);
