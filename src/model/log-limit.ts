@@ -1,5 +1,6 @@
 /** Per-instance log rate limits, as in Diego. */
 import { z } from 'zod';
+import { sizeBytes } from './units.ts';
 
 export const logLimitMax = 2 ** 30;
 export const logRateSchema = z.number().int().min(0).max(logLimitMax).optional();
@@ -19,8 +20,7 @@ export function logLimitOf({ logLinesPerSecond, logBytesPerSecond }: Limited = {
 
 /** Parses a size such as `500`, `64K` or `1.5MiB`. Returns undefined if it is invalid or too large. */
 export function logBytesIn(text: string): number | undefined {
-  const [, amount, unit = 'b'] = /^(\d+(?:\.\d+)?) ?(?:([kmg])(?:i?b)?|b)?$/i.exec(text) ?? [];
-  const bytes = Math.ceil(Number(amount) * 1_024 ** 'bkmg'.indexOf(unit.toLowerCase()));
+  const bytes = Math.ceil(sizeBytes(text) ?? Infinity);
   return bytes <= logLimitMax ? bytes : undefined;
 }
 

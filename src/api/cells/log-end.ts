@@ -1,6 +1,7 @@
 /** Describes how a container exited, for the note at the end of its log. */
 
 import { z } from 'zod';
+import { roughSpan } from '../../base/core/words.ts';
 import type { ActualLrp } from '../../model/actual-lrp.ts';
 import { killedStatus } from '../../model/exit-status.ts';
 import type { Millis } from '../../model/ids.ts';
@@ -67,16 +68,8 @@ function nextTryOf({ nextTryAt }: LogEnd, record: Recorded | undefined): Millis 
   return record?.state === 'CRASHED' ? nextStartOf(record) : nextTryAt;
 }
 
-const units: readonly (readonly [ms: number, unit: string])[] = [
-  [86_400_000, 'd'],
-  [3_600_000, 'h'],
-  [60_000, 'm'],
-  [1_000, 's'],
-];
-
 /** Formats a duration as `0.2s`, `45s`, `3m` or `4d`. */
 function lifeText(ms: number): string {
   if (ms < 9_950) return `${Math.max(0.1, ms / 1_000).toFixed(1)}s`;
-  const [size, unit] = units.find(([unitMs]) => ms >= unitMs) ?? [1_000, 's'];
-  return `${Math.floor(ms / size)}${unit}`;
+  return ms < 60_000 ? `${Math.floor(ms / 1_000)}s` : roughSpan(ms);
 }

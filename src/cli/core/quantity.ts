@@ -3,6 +3,7 @@
  * value and the expected format.
  */
 import { SkepError } from '../../base/core/errors.ts';
+import { durationMs, sizeBytes } from '../../model/units.ts';
 
 const valueMaxChars = 60;
 
@@ -42,30 +43,13 @@ export function parseFixedPort(text: string): { containerPort: number; hostPort:
   };
 }
 
-const durationUnitsMs: Readonly<Record<string, number>> = {
-  ms: 1,
-  s: 1_000,
-  m: 60_000,
-  h: 3_600_000,
-  d: 86_400_000,
-  w: 604_800_000,
-};
-const durationPart = /(\d+(?:\.\d{1,3})?)(ms|s|m|h|d|w)/g;
-
 /** Parses `500ms`, `90s`, `1m30s`, `2h` or `1d` into milliseconds. Only 0 may omit the unit. */
 export function parseDurationMs(what: string, text: string): number {
-  if (text === '0') return 0;
-  let ms = 0;
-  let used = 0;
-  for (const [all, amount, unit] of text.matchAll(durationPart)) {
-    ms += Number(amount) * (durationUnitsMs[unit ?? ''] ?? Number.NaN);
-    used += all.length;
-  }
-  const whole = Math.round(ms);
-  if (used !== text.length || used === 0 || !Number.isSafeInteger(whole)) {
+  const ms = durationMs(text);
+  // Less than a millisecond would round to 0, which often disables a limit.
+  if (ms === undefined || (ms > 0 && ms < 1))
     throw wrongValue(what, text, 'a duration such as 90s, 1m30s or 500ms');
-  }
-  return whole;
+  return Math.round(ms);
 }
 
 /** The lifetime of a token or a user's certificate. */
@@ -76,25 +60,16 @@ export function parseTtlMs(text: string, maxDays: number): number {
   return ms;
 }
 
-const sizeUnitsMb: Readonly<Record<string, number>> = {
-  b: 2 ** -20,
-  k: 2 ** -10,
-  m: 1,
-  g: 2 ** 10,
-  t: 2 ** 20,
-};
-const wholeMb = /^\d{1,15}$/;
-const sizeWithUnit = /^(\d{1,15}(?:\.\d{1,9})?)(?:(b)|([kmgt])(?:i?b)?)$/i;
+/** Parses a size into bytes. Returns undefined if it is invalid or has no unit. */
+export const sizeWithUnit = (text: string): number | undefined =>
+  /[a-z]$/i.test(text) ? sizeBytes(text) : undefined;
 
 /** Mebibytes: `256`, `256M`, `1.3G`, `524288k`. Rounds up to a whole MiB. */
 export function parseMebibytes(what: string, text: string): number {
-  const [, amount, byte, unit = byte ?? ''] = sizeWithUnit.exec(text) ?? [];
-  const mb = wholeMb.test(text) ? Number(text) : Number(amount) * (sizeUnitsMb[unit.toLowerCase()] ?? 0);
-  if (mb > 0 && mb < 1) throw wrongValue(what, text, 'at least 1 MiB (1M)');
-  if (!Number.isSafeInteger(Math.ceil(mb))) {
-    throw wrongValue(what, text, 'a size such as 256M, 1.3G, or 256 for 256 MiB');
-  }
-  return Math.ceil(mb);
+  const bytes = /^\d+$/.test(text) ? sizeBytes(`${text}M`) : sizeWithUnit(text);
+  if (bytes === undefined) throw wrongValue(what, text, 'a size such as 256M, 1.3G, or 256 for 256 MiB');
+  if (bytes > 0 && bytes < 2 ** 20) throw wrongValue(what, text, 'at least 1 MiB (1M)');
+  return Math.ceil(bytes / 2 ** 20);
 }
 
 /** Parses cores into millicores: `0.5` becomes 500. */

@@ -7,7 +7,7 @@ import { ipRangeSchema, networkRange } from '../../model/ip.ts';
 import { type Rewrite, rewriteSchema } from '../../model/route-rewrite.ts';
 import type { Cli } from '../cli.ts';
 import { type Command, Option } from '../command.ts';
-import { parseDurationMs, parseWhole, wrongValue } from '../core/quantity.ts';
+import { parseDurationMs, parseWhole, sizeWithUnit, wrongValue } from '../core/quantity.ts';
 import { choiceOption } from '../flags.ts';
 import { collect } from '../workloads/spec-flags.ts';
 import { type PasswordFlags, usersOf } from './passwords.ts';
@@ -137,9 +137,9 @@ export function withRouteResets(command: Command): Command {
 }
 
 function parseBytes(text: string): number {
-  const [, number, unit] = /^(\d{1,9}(?:\.\d{1,3})?)(b$|[kmg])(?:i?b)?$/.exec(text.toLowerCase()) ?? [];
-  if (unit === undefined) throw wrongValue('--max-body', text, 'a size with a unit, such as 512k or 10M');
-  return Math.ceil(Number(number) * 1_024 ** 'bkmg'.indexOf(unit));
+  const bytes = sizeWithUnit(text);
+  if (bytes === undefined) throw wrongValue('--max-body', text, 'a size with a unit, such as 512k or 10M');
+  return Math.ceil(bytes);
 }
 
 export const collectRanges =

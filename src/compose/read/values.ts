@@ -1,5 +1,7 @@
 /** The shapes of single values, and of the lists of NAME=VALUE that many keys take. */
+
 import { didYouMean } from '../../base/core/words.ts';
+import { durationMs } from '../../model/units.ts';
 import { partOf } from './interpolate.ts';
 import { isRemote, joinPath } from './paths.ts';
 import {
@@ -25,7 +27,7 @@ import {
   type Text,
   textOfParts,
 } from './tree.ts';
-import { bareValue, byteCount, decimal, durationMs } from './units.ts';
+import { bareValue, byteCount, decimal } from './units.ts';
 
 /**
  * Compose parses an unquoted `1.10` as 1.1 and `0123` as 83. Skep does the same, because a database may have been

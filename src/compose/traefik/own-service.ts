@@ -1,7 +1,8 @@
 /** Handles a Traefik service in the Compose file: reads its entry points and omits the service. */
+
 import { ipRangeSchema } from '../../model/ip.ts';
+import { durationMs } from '../../model/units.ts';
 import type { Named, Project, Service } from '../read/project.ts';
-import { durationMs } from '../read/units.ts';
 import { cut, type Location } from '../translate/location.ts';
 import {
   byName,

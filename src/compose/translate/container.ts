@@ -2,6 +2,7 @@
 
 import { type TextPart, withReferences } from '../../model/references.ts';
 import { withoutTemplates } from '../../model/templates.ts';
+import { sizeBytes } from '../../model/units.ts';
 import type { Path } from '../read/finding.ts';
 import type { DeviceRequest, Service } from '../read/project.ts';
 import type { Fields, Job, Member } from './job.ts';
@@ -98,11 +99,11 @@ export function limitFields({ service, location }: Member): Fields {
 }
 
 function diskOf({ storage_opt: options = {} }: Service, location: Location): number {
-  const [, amount, unit = ''] = /^(\d+(?:\.\d+)?)([kmgt]?)i?b?$/i.exec(options['size'] ?? '') ?? [];
+  const bytes = sizeBytes(options['size'] ?? '');
   for (const name of Object.keys(options))
-    if (name !== 'size' || amount === undefined)
+    if (name !== 'size' || bytes === undefined)
       location.at('storage_opt', name).warn('This option is ignored. Specify only a size, such as 20G.');
-  return mebibytes(Number(amount ?? 0) * 1_024 ** (unit === '' ? 0 : 'kmgt'.indexOf(unit.toLowerCase()) + 1));
+  return mebibytes(bytes);
 }
 
 export const deviceNameOf = (path: string): string =>

@@ -1,8 +1,8 @@
 /** The `failover` key of `x-skep`: a duration, `lossless`, `off`, or a mapping. */
 import { z } from 'zod';
 import { exactSpan, withShortUnits } from '../../base/core/words.ts';
+import { durationMs } from '../../model/units.ts';
 import { type FailoverSetting, failoverSettingSchema, isLossless } from '../../model/volume-failover.ts';
-import { durationMs } from '../read/units.ts';
 
 const expected = 'must be a duration such as 15m or 2h, "lossless" or "off"';
 

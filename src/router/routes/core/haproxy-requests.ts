@@ -1,5 +1,6 @@
 /** Finds in-flight requests in the output of HAProxy's `show sess`. */
 import type { OpenRequests } from '../../../api/networking/connection-shapes.ts';
+import { durationMs } from '../../../model/units.ts';
 import { streamSilenceMs } from './haproxy-limits.ts';
 import { loginBackend } from './haproxy-login.ts';
 import type { Target } from './haproxy-targets.ts';
@@ -7,14 +8,8 @@ import type { Target } from './haproxy-targets.ts';
 /** `scb=[8,` means an established backend connection. A request that is still waiting for one has another state. */
 const stream = /^0x\w+: .* be=(\S+) .* age=(\S+) .* scb=\[8,.* exp=(\S*)/gm;
 
-const unitMs: Readonly<Record<string, number>> = { d: 86_400_000, h: 3_600_000, m: 60_000, s: 1_000 };
-
-/** Parses a duration such as `59m57s`. */
-const msOf = (text: string): number =>
-  [...text.matchAll(/(\d+)([dhms])/g)].reduce(
-    (all, [, count, unit = '']) => all + Number(count) * (unitMs[unit] ?? 0),
-    0,
-  );
+/** Parses a duration such as `59m57s`. Anything else, such as `<NEVER>`, counts as 0. */
+const msOf = (text: string): number => durationMs(text) ?? 0;
 
 /** Excludes TCP routes, WebSockets and EventSources, which are open-ended and should not be waited for. */
 export function openRequestsIn(text: string, targets: readonly Target[]): OpenRequests {

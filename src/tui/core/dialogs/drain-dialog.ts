@@ -3,6 +3,7 @@ import type { Plan } from '../../../api/status/plan-shapes.ts';
 import { shellWord } from '../../../base/core/text.ts';
 import type { CellId } from '../../../model/ids.ts';
 import { instanceName } from '../../../model/instance-name.ts';
+import { durationMs } from '../../../model/units.ts';
 import { call, type Page } from '../page.ts';
 import type { Target } from '../subject.ts';
 import { actionDialog } from './action-dialog.ts';
@@ -10,8 +11,6 @@ import { type ActionSpec, reasonField, type Seen, type Values } from './action-s
 import { namesOf, targetLines, titleOf, typedFor } from './box.ts';
 import { movable, volumeLines } from './drain-volumes.ts';
 import { planLines, say, survivesLines } from './plan-lines.ts';
-
-const secondsOf: Readonly<Record<string, number>> = { s: 1, m: 60, h: 3_600, d: 86_400 };
 
 export function drainDialog(targets: readonly Target[]): Page {
   const cells = namesOf(targets) as readonly CellId[];
@@ -136,9 +135,8 @@ function commandOf(cells: readonly string[], values: Values, plan: Plan | undefi
 /** Parses a deadline into milliseconds. Returns null for `none` and undefined if it is invalid. */
 export function deadlineOf(text: string): number | null | undefined {
   if (text.trim() === 'none') return null;
-  const [, digits, unit = ''] = /^(\d{1,6})([smhd])$/.exec(text.trim()) ?? [];
-  const ms = Number(digits) * (secondsOf[unit] ?? Number.NaN) * 1_000;
-  return Number.isFinite(ms) && ms <= 30 * 86_400_000 ? ms : undefined;
+  const ms = durationMs(text.trim());
+  return ms !== undefined && Number.isInteger(ms) && ms <= 30 * 86_400_000 ? ms : undefined;
 }
 
 function parallelOf(text: string): number | 'all' | undefined {
