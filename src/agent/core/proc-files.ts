@@ -38,10 +38,10 @@ export function parseMemory(meminfo: string): MemoryBytes {
   };
 }
 
-/** Parses the 1, 5 and 15 minute load averages from /proc/loadavg. */
-export function parseLoad(loadavg: string): [number, number, number] {
-  const [one = 0, five = 0, fifteen = 0] = loadavg.split(' ').slice(0, 3).map(Number);
-  return [one, five, fifteen];
+/** Parses the available and total memory from /proc/meminfo, in MiB. */
+export function memoryMb(meminfo: string): { availableMb: number; totalMb: number } {
+  const { total, used } = parseMemory(meminfo);
+  return { availableMb: Math.floor((total - used) / 2 ** 20), totalMb: Math.floor(total / 2 ** 20) };
 }
 
 export interface NetworkBytes {

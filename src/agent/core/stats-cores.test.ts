@@ -2,14 +2,7 @@
 import { describe, expect, test } from 'vitest';
 import { cgroupDirectories, parseCgroupMounts, parseCgroupPaths } from './cgroup-directories.ts';
 import { parseIoStat, parseLimit, parseServiceBytes, parseStackedMajors, parseStat } from './cgroup-files.ts';
-import {
-  parseContainerNetwork,
-  parseCpu,
-  parseDisks,
-  parseHostNetwork,
-  parseLoad,
-  parseMemory,
-} from './proc-files.ts';
+import { parseContainerNetwork, parseCpu, parseDisks, parseHostNetwork, parseMemory } from './proc-files.ts';
 import { type ContainerReading, containerSample, type HostReading, hostSample } from './stats-rates.ts';
 
 const mountsV1 = `23 29 0:6 / /dev rw,nosuid - devtmpfs udev rw,size=8123456k
@@ -112,7 +105,6 @@ describe('/proc files', () => {
     const meminfo =
       'MemTotal:       1000 kB\nMemFree: 100 kB\nMemAvailable:    600 kB\nSwapTotal: 50 kB\nSwapFree: 20 kB\n';
     expect(parseMemory(meminfo)).toEqual({ total: 1_024_000, used: 409_600, swapUsed: 30_720 });
-    expect(parseLoad('0.52 1.58 12.59 3/1234 5678\n')).toEqual([0.52, 1.58, 12.59]);
   });
   const dev = `Inter-|   Receive                                                |  Transmit
  face |bytes    packets errs drop fifo frame compressed multicast|bytes    packets errs drop fifo colls carrier compressed

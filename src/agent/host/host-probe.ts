@@ -23,6 +23,7 @@ import {
   remappedTo,
   unlimitedOf,
 } from '../core/isolation.ts';
+import { memoryMb } from '../core/proc-files.ts';
 import { outdatedRestic } from '../core/restic-version.ts';
 import { isInSwarm } from '../core/swarm.ts';
 import type { VolumeDirectoryFacts } from '../core/volume-doctor.ts';
@@ -203,10 +204,7 @@ async function askOpenFiles(pid: number | undefined): Promise<number> {
 }
 
 async function askMemory(): Promise<{ availableMb: number; totalMb: number }> {
-  const text = await readFile('/proc/meminfo', 'utf8');
-  const mb = (name: string): number =>
-    Math.floor(Number(new RegExp(`^${name}:\\s+(\\d+) kB`, 'm').exec(text)?.[1] ?? 0) / 1_024);
-  return { availableMb: mb('MemAvailable'), totalMb: mb('MemTotal') };
+  return memoryMb(await readFile('/proc/meminfo', 'utf8'));
 }
 
 async function askKernel() {

@@ -16,6 +16,7 @@ import {
   isEngineDiskFilling,
   slowDisk,
 } from '../core/host-problems.ts';
+import { memoryMb } from '../core/proc-files.ts';
 import type { HostProblemSource } from '../host.ts';
 import { readKernelFile } from './container-meter.ts';
 import { usualContainersPath } from './host-facts.ts';
@@ -217,19 +218,9 @@ async function logPath(): Promise<string> {
 }
 
 function readMemory(): HostLook['memory'] {
-  const text = readMeminfo();
-  const mb = (name: string): number | undefined => {
-    const kb = new RegExp(`^${name}:\\s+(\\d+) kB`, 'm').exec(text)?.[1];
-    return kb === undefined ? undefined : Math.floor(Number(kb) / 1_024);
-  };
-  const [availableMb, totalMb] = [mb('MemAvailable'), mb('MemTotal')];
-  return availableMb === undefined || totalMb === undefined ? undefined : { availableMb, totalMb };
-}
-
-function readMeminfo(): string {
   try {
-    return readKernelFile('/proc/meminfo');
+    return memoryMb(readKernelFile('/proc/meminfo'));
   } catch {
-    return '';
+    return undefined;
   }
 }

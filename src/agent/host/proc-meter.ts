@@ -1,13 +1,14 @@
 /** Measures a Linux host and its containers, from /proc and the control groups. */
 import { readFileSync } from 'node:fs';
 import { realpath, statfs } from 'node:fs/promises';
+import { loadavg } from 'node:os';
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { usedPercent } from '../../api/cells/host-inspection.ts';
 import { type Clock, withDeadline } from '../../base/clock.ts';
 import { messageOf, SkepError } from '../../base/core/errors.ts';
 import { statField } from '../../base/core/proc-stat.ts';
 import { listedMounts, parseMountInfo } from '../core/disk-scan.ts';
-import { parseCpu, parseDisks, parseHostNetwork, parseLoad, parseMemory } from '../core/proc-files.ts';
+import { parseCpu, parseDisks, parseHostNetwork, parseMemory } from '../core/proc-files.ts';
 import { type ProcessLookup, parseListening } from '../core/start-findings.ts';
 import type { HostReading } from '../core/stats-rates.ts';
 import type { Meter, Witness } from '../host.ts';
@@ -105,7 +106,7 @@ async function readHost(
   });
   return {
     cpu: read('/proc/stat', parseCpu),
-    load: read('/proc/loadavg', parseLoad),
+    load: loadavg() as [number, number, number],
     memoryBytes: memory.total,
     memoryUsedBytes: memory.used,
     swapUsedBytes: memory.swapUsed,
