@@ -5,6 +5,7 @@
 import { type UpgradeOrder, upgradeOrderSchema } from '../api/auth/server-shapes.ts';
 import { unpackFrame } from '../api/cells/stream-frames.ts';
 import { SkepError } from '../base/core/errors.ts';
+import { parseJson } from '../base/core/read-json.ts';
 import type { Log } from '../base/log.ts';
 import type { Socket } from '../base/socket.ts';
 import { defaults } from '../model/defaults.ts';
@@ -108,18 +109,9 @@ async function* payloads(socket: Socket): AsyncGenerator<Uint8Array, undefined> 
 
 function parseOrder(payload: Uint8Array | undefined): UpgradeOrder {
   const text = new TextDecoder().decode((payload ?? new Uint8Array()).subarray(0, 4_096));
-  const parsed = upgradeOrderSchema.safeParse(jsonOf(text));
+  const parsed = upgradeOrderSchema.safeParse(parseJson(text));
   if (parsed.success) return parsed.data;
   throw new SkepError('InvalidRequest', 'the agent does not support this kind of upgrade', {
     hint: 'your skep client may be newer than the agent. Upgrade this host manually: install.sh --from-file FILE',
   });
-}
-
-function jsonOf(text: string): unknown {
-  try {
-    return JSON.parse(text) as unknown;
-  } catch {
-    // The schema will reject undefined.
-    return undefined;
-  }
 }

@@ -1,8 +1,8 @@
 /** Searches the logs that cells keep. */
 import { type LogMessage, type LogSearch, logMessageSchema } from '../api/logs/log-search.ts';
 import { SkepError } from '../base/core/errors.ts';
+import { parseJson } from '../base/core/read-json.ts';
 import type { LogReader } from './log-source.ts';
-import { parseJson } from './stream.ts';
 
 /** Yields the response messages. Ends on abort, and throws `Unavailable` if the response is cut off. */
 export async function* searchLogs(

@@ -5,9 +5,10 @@ import { type LogFrame, logFrameSchema } from '../api/cells/stream-frames.ts';
 import type { LastStored } from '../api/logs/log-search.ts';
 import { type Clock, pause } from '../base/clock.ts';
 import { SkepError } from '../base/core/errors.ts';
+import { parseJson } from '../base/core/read-json.ts';
 import type { Client } from './client.ts';
 import { LogJoin } from './core/log-join.ts';
-import { parseJson, readStream } from './stream.ts';
+import { readStream } from './stream.ts';
 import type { StreamOptions } from './urls.ts';
 
 /** The delay between attempts to open a log, for example while its container does not exist yet. */

@@ -16,6 +16,7 @@ import {
 import type { TlsSource } from '../base/certificates.ts';
 import { connectionError } from '../base/connection-error.ts';
 import { errorFromBody, SkepError } from '../base/core/errors.ts';
+import { parseJson } from '../base/core/read-json.ts';
 import { currentRelease } from '../model/release.ts';
 import type { Tunnel } from './options.ts';
 import type { RequestLine } from './urls.ts';
@@ -79,7 +80,7 @@ export async function requestJson(
   const servers = String(headers[serversHeader] ?? '')
     .split(',')
     .filter(Boolean);
-  const body = parse(text);
+  const body = parseJson(text);
   if (status >= 200 && status < 300 && body !== undefined) return { body, stale, trust, servers };
   if (typeof body === 'object' && body !== null && 'error' in body)
     throw withRequestId(explained(errorFromBody(body), endpoint), line.method, headers[requestIdHeader]);
@@ -104,15 +105,6 @@ function explained(error: SkepError, { address }: Endpoint): SkepError {
   return new SkepError(error.code, error.message, {
     hint: `${address} is probably running an older Skep version than this client. Upgrade the cluster first: skep upgrade`,
   });
-}
-
-function parse(text: string): unknown {
-  try {
-    return JSON.parse(text) as unknown;
-  } catch {
-    // The response is not from a Skep agent. The caller reports that.
-    return undefined;
-  }
 }
 
 /**

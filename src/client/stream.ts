@@ -8,6 +8,7 @@ import {
   unpackFrame,
 } from '../api/cells/stream-frames.ts';
 import { isErrorCode, SkepError } from '../base/core/errors.ts';
+import { parseJson } from '../base/core/read-json.ts';
 import type { Socket } from '../base/socket.ts';
 
 type StreamMessage =
@@ -28,16 +29,6 @@ function parseControl(payload: Uint8Array): Control {
   const parsed = controlSchema.safeParse(parseJson(new TextDecoder().decode(payload)));
   if (parsed.success) return parsed.data;
   throw new SkepError('Unavailable', 'the host sent an unknown control message');
-}
-
-/** Undefined when the text is not JSON. */
-export function parseJson(text: string): unknown {
-  try {
-    return JSON.parse(text) as unknown;
-  } catch {
-    // The caller's schema rejects undefined and reports the error.
-    return undefined;
-  }
 }
 
 export function sendControl(socket: Socket, control: Control): Promise<void> {

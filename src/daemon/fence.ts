@@ -1,11 +1,12 @@
 /** The fence and its state file, which the agent shares with `skep unfence` and `skep doctor`. */
 
-import { existsSync, mkdirSync, readFileSync, rmSync } from 'node:fs';
+import { existsSync, mkdirSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { namesOf } from '../agent/failover/fence.ts';
 import { fencedInstances, type SavedFailover, savedFailoverSchema } from '../agent/failover/ports.ts';
 import { messageOf, SkepError } from '../base/core/errors.ts';
 import { writeDurably, writeDurablySync } from '../base/durable.ts';
+import { readJsonFile } from '../base/json-file.ts';
 import { type Log, silentLog } from '../base/log.ts';
 import { type FenceTable, fenceText } from '../router/core/fence.ts';
 import { applyFilters } from '../router/kernel/fence-filters.ts';
@@ -20,11 +21,7 @@ const liftPath = (dataDir: string): string => join(dataDir, 'unfence');
 
 /** Without a readable file, the agent creates new keys, and the leader pairs its volumes again. */
 function readState(dataDir: string): SavedFailover | undefined {
-  try {
-    return savedFailoverSchema.parse(JSON.parse(readFileSync(statePath(dataDir), 'utf8')));
-  } catch {
-    return undefined;
-  }
+  return readJsonFile(savedFailoverSchema, statePath(dataDir));
 }
 
 export const failoverFiles = (dataDir: string) => ({

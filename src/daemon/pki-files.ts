@@ -10,6 +10,7 @@ import { basename, dirname, join } from 'node:path';
 import { z } from 'zod';
 import { SkepError } from '../base/core/errors.ts';
 import { syncDirectorySync, writeDurablySync } from '../base/durable.ts';
+import { readJsonFile } from '../base/json-file.ts';
 import { certificatesIn } from '../base/node/x509-facts.ts';
 import { caSchema, caSetSchema } from '../model/auth.ts';
 
@@ -148,11 +149,7 @@ export class PkiDirectory {
   }
 
   #parse<S extends z.ZodType>(name: string, schema: S): z.output<S> | undefined {
-    try {
-      return schema.parse(JSON.parse(readFileSync(join(this.path, name), 'utf8')));
-    } catch {
-      return undefined;
-    }
+    return readJsonFile(schema, join(this.path, name));
   }
 
   #write(name: string, text: string | Buffer): void {

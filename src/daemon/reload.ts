@@ -3,10 +3,11 @@
  * writes the outcome next to its socket, where `skep agent --reload` waits for it.
  */
 import { randomUUID } from 'node:crypto';
-import { readFileSync, writeFileSync } from 'node:fs';
+import { writeFileSync } from 'node:fs';
 import { z } from 'zod';
 import type { Clock } from '../base/clock.ts';
 import { messageOf, SkepError } from '../base/core/errors.ts';
+import { readJsonFile } from '../base/json-file.ts';
 import type { Log } from '../base/log.ts';
 import type { AgentConfig } from './core/agent-config.ts';
 import { type Reloadable, reloadableOf, reloadOf } from './core/reload.ts';
@@ -67,11 +68,7 @@ export function reloadOnSignal(first: AgentConfig, load: () => AgentConfig, log:
 
 /** Returns undefined if the file is missing or still being written. */
 function readOutcome(path: string): Outcome | undefined {
-  try {
-    return outcomeSchema.parse(JSON.parse(readFileSync(path, 'utf8')));
-  } catch {
-    return undefined;
-  }
+  return readJsonFile(outcomeSchema, path);
 }
 
 const nothingChanged = (problem: string): SkepError =>

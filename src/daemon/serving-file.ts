@@ -3,12 +3,13 @@
  * configured servers are gone.
  */
 
-import { existsSync, readFileSync } from 'node:fs';
+import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { z } from 'zod';
 import { isShortage } from '../base/core/errno.ts';
 import { messageOf, SkepError } from '../base/core/errors.ts';
 import { writeDurably, writeDurablySync } from '../base/durable.ts';
+import { readJsonFile } from '../base/json-file.ts';
 import type { Log } from '../base/log.ts';
 import { withPort } from '../model/address.ts';
 import { etcdDataDirectory } from '../store/core/etcd-args.ts';
@@ -38,7 +39,7 @@ const serversPath = (dataDir: string): string => join(dataDir, 'servers.json');
 export function readServing(dataDir: string): Serving | undefined {
   const path = servingPath(dataDir);
   if (!existsSync(path)) return undefined;
-  return read(path, servingSchema) ?? { v: 1, serves: hasStore(dataDir), reason: restored, at: 0 };
+  return readJsonFile(servingSchema, path) ?? { v: 1, serves: hasStore(dataDir), reason: restored, at: 0 };
 }
 
 const restored = "the role file was corrupt, so this host's role was inferred from the etcd data";
@@ -73,7 +74,7 @@ export function writeServing(dataDir: string, serving: Serving): void {
 
 /** The file is only a cache, so an empty or torn one counts as missing. */
 export function readServers(dataDir: string): readonly string[] {
-  return read(serversPath(dataDir), serversSchema)?.servers ?? [];
+  return readJsonFile(serversSchema, serversPath(dataDir))?.servers ?? [];
 }
 
 /** Like `readServers`, but excludes this host, which cannot join itself. */
@@ -115,12 +116,4 @@ export function withClusterOverrides(config: AgentConfig): AgentConfig {
     server: serving?.serves ?? config.server,
     join: joins ? [...new Set([...config.join, ...learnt])] : config.join,
   };
-}
-
-function read<S extends z.ZodType>(path: string, schema: S): z.output<S> | undefined {
-  try {
-    return schema.parse(JSON.parse(readFileSync(path, 'utf8')));
-  } catch {
-    return undefined;
-  }
 }

@@ -6,6 +6,7 @@ import { validate } from '../api/validation.ts';
 import { free } from '../base/buffers.ts';
 import { withDeadline } from '../base/clock.ts';
 import { errorBodyOf, messageOf, SkepError } from '../base/core/errors.ts';
+import { parseJson } from '../base/core/read-json.ts';
 import type { Log } from '../base/log.ts';
 import type { Socket } from '../base/socket.ts';
 import { defaults } from '../model/defaults.ts';
@@ -79,15 +80,6 @@ async function processOf(socket: Socket): Promise<ExecProcess> {
   const sent = typeof value === 'string' ? parseJson(value) : undefined;
   if (typeof sent === 'object' && !Array.isArray(sent)) return validate(execProcessSchema, sent, 'arguments');
   return { args: validate(execProcessSchema.shape.args, sent, 'arguments') };
-}
-
-/** Returns undefined for invalid JSON, which the schema then rejects. */
-function parseJson(text: string): unknown {
-  try {
-    return JSON.parse(text) as unknown;
-  } catch {
-    return undefined;
-  }
 }
 
 /** Returns undefined for streams that do not access a container, and for consoles, which the cell reports itself. */

@@ -7,6 +7,7 @@ import { PassThrough } from 'node:stream';
 import { pipeline } from 'node:stream/promises';
 import { createZstdDecompress } from 'node:zlib';
 import { messageOf, SkepError } from '../base/core/errors.ts';
+import { parseJson } from '../base/core/read-json.ts';
 import { writeDurably } from '../base/durable.ts';
 import {
   type BackupHeader,
@@ -102,7 +103,7 @@ function headOf(head: Buffer, path: string): { header: BackupHeader; bodyFrom: n
   }
 
   const end = head.indexOf(10, magic.length);
-  const parsed = backupHeaderSchema.safeParse(json(head.subarray(magic.length, end).toString('utf8')));
+  const parsed = backupHeaderSchema.safeParse(parseJson(head.subarray(magic.length, end).toString('utf8')));
   if (end < 0 || !parsed.success) throw damaged(path, 'its header cannot be read');
   return { header: parsed.data, bodyFrom: end + 1 };
 }
@@ -115,7 +116,7 @@ function lastLine(tail: Buffer, path: string): Buffer {
 }
 
 function trailerOf(line: string, path: string): BackupTrailer {
-  const value = json(line);
+  const value = parseJson(line);
   const parsed = backupTrailerSchema.safeParse(value);
   if (parsed.success) return parsed.data;
 
@@ -126,14 +127,6 @@ function trailerOf(line: string, path: string): BackupTrailer {
       ? `the server could not finish writing it: ${failure.data.failed}`
       : 'unexpected end of file',
   );
-}
-
-function json(text: string): unknown {
-  try {
-    return JSON.parse(text) as unknown;
-  } catch {
-    return undefined;
-  }
 }
 
 function damaged(path: string, what: string): SkepError {

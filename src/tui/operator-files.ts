@@ -8,6 +8,7 @@ import { join } from 'node:path';
 import { z } from 'zod';
 import { viewKinds } from '../api/views/view-shapes.ts';
 import { messageOf } from '../base/core/errors.ts';
+import { parseJson } from '../base/core/read-json.ts';
 import { writeDurably } from '../base/durable.ts';
 import { decodeText } from '../base/read-text.ts';
 import type { KeyChanges } from './core/keymap.ts';
@@ -142,14 +143,5 @@ async function readIfThere(path: string): Promise<{ readonly text: string; reado
   } catch (error) {
     const isMissing = (error as NodeJS.ErrnoException).code === 'ENOENT';
     return { text: '', problem: isMissing ? '' : `file ignored: ${messageOf(error)}` };
-  }
-}
-
-function parseJson(text: string): unknown {
-  try {
-    return JSON.parse(text) as unknown;
-  } catch {
-    // The schema rejects undefined.
-    return undefined;
   }
 }

@@ -8,6 +8,7 @@ import { z } from 'zod';
 import type { Clock } from '../../base/clock.ts';
 import { errnoOf } from '../../base/core/errno.ts';
 import { messageOf, SkepError } from '../../base/core/errors.ts';
+import { readJson } from '../../base/core/read-json.ts';
 import { renameDurably, syncFileSystem, writeDurably } from '../../base/durable.ts';
 import type { Log } from '../../base/log.ts';
 import { inLines } from '../../base/run-program.ts';
@@ -70,11 +71,7 @@ async function readMarks(root: string): Promise<z.infer<typeof marksSchema>> {
   try {
     const facts = await file.stat();
     const text = facts.isFile() && facts.size <= marksMaxBytes ? await file.readFile('utf8') : '';
-    try {
-      return marksSchema.parse(JSON.parse(text));
-    } catch {
-      return {};
-    }
+    return readJson(marksSchema, text) ?? {};
   } finally {
     await file.close();
   }

@@ -3,6 +3,7 @@
  * a crash, it resumes from the last position with no partial line and skips the entries already emitted.
  */
 import { z } from 'zod';
+import { readJson } from '../../base/core/read-json.ts';
 import type { LogLimit } from '../../model/log-limit.ts';
 import { secretMaxBytes } from '../../model/secret-use.ts';
 import type { Hide } from '../core/hide-secrets.ts';
@@ -26,11 +27,7 @@ const cursorSchema = z.tuple([
 ]);
 
 function parseCursor(text: string): z.infer<typeof cursorSchema> | undefined {
-  try {
-    return cursorSchema.parse(JSON.parse(text));
-  } catch {
-    return undefined;
-  }
+  return readJson(cursorSchema, text);
 }
 
 export interface FeedOptions {

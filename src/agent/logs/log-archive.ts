@@ -4,6 +4,7 @@
  */
 import { constants, mkdir, open, readdir, readFile, rm, stat, truncate } from 'node:fs/promises';
 import { join } from 'node:path';
+import { readJson } from '../../base/core/read-json.ts';
 import { renameDurably, syncDirectory, writeDurably } from '../../base/durable.ts';
 import { type EntryRun, gapOf, joinRuns, type LogEntry, parseEntries, runOf } from './core/log-entry.ts';
 import { noteName, segmentName, segmentsOf } from './core/segment.ts';
@@ -322,11 +323,7 @@ export class LogArchive {
 /** Reads `log.json`. Returns undefined if it is missing or damaged. */
 export async function readNote(path: string): Promise<LogNote | undefined> {
   const text = await readFile(join(path, noteName), 'utf8').catch(unlessMissing);
-  try {
-    return logNoteSchema.parse(JSON.parse(text ?? ''));
-  } catch {
-    return undefined;
-  }
+  return readJson(logNoteSchema, text ?? '');
 }
 
 /** A file that was deleted externally is recreated without its content, so readers see a gap. */

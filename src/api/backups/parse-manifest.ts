@@ -1,6 +1,7 @@
 /** Parses the manifest of a cluster backup. */
 import { z } from 'zod';
 import { SkepError } from '../../base/core/errors.ts';
+import { parseJson } from '../../base/core/read-json.ts';
 import { type Manifest, manifestFormat, manifestSchema } from '../../model/backup-manifest.ts';
 import { currentFormat } from '../../model/release.ts';
 
@@ -8,7 +9,7 @@ const headSchema = manifestSchema.pick({ release: true, storeFormat: true }).ext
 
 /** Throws if the manifest is damaged, or is from a newer release whose records this one cannot read. */
 export function parseManifest(text: string): Manifest {
-  const json = jsonOrNothing(text);
+  const json = parseJson(text);
   const head = headSchema.safeParse(json).data;
   if (head !== undefined && (head.format > manifestFormat || head.storeFormat > currentFormat))
     throw new SkepError(
@@ -21,13 +22,4 @@ export function parseManifest(text: string): Manifest {
   const manifest = manifestSchema.safeParse(json).data;
   if (manifest !== undefined) return manifest;
   throw new SkepError('InvalidRequest', 'cannot read the backup manifest');
-}
-
-/** Returns undefined for invalid JSON, because the parser's error message would quote passwords. */
-function jsonOrNothing(text: string): unknown {
-  try {
-    return JSON.parse(text);
-  } catch {
-    return undefined;
-  }
 }

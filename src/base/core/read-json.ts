@@ -9,3 +9,12 @@ export function readJson<T>(schema: z.ZodType<T>, text: string): T | undefined {
     return undefined;
   }
 }
+
+/** Returns undefined if the text is not valid JSON. The parser's error is dropped, because it can quote secrets. */
+export function parseJson(text: string): unknown {
+  try {
+    return JSON.parse(text);
+  } catch {
+    return undefined;
+  }
+}

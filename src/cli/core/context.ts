@@ -4,6 +4,7 @@
  */
 import { z } from 'zod';
 import { SkepError } from '../../base/core/errors.ts';
+import { parseJson } from '../../base/core/read-json.ts';
 
 export interface NamedContext {
   readonly name: string;
@@ -66,12 +67,7 @@ export function parseContext(
   from: string,
   hint = "create a context file with 'skep user add NAME --role ROLE --file FILE'",
 ): Context {
-  let json: unknown;
-  try {
-    json = JSON.parse(text);
-  } catch {
-    json = undefined;
-  }
+  const json = parseJson(text);
   const parsed = contextSchema.safeParse(json);
   if (parsed.success) return parsed.data;
   const field = parsed.error.issues[0]?.path.join('.');

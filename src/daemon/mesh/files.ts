@@ -9,6 +9,7 @@ import { z } from 'zod';
 import { meshListSchema } from '../../api/mesh/mesh-list.ts';
 import { SkepError } from '../../base/core/errors.ts';
 import { renameDurablySync, syncDirectorySync, writeDurably, writeDurablySync } from '../../base/durable.ts';
+import { readJsonFile } from '../../base/json-file.ts';
 import { cellIdSchema } from '../../model/ids.ts';
 import { meshEndpointSchema, meshRangeSchema } from '../../model/mesh.ts';
 import type { MeshPlace } from './core/texts.ts';
@@ -45,7 +46,7 @@ export class MeshFiles {
   /** Returns undefined if this host is not in a mesh. */
   place(): MeshPlace | undefined {
     if (!existsSync(this.#place)) return undefined;
-    const place = read(this.#place, meshPlaceSchema);
+    const place = readJsonFile(meshPlaceSchema, this.#place);
     if (place !== undefined) return place;
     throw new SkepError('InvalidConfig', `${this.#place} cannot be read`, {
       hint: 'recreate the file with this host\'s mesh address and the mesh range, for example: {"address":"198.18.0.2","range":"198.18.0.0/16"}',
@@ -61,7 +62,7 @@ export class MeshFiles {
   /** A corrupt file is treated as missing, since the servers can resend the list. */
   memory(): MeshMemory {
     const empty = { list: { epoch: 0, revision: 0, hosts: [], servers: [] }, paths: {} };
-    return read(join(this.folder, 'memory.json'), meshMemorySchema) ?? empty;
+    return readJsonFile(meshMemorySchema, join(this.folder, 'memory.json')) ?? empty;
   }
 
   /** Skips the write if only the revision changed, which happens on every cluster write. */
@@ -125,12 +126,4 @@ function makeFolder(path: string): void {
 function writeSync(path: string, text: string): void {
   makeFolder(dirname(path));
   writeDurablySync(path, text);
-}
-
-function read<S extends z.ZodType>(path: string, schema: S): z.output<S> | undefined {
-  try {
-    return schema.parse(JSON.parse(readFileSync(path, 'utf8')));
-  } catch {
-    return undefined;
-  }
 }

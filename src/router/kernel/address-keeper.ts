@@ -1,10 +1,10 @@
 /** Configures keepalived and the kernel for this host's assigned addresses, and reports which it holds. */
-import { readFileSync } from 'node:fs';
 import { mkdir, rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { z } from 'zod';
 import { messageOf } from '../../base/core/errors.ts';
 import type { Rng } from '../../base/core/rng.ts';
+import { readJsonFile } from '../../base/json-file.ts';
 import type { Log } from '../../base/log.ts';
 import { type Loop, startLoop } from '../../base/loop.ts';
 import {
@@ -202,9 +202,5 @@ const failureOf = (work: Promise<unknown>): Promise<string | undefined> =>
   work.then(() => undefined, messageOf);
 
 function readRequest(path: string): AddressRequest {
-  try {
-    return requestSchema.parse(JSON.parse(readFileSync(path, 'utf8')));
-  } catch {
-    return { duties: [], proxy: { ports: [], speaksHttp: true } };
-  }
+  return readJsonFile(requestSchema, path) ?? { duties: [], proxy: { ports: [], speaksHttp: true } };
 }

@@ -1,6 +1,7 @@
 /** Authentication records. They are always read from the store, never from the replica. */
 import { z } from 'zod';
 import { SkepError } from '../../base/core/errors.ts';
+import { parseJson } from '../../base/core/read-json.ts';
 import {
   type CaSet,
   type CertificateRecord,
@@ -33,12 +34,7 @@ export function read<S extends z.ZodType>(
   record: StoredRecord | undefined,
 ): z.output<S> | undefined {
   if (record === undefined) return undefined;
-  let json: unknown;
-  try {
-    json = JSON.parse(record.value);
-  } catch {
-    json = undefined;
-  }
+  const json = parseJson(record.value);
   const parsed = schema.safeParse(json);
   if (parsed.success) return parsed.data;
   throw new SkepError('Internal', `record ${record.key} cannot be read`, {

@@ -3,6 +3,7 @@
 import { z } from 'zod';
 import { damageError, describesDamage } from '../../../api/backups/damage.ts';
 import { SkepError } from '../../../base/core/errors.ts';
+import { readJson } from '../../../base/core/read-json.ts';
 import type { Tagged } from '../../../model/backup-manifest.ts';
 import { orderOf } from '../../../model/backup-manifest.ts';
 import type { BackupTarget } from '../../../model/backup-target.ts';
@@ -147,11 +148,7 @@ const passLineSchema = z.object({
 
 /** A line of `restic backup --json`. Undefined for any other text. */
 export function passLine(line: string): z.infer<typeof passLineSchema> | undefined {
-  try {
-    return passLineSchema.parse(JSON.parse(line));
-  } catch {
-    return undefined;
-  }
+  return readJson(passLineSchema, line);
 }
 
 /** The name that `sshConfig` gives to the server. */
@@ -229,11 +226,7 @@ const errorLineSchema = z.union([
 
 /** Extracts the error text. With `--json`, newer restic versions also write errors as JSON. */
 function plain(line: string): string {
-  try {
-    return errorLineSchema.parse(JSON.parse(line));
-  } catch {
-    return line;
-  }
+  return readJson(errorLineSchema, line) ?? line;
 }
 
 /**

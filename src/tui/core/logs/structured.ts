@@ -1,4 +1,5 @@
 /** Makes lines in JSON or logfmt readable: their level, message and error, followed by the other fields. */
+import { parseJson } from '../../../base/core/read-json.ts';
 
 type Fields = Readonly<Record<string, unknown>>;
 
@@ -15,14 +16,6 @@ const names = {
 /** The numeric log levels of pino and bunyan. */
 const numbered: Fields = { 10: 'trace', 20: 'debug', 30: 'info', 40: 'warn', 50: 'error', 60: 'fatal' };
 
-function parsed(text: string): unknown {
-  try {
-    return JSON.parse(text);
-  } catch {
-    return undefined;
-  }
-}
-
 /** Parses a logfmt line. Undefined unless the whole line consists of key=value pairs. */
 function logfmtFields(text: string): Fields | undefined {
   // Fast path: this runs for every visible line on every frame, and most lines are not logfmt.
@@ -31,7 +24,7 @@ function logfmtFields(text: string): Fields | undefined {
   if (pairs.length < 2 || pairs.reduce((sum, [whole]) => sum + whole.length, 0) < text.length)
     return undefined;
   return Object.fromEntries(
-    pairs.map(([, name, value = '']) => [name, value.startsWith('"') ? (parsed(value) ?? value) : value]),
+    pairs.map(([, name, value = '']) => [name, value.startsWith('"') ? (parseJson(value) ?? value) : value]),
   );
 }
 
@@ -51,7 +44,7 @@ const fieldText = (value: unknown): string =>
 /** `ERROR cannot pay: timeout order=97`, with the other fields dimmed. Omits the time, which precedes every line. */
 export function briefLine(text: string): string {
   if (text.length > lineMaxLength) return text;
-  const fields = text.startsWith('{') ? (parsed(text) as Fields | undefined) : logfmtFields(text);
+  const fields = text.startsWith('{') ? (parseJson(text) as Fields | undefined) : logfmtFields(text);
   if (fields === undefined) return text;
 
   const used = Object.values(names).map((all): string | undefined =>
