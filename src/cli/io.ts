@@ -61,7 +61,8 @@ export interface Io {
   onSignal(name: SignalName, run: () => void): () => void;
   /** Whether a path exists. */
   exists(path: string): boolean;
-  readFile(path: string): string;
+  /** Pass this to `readText`, whose decoder is too slow to load for every command. */
+  readonly readBytes: (path: string) => Uint8Array;
   readonly clock: Clock;
   readonly dial: Dial;
   newRequestId(): string;

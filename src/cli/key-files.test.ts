@@ -5,7 +5,7 @@ import { readPassphraseFile } from './passphrase.ts';
 import { keysOf } from './volumes/backup-flags.ts';
 
 const cliWith = (files: Record<string, string>, warn = vi.fn()) =>
-  ({ warn, io: { readFile: (path: string) => files[path] } }) as unknown as Cli;
+  ({ warn, io: { readBytes: (path: string) => Buffer.from(files[path] ?? '') } }) as unknown as Cli;
 
 test.each([
   ['two words', 0],

@@ -6,7 +6,7 @@ import { proveUser } from '../base/node/prove-user.ts';
 import { systemClock } from '../base/node/system-clock.ts';
 import { version } from '../base/node/version.ts';
 import { waitForDistantPeers } from '../base/outgoing/distant-peers.ts';
-import { readText } from '../base/read-text.ts';
+import { readSmallFile } from '../base/small-file.ts';
 import type { Dial } from '../base/socket.ts';
 import type { Io, OutStream } from './io.ts';
 import { contextFiles } from './run/context-files.ts';
@@ -36,7 +36,7 @@ function processIo(): Io {
       return () => process.off(name, run);
     },
     exists: existsSync,
-    readFile: readText,
+    readBytes: readSmallFile,
     clock: systemClock,
     dial,
     // Request IDs need not be secure, and loading `node:crypto` would slow down startup.

@@ -1,5 +1,6 @@
 /** Reads the backup passphrase. */
 import { messageOf, SkepError } from '../base/core/errors.ts';
+import { readText } from '../base/read-text.ts';
 import type { Cli } from './cli.ts';
 import { mayAsk, readPassword } from './prompt.ts';
 
@@ -21,12 +22,12 @@ export async function readPassphrase(
 export function readPassphraseFile(cli: Cli, field: string, path: string): string {
   let text: string;
   try {
-    text = cli.io.readFile(path);
+    text = readText(path, cli.io.readBytes);
   } catch (cause) {
     throw new SkepError('InvalidRequest', `${field}: ${messageOf(cause)}`, { field, cause });
   }
-  // Strip the BOM and trailing newlines that editors add, since the user would not type them during a restore.
-  const passphrase = oneLine(text.replace(/^\ufeff|[\r\n]+$/g, ''));
+  // Strip the trailing newlines that editors add, since the user would not type them during a restore.
+  const passphrase = oneLine(text.replace(/[\r\n]+$/, ''));
   if (passphrase !== passphrase.trim())
     cli.warn(
       `Warning: the passphrase in ${path} starts or ends with a space. The space counts as part of the passphrase.`,

@@ -50,6 +50,7 @@ const adapters = [
 /** Package → the path prefixes that may import it. */
 const owners: Readonly<Record<string, readonly string[]>> = {
   zod: ['src/'],
+  '@exodus/bytes': ['src/base/read-text.ts'],
   'ipaddr.js': ['src/model/ip.ts'],
   '@grpc/grpc-js': ['src/store/etcd/'],
   protobufjs: ['src/store/etcd/'],

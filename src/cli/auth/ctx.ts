@@ -1,6 +1,7 @@
 /** `skep ctx`: manages named contexts for the clusters that the user can access. */
 
 import { SkepError } from '../../base/core/errors.ts';
+import { readText } from '../../base/read-text.ts';
 import { type Cli, hostAndPort, printData, printListing, runCli } from '../cli.ts';
 import { Command } from '../command.ts';
 import {
@@ -108,7 +109,7 @@ function addCommand(host: Host): Command {
     .option('--name <name>', 'context name (default: the cluster ID)')
     .action((file: string, flags: { name?: string }) =>
       offline(host, command, ({ io, note }) => {
-        const context = parseContext(io.readFile(file), file);
+        const context = parseContext(readText(file, io.readBytes), file);
         const name = checkContextName(flags.name ?? context.clusterId);
         const old = io.contexts.read(name) === undefined ? undefined : loadContext(io.contexts, name).context;
         const isExpired = old?.clusterId === context.clusterId && (old.endsAt ?? Infinity) <= io.clock.now();

@@ -5,6 +5,7 @@ import { dirname, join } from 'node:path';
 import { z } from 'zod';
 import { readJson } from '../../base/core/read-json.ts';
 import { writeDurablySync } from '../../base/durable.ts';
+import { readText } from '../../base/read-text.ts';
 import type { Io } from '../io.ts';
 
 function fileOf({ env }: Io, clusterId: string): string {
@@ -15,7 +16,9 @@ function fileOf({ env }: Io, clusterId: string): string {
 /** Maps host names to SSH destinations. A corrupt file is treated as empty. */
 export function loginsOf(io: Io, clusterId: string): ReadonlyMap<string, string> {
   const file = fileOf(io, clusterId);
-  const known = existsSync(file) ? readJson(z.record(z.string(), z.string()), io.readFile(file)) : undefined;
+  const known = existsSync(file)
+    ? readJson(z.record(z.string(), z.string()), readText(file, io.readBytes))
+    : undefined;
   return new Map(Object.entries(known ?? {}));
 }
 

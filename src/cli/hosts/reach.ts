@@ -3,6 +3,7 @@ import { X509Certificate } from 'node:crypto';
 import type { Status } from '../../api/status/status-shapes.ts';
 import { SkepError } from '../../base/core/errors.ts';
 import { didYouMean } from '../../base/core/words.ts';
+import { readText } from '../../base/read-text.ts';
 import { allPages } from '../../client/pages.ts';
 import type { Cli } from '../cli.ts';
 import { type ExpectedHost, wrongHost } from './core/wrong-host.ts';
@@ -64,7 +65,7 @@ async function logIn(cli: Cli, given: string, known: ExpectedHost, other: string
 export async function reachLocalHost(cli: Cli, name: string): Promise<Reached | undefined> {
   if (!('socketPath' in cli.address) || !cli.io.exists(configPath)) return undefined;
 
-  const own = /^name:\s*["']?([\w.-]+)/m.exec(cli.io.readFile(configPath))?.[1];
+  const own = /^name:\s*["']?([\w.-]+)/m.exec(readText(configPath, cli.io.readBytes))?.[1];
   return own === name ? { name, remote: await openLocal(cli) } : undefined;
 }
 

@@ -7,7 +7,7 @@ import { mkdirSync, readdirSync, rmSync } from 'node:fs';
 import { homedir } from 'node:os';
 import { join } from 'node:path';
 import { writeDurablySync } from '../../base/durable.ts';
-import { readText } from '../../base/read-text.ts';
+import { readSmallFile } from '../../base/small-file.ts';
 import type { ContextFiles } from '../io.ts';
 
 const ending = '.json';
@@ -47,7 +47,7 @@ export function contextFiles(env: Readonly<Record<string, string | undefined>>):
 
 function textOf(file: string): string | undefined {
   try {
-    return readText(file);
+    return new TextDecoder().decode(readSmallFile(file));
   } catch (error) {
     if (isMissing(error)) return undefined;
     throw error;

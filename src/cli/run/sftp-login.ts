@@ -3,6 +3,7 @@ import { hash } from 'node:crypto';
 import { join } from 'node:path';
 import { SkepError } from '../../base/core/errors.ts';
 import { shellWord } from '../../base/core/text.ts';
+import { readText } from '../../base/read-text.ts';
 import { runProgram } from '../../base/run-program.ts';
 import type { BackupTarget } from '../../model/backup-target.ts';
 import type { Cli } from '../cli.ts';
@@ -71,7 +72,7 @@ async function offerKey(cli: Cli, { user, host, port }: Sftp, file: string): Pro
   if (cli.io.exists(file)) return cli.note(`Using SSH key ${file}.`);
   await openSsh(cli, 'ssh-keygen', ['-q', '-t', 'ed25519', '-N', '', '-C', 'skep-backup', '-f', file]);
   cli.warn(`Generated SSH key ${file}. Add this line to .ssh/authorized_keys for ${user} on ${host}:`);
-  cli.warn(`  restrict ${cli.io.readFile(`${file}.pub`).trim()}`);
+  cli.warn(`  restrict ${readText(`${file}.pub`, cli.io.readBytes).trim()}`);
   cli.warn(
     `Alternatively, open another terminal and run: ssh-copy-id -s -p ${port} -i ${shellWord(file)} ${user}@${host}`,
   );

@@ -1,6 +1,7 @@
 /** Parses the flags for a backup repository, its credentials and retention. */
 
 import { messageOf, SkepError } from '../../base/core/errors.ts';
+import { readText } from '../../base/read-text.ts';
 import { backupTargetSchema, parseTarget } from '../../model/backup-target.ts';
 import type { BackupKeys, Repository, Retention } from '../../model/volume-backup.ts';
 import type { Cli } from '../cli.ts';
@@ -111,7 +112,7 @@ function sshKeys({ io }: Cli, { sshKey, hostKey }: KeyFlags): NonNullable<Backup
     if (path === undefined)
       throw new SkepError('InvalidRequest', `an SFTP target requires ${flag}`, { field: flag, hint });
     try {
-      return io.readFile(path);
+      return readText(path, io.readBytes);
     } catch (cause) {
       throw new SkepError('InvalidRequest', `${flag}: ${messageOf(cause)}`, { field: flag, cause });
     }

@@ -2,6 +2,7 @@
 
 import { messageOf, SkepError, violationsText } from '../../base/core/errors.ts';
 import { someOf } from '../../base/core/text.ts';
+import { readText } from '../../base/read-text.ts';
 import type { Mount } from '../../model/mount.ts';
 import { isPassword } from '../../model/passwords.ts';
 import type { EnvVar, PullPolicy } from '../../model/workload.ts';
@@ -254,7 +255,7 @@ function oddityNote(what: string, names: readonly string[]): string {
 
 export function readFile(io: Cli['io'], path: string, flag: string): string {
   try {
-    return io.readFile(path);
+    return readText(path, io.readBytes);
   } catch (cause) {
     const hint = cause instanceof SkepError ? cause.hint : undefined;
     throw new SkepError('InvalidRequest', `${flag}: ${messageOf(cause)}`, {

@@ -115,10 +115,10 @@ export function runCli(args: readonly string[], options: CliOptions = {}): CliRu
     localEngine: () => Promise.reject(new Error('this machine has no Docker')),
     newRequestId: () => 'request-1',
     passNewlines: () => undefined,
-    readFile(path) {
+    readBytes(path) {
       const text = written.get(path) ?? options.files?.[path];
       if (text === undefined) throw new Error(`ENOENT: no such file or directory, open '${path}'`);
-      return text;
+      return Buffer.from(text);
     },
     clock: options.clock ?? systemClock,
     dial: wsDial,
