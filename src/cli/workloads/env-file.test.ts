@@ -37,7 +37,7 @@ describe('--env-file', () => {
   const variablesOf = (text: string) => parseEnvFile('f', text);
 
   test('reads one variable per line and skips comments and blank lines', () => {
-    expect(variablesOf('# x\n\nA=1\r\n  B=a b\nC=#1 = x\n')).toEqual([
+    expect(variablesOf('# x\n\nA=1\r\n  B=a b\rC=#1 = x\n')).toEqual([
       { name: 'A', value: '1' },
       { name: 'B', value: 'a b' },
       { name: 'C', value: '#1 = x' },

@@ -67,7 +67,7 @@ export function parseEnvFile(path: string, text: string): readonly EnvVar[] {
   const tool = encryptedWith(text);
   if (tool !== undefined) throw refused(path, `the file is encrypted with ${tool}`, 'decrypt it first');
 
-  const lines = text.split(/\r?\n/);
+  const lines = text.split(/\r\n?|\n/);
   return lines.flatMap((line, index) => {
     if (line.trim() === '' || line.trimStart().startsWith('#')) return [];
     return [parseLine(line, lines, index, `${path}:${index + 1}`)];
