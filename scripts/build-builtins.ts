@@ -1,7 +1,7 @@
 /**
  * Makes the bundle load Node's built-in modules as CommonJS, for scripts/build.ts. An ES import evaluates every export,
- * even lazy ones. `import 'node:http'` alone loads undici and HTTP/2 for an unused WebSocket, which would cost a third
- * of the time of `skep ps` and megabytes of agent memory.
+ * even lazy ones. `import 'node:http'` alone loads undici and HTTP/2 for an unused WebSocket, which would add about
+ * 80 ms to `skep doctor` and to commands that use the local container engine.
  */
 import { isBuiltin } from 'node:module';
 import type { Plugin } from 'esbuild';

@@ -22,7 +22,6 @@ import { parseArgs } from 'node:util';
 import { build, type Plugin } from 'esbuild';
 import { blessedParts, copyBlessedFiles } from './build-blessed.ts';
 import { lazyBuiltins } from './build-builtins.ts';
-import { lighterPackages } from './build-lighter.ts';
 import { oneStartPart } from './build-start.ts';
 import { copyInstaller, writeShare } from './install-script.ts';
 import { bundleNotices, noticesFile } from './notices/npm.ts';
@@ -32,23 +31,10 @@ const root = fileURLToPath(new URL('../', import.meta.url));
 const modules = realpathSync(join(root, 'node_modules'));
 
 /**
- * Unused modules, replaced by stubs that throw:
- * - dockerode: engines over SSH (loading ssh2 costs an agent 15 MB) and image builds.
- * - Fastify: request injection and plugin version checks.
- * - gRPC: the .proto loader, used by its introspection services.
- * - acme-client: its legacy cryptography.
+ * Parts of dockerode that it loads at startup, replaced by stubs that throw. They connect to engines over SSH and start
+ * BuildKit sessions, for which Skep runs the `docker` command. See docs/internals/decisions.md.
  */
-const leftOut = [
-  'docker-modem/lib/ssh.js',
-  'dockerode/lib/session.js',
-  'dockerode/lib/buildkit.js',
-  'tar-fs/index.js',
-  '@balena/dockerignore/ignore.js',
-  'light-my-request/index.js',
-  'semver/index.js',
-  'acme-client/src/crypto/forge.js',
-  '@grpc/proto-loader/build/src/index.js',
-];
+const leftOut = ['docker-modem/lib/ssh.js', 'dockerode/lib/session.js'];
 
 function leaveOut(): Plugin {
   return {
@@ -119,13 +105,7 @@ async function main(): Promise<void> {
       __filename: 'import.meta.filename',
       __dirname: 'import.meta.dirname',
     },
-    plugins: [
-      lazyBuiltins(),
-      lighterPackages(modules),
-      leaveOut(),
-      blessedParts(modules),
-      await oneStartPart(root),
-    ],
+    plugins: [lazyBuiltins(), leaveOut(), blessedParts(modules), await oneStartPart(root)],
     logLevel: 'warning',
   });
   writeFileSync(join(out, noticesFile), bundleNotices(root, metafile));

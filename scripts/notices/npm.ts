@@ -42,12 +42,9 @@ export function packageNotice(directory: string): string {
   const { name, version, license, licenses } = JSON.parse(read('package.json')) as Manifest;
 
   const declared = license ?? licenses?.map(({ type }) => type).join(' AND ') ?? 'none';
-  if (
-    !declared
-      .replace(/[()]/g, '')
-      .split(/ AND | OR /)
-      .every((id) => allowed.has(id))
-  )
+  // With `OR`, Skep can choose the permissive licence.
+  const terms = declared.replace(/[()]/g, '').split(' AND ');
+  if (!terms.every((term) => term.split(' OR ').some((id) => allowed.has(id))))
     throw new Error(
       `${name} ${version} has an unknown licence (${declared}). Review it, then update scripts/notices/npm.ts`,
     );

@@ -23,6 +23,7 @@ test.each([
   [undefined, { LICENSE: 'terms' }, 'unknown licence'],
   ['GPL-3.0', { LICENSE: 'terms' }, 'unknown licence'],
   ['(MIT AND GPL-3.0)', { LICENSE: 'terms' }, 'unknown licence'],
+  ['(MIT OR ISC) AND GPL-3.0', { LICENSE: 'terms' }, 'unknown licence'],
   ['MIT', { NOTICE: 'credits' }, 'no licence text'],
   ['MIT', { LICENSE: '\n' }, 'no licence text'],
 ])('the licence %s with %j fails the build', (license, files, error) => {
