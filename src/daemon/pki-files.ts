@@ -136,11 +136,11 @@ export class PkiDirectory {
     if (existsSync(this.path)) syncDirectorySync(this.path);
   }
 
-  #read<S extends z.ZodType>(
+  #read<T>(
     name: string,
-    schema: S,
+    schema: z.ZodType<T>,
     hint = 'restore the file from a copy. If you have none, see "The agent does not start" in docs/guides/troubleshooting.md',
-  ): z.output<S> | undefined {
+  ): T | undefined {
     const file = join(this.path, name);
     if (!existsSync(file)) return undefined;
     const parsed = this.#parse(name, schema);
@@ -148,7 +148,7 @@ export class PkiDirectory {
     throw new SkepError('InvalidConfig', `${file} cannot be read`, { hint });
   }
 
-  #parse<S extends z.ZodType>(name: string, schema: S): z.output<S> | undefined {
+  #parse<T>(name: string, schema: z.ZodType<T>): T | undefined {
     return readJsonFile(schema, join(this.path, name));
   }
 
