@@ -7,7 +7,7 @@ import { execFileSync } from 'node:child_process';
 import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { parseArgs } from 'node:util';
-import { sha256Of } from '../src/cli/upgrade/release-bytes.ts';
+import { sha256Of } from '../src/cli/hosts/release-bytes.ts';
 
 const root = join(import.meta.dirname, '..');
 const arches = ['x64', 'arm64'];

@@ -7,7 +7,7 @@ import { createPrivateKey, type KeyObject } from 'node:crypto';
 import { cpSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { completionScripts } from '../src/cli/completion/scripts.ts';
-import { pinning, pinOf } from '../src/cli/upgrade/release-bytes.ts';
+import { pinOf, withPinnedKey } from '../src/cli/hosts/release-bytes.ts';
 
 const begin = '  # parts: begin';
 const end = '  # parts: end';
@@ -63,7 +63,7 @@ export function wholeInstallScript(root: string, key: KeyObject | undefined): st
     throw new Error('install.sh no longer looks as scripts/install-script.ts expects');
   }
   const parts = names.split(' ').map((name) => partOf(root, name));
-  return pinning(
+  return withPinnedKey(
     text.slice(0, from) + parts.join('\n') + text.slice(to),
     key === undefined ? '' : pinOf(key),
   );

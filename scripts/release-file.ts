@@ -6,7 +6,7 @@ import { execFileSync } from 'node:child_process';
 import { type KeyObject, sign } from 'node:crypto';
 import { chmodSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { basename, join, relative } from 'node:path';
-import { type About, releaseFileBytes, sha256Of } from '../src/cli/upgrade/release-bytes.ts';
+import { type ReleaseMetadata, releaseFileBytes, sha256Of } from '../src/cli/hosts/release-bytes.ts';
 import { wholeInstallScript } from './install-script.ts';
 
 /** Writes SHA256SUMS for every file in the directory, and returns the hash of that list. */
@@ -40,7 +40,7 @@ export function archive(folder: string, file: string, level: number): Buffer {
  */
 export function releaseBytes(
   root: string,
-  about: About,
+  about: ReleaseMetadata,
   payload: Buffer,
   sums: string,
   key: KeyObject | undefined,

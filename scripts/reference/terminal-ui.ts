@@ -1,6 +1,6 @@
 /** Terminal UI keys and commands, from the tables that the UI itself uses. */
 
-import { type ActionId, actionIds, actions } from '../../src/tui/core/actions.ts';
+import { type ActionId, actionIds, actions } from '../../src/tui/core/actions/actions.ts';
 import { commands } from '../../src/tui/core/app/command-table.ts';
 import { type ActionGroup, groupOf } from '../../src/tui/core/app/help-page.ts';
 import { paneCommands } from '../../src/tui/core/consoles/workspace-keys.ts';

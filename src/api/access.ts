@@ -12,7 +12,7 @@ import {
   rolesWith,
   userRoles,
 } from '../model/identity.ts';
-import type { StreamQuery } from './endpoints.ts';
+import type { StreamQuery } from './cells/stream-query.ts';
 
 /** Read-only streams require fewer rights than those that access a container. */
 export const streamRights: { readonly [K in StreamQuery['kind']]: Right } = {

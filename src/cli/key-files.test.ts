@@ -1,7 +1,7 @@
 /** Stray spaces in pasted passphrases and keys. */
 import { expect, test, vi } from 'vitest';
-import type { Cli } from './cli.ts';
-import { readPassphraseFile } from './passphrase.ts';
+import type { Cli } from './session/cli.ts';
+import { readPassphraseFile } from './session/passphrase.ts';
 import { keysOf } from './volumes/backup-flags.ts';
 
 const cliWith = (files: Record<string, string>, warn = vi.fn()) =>

@@ -8,9 +8,9 @@ import { version } from '../base/node/version.ts';
 import { waitForDistantPeers } from '../base/outgoing/distant-peers.ts';
 import { readSmallFile } from '../base/small-file.ts';
 import type { Dial } from '../base/socket.ts';
-import type { Io, OutStream } from './io.ts';
 import { contextFiles } from './run/context-files.ts';
 import { runLine } from './run/line.ts';
+import type { Io, OutStream } from './terminal/io.ts';
 
 /** Runs one command line, without the program's name. Returns the exit status. */
 export const main = (argv: readonly string[], io: Io): Promise<number> => runLine(argv, io);

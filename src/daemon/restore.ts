@@ -6,7 +6,6 @@
 import { existsSync } from 'node:fs';
 import { rm } from 'node:fs/promises';
 import { basename } from 'node:path';
-import { revertedSettings } from '../api/volumes/backup-text.ts';
 import { randomName } from '../base/core/rng.ts';
 import { renameDurably } from '../base/durable.ts';
 import { silentLog } from '../base/log.ts';
@@ -21,6 +20,7 @@ import { parseKey } from '../store/core/keys.ts';
 import type { Kind, RecordOf } from '../store/core/kinds.ts';
 import { newEventKey } from '../store/new-event-key.ts';
 import { type RestoredRecords, restoreRecords } from '../store/restore-records.ts';
+import { revertedSettings } from '../wording/volumes/backup-text.ts';
 import { keysFor, type SecretOptions, secretsIn } from './backup-secrets.ts';
 import type { AgentConfig } from './core/agent-config.ts';
 import type { TrustNote } from './core/restored-trust.ts';

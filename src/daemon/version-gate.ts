@@ -2,10 +2,11 @@
 
 import { wsDial } from '../base/node/ws-socket.ts';
 import { type Client, createClient } from '../client/client.ts';
-import { isOutdated, isUnsupported, skipRefusal } from '../model/release.ts';
+import { isOutdated, isUnsupported } from '../model/release.ts';
 import type { Bbs } from '../store/bbs.ts';
 import { decode } from '../store/core/codec.ts';
 import { cellPrefix, parseKey, serverPrefix } from '../store/core/keys.ts';
+import { skipRefusal } from '../wording/release-text.ts';
 import type { AgentContext } from './context.ts';
 
 /** For a server, before its first write. Once any server has been upgraded, the cluster refuses old hosts instead. */

@@ -1,6 +1,6 @@
 /**
  * Host problems, which the agent reports as a code with metrics. The rules are in agent/core/host-problems.ts and the
- * messages in api/status/status-text.ts.
+ * messages in wording/status/status-text.ts.
  */
 import { z } from 'zod';
 

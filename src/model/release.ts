@@ -1,7 +1,5 @@
 /** The version gate: a release talks only to itself and its predecessor. */
 
-import { SkepError } from '../base/core/errors.ts';
-
 export const currentRelease = '0.6';
 export const previousRelease = '0.5';
 
@@ -34,18 +32,3 @@ export function skippedRelease(from: string, to: string): string | undefined {
   const next = rankOf(from) === low ? low + 1 : high - 1;
   return `${Math.floor(next / minorsPerMajor)}.${next % minorsPerMajor}`;
 }
-
-/** The error for a cluster whose `member`, such as `server h1`, is more than one release away from `target`. */
-export const skipRefusal = (member: string, version: string, target: string): SkepError =>
-  new SkepError(
-    'InvalidConfig',
-    `${member} runs Skep ${version}, and a cluster cannot skip a release on its way to ${target}`,
-    {
-      hint: `first upgrade every host to ${skippedRelease(version, target)}: skep upgrade FILE`,
-    },
-  );
-
-export const unsupportedText = (peer: string, version: string): string =>
-  `${peer} runs Skep ${version}, but this cluster requires ${previousRelease} or later`;
-
-export const reinstallHint = `run the ${currentRelease} release file on that host, which keeps its data: sudo sh skep-VERSION-linux-ARCH.run`;

@@ -11,7 +11,6 @@ import type { PlacementScores } from '../api/status/placement-scores.ts';
 import type { Plan, PlanRequest, Survives } from '../api/status/plan-shapes.ts';
 import type { FoundProblem } from '../api/status/problem.ts';
 import type { Shortfall } from '../api/status/shortfall.ts';
-import { lackOf, type UnhealthyHost } from '../api/status/status-text.ts';
 import type { CertificateMaker } from '../base/certificates.ts';
 import type { Clock } from '../base/clock.ts';
 import { SkepError } from '../base/core/errors.ts';
@@ -30,6 +29,7 @@ import type { Bbs, Comparison, Fence } from '../store/bbs.ts';
 import type { ClusterState } from '../store/core/state.ts';
 import type { AskingStatuses, EtcdMetrics, MemberStatus, Members } from '../store/members.ts';
 import type { Replica } from '../store/replica.ts';
+import { firstHostProblem, type UnhealthyHost } from '../wording/status/status-text.ts';
 import type { AlertSender } from './alerts/channels/sender.ts';
 import type { Git } from './gitops/git.ts';
 import type { ImageLookup } from './images/lookup.ts';
@@ -304,7 +304,7 @@ export async function currentState(context: ApiContext, signal: AbortSignal): Pr
     await replica.waitFor(0, replicaDeadlineMs, signal);
   } catch (error) {
     signal.throwIfAborted();
-    const lack = lackOf(context.server, context.troubledHosts());
+    const lack = firstHostProblem(context.server, context.troubledHosts());
     const what = `server ${context.server} has not loaded the cluster state yet`;
     throw new SkepError('Unavailable', lack === undefined ? what : `${what}: ${lack.what}`, {
       hint:

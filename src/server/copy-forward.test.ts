@@ -9,10 +9,10 @@ import {
   clusterRecords,
 } from '../../test/kit/builders.ts';
 import { streamRights } from '../api/access.ts';
-import { withoutExecArguments } from '../api/workloads/hidden-values.ts';
 import type { StreamOptions } from '../client/urls.ts';
 import type { ActualLrp } from '../model/actual-lrp.ts';
 import type { ProcessGuid } from '../model/ids.ts';
+import { withoutExecArguments } from '../rules/hidden-values.ts';
 import { indexToForwardTo, RecentForwards } from './copy-forward.ts';
 
 const limits = { signal: new AbortController().signal };

@@ -8,13 +8,13 @@ import { CellRequests } from '../../test/kit/cells/cell-requests.ts';
 import { testContext } from '../../test/kit/server-context.ts';
 import { buildVolume } from '../../test/kit/volumes/volume-play.ts';
 import { routes } from '../api/endpoints.ts';
-import { withFailover } from '../api/failover/setting.ts';
 import { x509Maker } from '../base/node/x509-maker.ts';
 import { desiredLrpSpecSchema } from '../model/desired-lrp.ts';
 import type { CellId } from '../model/ids.ts';
 import { scheduleSpecSchema } from '../model/schedule.ts';
 import type { Volume } from '../model/volume.ts';
 import { backupDefaults } from '../model/volume-backup.ts';
+import { withFailover } from '../rules/failover-setting.ts';
 import type { Bbs } from '../store/bbs.ts';
 import { encode } from '../store/core/codec.ts';
 import {

@@ -6,12 +6,12 @@
 import type { MeasureOrder } from '../api/cells/cell-protocol.ts';
 import type { NamedMetrics } from '../api/cells/metrics-message.ts';
 import { type ContainerMetrics, type HostMetrics, sumOf } from '../api/cells/usage-shapes.ts';
-import { memoryWarnPercent } from '../api/workloads/row-health.ts';
 import type { Clock } from '../base/clock.ts';
 import type { CellId, Millis, ProcessGuid } from '../model/ids.ts';
 import { recordsOf } from '../store/core/lookups.ts';
 import type { ClusterState } from '../store/core/state.ts';
 import type { ActualSlots } from '../store/core/versioned.ts';
+import { memoryWarnPercent } from '../wording/workloads/row-health.ts';
 
 /** Cells report every 15 s. Metrics expire after three missed reports. */
 const validMs = 45_000;

@@ -1,6 +1,5 @@
 /** The errors for unknown names. They suggest the name that was probably meant. */
 
-import { isAsleep } from '../api/workloads/autoscale-text.ts';
 import { type ErrorCode, SkepError } from '../base/core/errors.ts';
 import { didYouMean } from '../base/core/words.ts';
 import { lrpNameOf } from '../model/application-names.ts';
@@ -9,6 +8,7 @@ import { indexesText, isWanted } from '../model/desired-lrp.ts';
 import type { CellId, ProcessGuid } from '../model/ids.ts';
 import type { StoredRecord } from '../store/bbs.ts';
 import type { ClusterState } from '../store/core/state.ts';
+import { isAsleep } from '../wording/workloads/autoscale-text.ts';
 import { decodeRecord } from './write.ts';
 
 /** `shop_proxy` may be a service of a Compose file that runs as a sidecar. */

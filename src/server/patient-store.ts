@@ -3,7 +3,6 @@
  * lost. They give up early only when this server knows it has no quorum.
  */
 
-import { lackOf } from '../api/status/status-text.ts';
 import { pause, withDeadline } from '../base/clock.ts';
 import { SkepError } from '../base/core/errors.ts';
 import { defaults } from '../model/defaults.ts';
@@ -11,6 +10,7 @@ import { majorityOf } from '../model/quorum.ts';
 import type { Mutation, ReadResult } from '../store/bbs.ts';
 import { StoreFailure } from '../store/core/failure.ts';
 import { eventPrefix } from '../store/core/keys.ts';
+import { firstHostProblem } from '../wording/status/status-text.ts';
 import type { ApiContext } from './context.ts';
 
 /** A partitioned member holds a read for seconds but rejects the next one, so early attempts use a short timeout. */
@@ -69,7 +69,7 @@ async function mayElect(
 }
 
 function unchanged({ server, troubledHosts }: ApiContext, why: string, detail?: string): SkepError {
-  const lack = lackOf(server, troubledHosts());
+  const lack = firstHostProblem(server, troubledHosts());
   const cause = lack?.what ?? detail;
   return new SkepError('Unavailable', `nothing was changed, because ${why}${cause ? `: ${cause}` : ''}`, {
     hint: lack?.remedy ?? `use another server, or try again later: ${seeStatus}`,

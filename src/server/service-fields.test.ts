@@ -1,8 +1,8 @@
 /** Checks that the code that uses `serviceFields` does what each row says. */
 import { expect, test } from 'vitest';
-import { differencesOf } from '../api/updates/definition-diff.ts';
 import { type DesiredLrpInput, desiredLrpSpecSchema, updatedFieldsSchema } from '../model/desired-lrp.ts';
 import { fieldsWith, type ServiceField } from '../model/service-fields.ts';
+import { differencesOf } from '../wording/updates/definition-diff.ts';
 import { copyOf } from './rehearsals/core/copy-of.ts';
 
 /** A value for each field that differs from its default. */

@@ -35,12 +35,6 @@ async function clusterWith(...puts: Put[]) {
     }));
     const { records } = await api.context.bbs.read([key], api);
     return JSON.parse(records[0]?.value ?? '').v;
-    return write(
-      api.context,
-      [key],
-      ([record]) => ({ result: JSON.parse(record?.value ?? '').v }),
-      api.call,
-    ).then(({ result }) => result);
   }
   return { api, save };
 }

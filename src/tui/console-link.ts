@@ -11,9 +11,9 @@ import { readStream, sendControl, sendInput } from '../client/stream.ts';
 import type { StreamOptions } from '../client/urls.ts';
 import type { CellId, ProcessGuid } from '../model/ids.ts';
 import type { ClusterConnection } from './connection.ts';
+import { instanceNamed, problemText } from './core/actions/subject.ts';
 import type { ConsoleRequest } from './core/page.ts';
 import type { Size } from './core/screen/key.ts';
-import { instanceNamed, problemText } from './core/subject.ts';
 
 const retry = { firstMs: 300, maxMs: 5_000 };
 /** If the cell does not open the stream in time, the attempt is retried, possibly through another server. */

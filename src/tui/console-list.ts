@@ -4,7 +4,7 @@ import type { ConsoleInfo } from '../api/cells/console-shapes.ts';
 import { messageOf } from '../base/core/errors.ts';
 import { type Asking, listConsoles } from '../client/console-sessions.ts';
 import type { CellId, TaskGuid } from '../model/ids.ts';
-import { type Subject, subjectName } from './core/subject.ts';
+import { type Subject, subjectName } from './core/actions/subject.ts';
 
 export interface FoundConsoles {
   /** The consoles that were found, oldest first. */

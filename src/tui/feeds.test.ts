@@ -10,7 +10,7 @@ import { SkepError } from '../base/core/errors.ts';
 import { seededRng } from '../base/core/rng.ts';
 import { startConnection } from './connection.ts';
 import type { PageWant } from './core/app/app-model.ts';
-import type { LogLine } from './core/logs/log-buffer.ts';
+import type { LogLine } from './core/log-buffer.ts';
 import type { Data, Want } from './core/page.ts';
 import { createFeeds } from './feeds.ts';
 

@@ -13,7 +13,7 @@ import {
   routeResource,
   scheduleResource,
   volumeResource,
-} from './core/resources/resource.ts';
+} from './core/resource.ts';
 
 export const findResources = (
   client: Client,

@@ -17,8 +17,8 @@ import { instanceName } from '../model/instance-name.ts';
 import { withSidecarName } from '../model/sidecar-use.ts';
 import type { Task } from '../model/task.ts';
 import type { ClusterConnection } from './connection.ts';
+import type { LogLine } from './core/log-buffer.ts';
 import { instanceStateNote, isAsked, type LogRequest, mayHaveWritten } from './core/log-request.ts';
-import type { LogLine } from './core/logs/log-buffer.ts';
 
 /** Maximum concurrent log streams, for a page and for a pane. */
 const streamsMax = 50;

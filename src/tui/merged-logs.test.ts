@@ -2,8 +2,8 @@
 
 import { expect, test } from 'vitest';
 import { virtualClock } from '../../test/kit/virtual-clock.ts';
+import type { LogLine } from './core/log-buffer.ts';
 import type { LogRequest } from './core/log-request.ts';
-import type { LogLine } from './core/logs/log-buffer.ts';
 import { mergedLogs, type OpenLogs } from './merged-logs.ts';
 
 const line = (source: string, at: number): LogLine => ({

@@ -2,8 +2,8 @@
 
 import { type Clock, pause } from '../base/clock.ts';
 import { LogMerge, type MergedLine } from '../client/core/log-merge.ts';
+import type { LogLine } from './core/log-buffer.ts';
 import type { LogRequest } from './core/log-request.ts';
-import type { LogLine } from './core/logs/log-buffer.ts';
 
 export type OpenLogs = (request: LogRequest, signal: AbortSignal) => AsyncIterable<readonly LogLine[]>;
 

@@ -11,7 +11,7 @@ import { messageOf } from '../base/core/errors.ts';
 import { parseJson } from '../base/core/read-json.ts';
 import { writeDurably } from '../base/durable.ts';
 import { decodeText } from '../base/read-text.ts';
-import type { KeyChanges } from './core/keymap.ts';
+import type { KeyChanges } from './core/actions/keymap.ts';
 import type { Settings } from './core/page.ts';
 
 type Environment = Readonly<Record<string, string | undefined>>;

@@ -2,8 +2,8 @@
 import type { Control } from '../api/cells/stream-frames.ts';
 import { errorBodyOf, SkepError } from '../base/core/errors.ts';
 import type { ConsoleEnd, ConsoleLinkOptions, PaneLink } from './console-link.ts';
+import { problemText } from './core/actions/subject.ts';
 import type { Size } from './core/screen/key.ts';
-import { problemText } from './core/subject.ts';
 
 export interface Program {
   readonly output: AsyncIterable<{ readonly data: Uint8Array }>;

@@ -2,8 +2,8 @@
 import { expect, test } from 'vitest';
 import { logLine, logSource } from '../../test/kit/logs/fake-log-store.ts';
 import { logFixture } from '../../test/kit/logs/log-fixture.ts';
-import type { ActionId } from './core/actions.ts';
-import type { LogLine } from './core/logs/log-buffer.ts';
+import type { ActionId } from './core/actions/actions.ts';
+import type { LogLine } from './core/log-buffer.ts';
 import { logsPage } from './core/logs/logs-page.ts';
 import type { PageContext, PageEvent } from './core/page.ts';
 import { storedPage } from './stored-logs.ts';

@@ -5,7 +5,7 @@ import type { FoundLine, FoundLog, MissingLogs } from '../api/logs/log-search.ts
 import { messageOf } from '../base/core/errors.ts';
 import type { Client } from '../client/client.ts';
 import { searchLogs } from '../client/log-search.ts';
-import type { LogLine } from './core/logs/log-buffer.ts';
+import type { LogLine } from './core/log-buffer.ts';
 import type { StoredAnswer, StoredAsk } from './core/logs/stored-part.ts';
 
 /** Caps a page's size, so it has fewer lines if they are very long. */

@@ -6,6 +6,7 @@
 import { expect, test } from 'vitest';
 import type { DefinitionView } from '../../src/api/updates/rollout-routes.ts';
 import { type ViewRow, viewKinds } from '../../src/api/views/view-shapes.ts';
+import { pageKinds } from '../../src/tui/core/actions/subject.ts';
 import { alertsPage } from '../../src/tui/core/alerts/alerts-page.ts';
 import { wantsOf } from '../../src/tui/core/app/app.ts';
 import { applicationsPage } from '../../src/tui/core/applications/application-pages.ts';
@@ -16,7 +17,6 @@ import type { PageFactories } from '../../src/tui/core/pages.ts';
 import { problemsPage } from '../../src/tui/core/problems/problems-page.ts';
 import { runsPage, schedulesPage } from '../../src/tui/core/schedules/schedule-pages.ts';
 import { secretsPage } from '../../src/tui/core/secrets/secrets-page.ts';
-import { pageKinds } from '../../src/tui/core/subject.ts';
 import { volumePage, volumesPage } from '../../src/tui/core/volumes/volume-pages.ts';
 import { keyOf } from '../kit/tui/page-driver.ts';
 import { alertsAnswer } from '../kit/tui/tui-alerts.ts';

@@ -5,7 +5,7 @@
 import { beforeAll, describe, expect, onTestFinished, test } from 'vitest';
 import { followerPrefix } from '../../src/agent/mirror/postgres/core/command.ts';
 import { observationQuery } from '../../src/agent/mirror/postgres/core/queries.ts';
-import { mayRejoin } from '../../src/api/mirror/rules.ts';
+import { mayRejoin } from '../../src/rules/mirror.ts';
 import { run } from '../kit/e2e-cluster.ts';
 import { buildPostgresImage, postgresImage } from '../kit/mirror/database.ts';
 import { fakePair, RealPair } from '../kit/mirror/pairs.ts';

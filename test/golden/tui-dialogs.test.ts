@@ -3,12 +3,12 @@
  * -u` and review the diff.
  */
 import { describe, test } from 'vitest';
-import { parse, stringify } from '../../src/cli/yaml.ts';
+import { parse, stringify } from '../../src/cli/session/yaml.ts';
 import { editedText } from '../../src/client/core/edit-text.ts';
+import type { Target } from '../../src/tui/core/actions/subject.ts';
 import type { Page } from '../../src/tui/core/page.ts';
 import type { PageFactories } from '../../src/tui/core/pages.ts';
 import type { Size } from '../../src/tui/core/screen/key.ts';
-import type { Target } from '../../src/tui/core/subject.ts';
 import { type DetailApp, driveDetails, goldenScreen, smallScreen } from '../kit/tui/tui-details-app.ts';
 import { lrpView, planThatDoesNot, planThatFits } from '../kit/tui/tui-details-data.ts';
 

@@ -3,7 +3,7 @@
  * user, context or CA change leaks into the next test.
  */
 import { onTestFinished } from 'vitest';
-import type { ContextFiles } from '../../src/cli/io.ts';
+import type { ContextFiles } from '../../src/cli/terminal/io.ts';
 import { runCli } from './cli/cli-run.ts';
 import { startTlsServer, type TlsServer } from './tls-server.ts';
 

@@ -44,8 +44,8 @@ test('everything that `skep ps` needs is in one chunk', () => {
   const needed = [
     'src/cli/workloads/ps.ts',
     'src/client/client.ts',
-    'src/cli/access-verbs.ts',
-    'src/cli/verbs.ts',
+    'src/cli/command-list/access-verbs.ts',
+    'src/cli/command-list/verbs.ts',
     'src/base/core/errors.ts',
   ];
   expect(new Set(needed.map(partOf)).size).toBe(1);
@@ -53,7 +53,7 @@ test('everything that `skep ps` needs is in one chunk', () => {
 
 test('a command on the local socket loads no schema, TLS, WebSocket or agent code', () => {
   const loaded = loadedWith(['skep.mjs', partOf('src/cli/workloads/ps.ts'), partOf('src/client/client.ts')]);
-  expect(loaded.filter((source) => source.endsWith('src/cli/cli.ts'))).toHaveLength(1);
+  expect(loaded.filter((source) => source.endsWith('src/cli/session/cli.ts'))).toHaveLength(1);
   expect(loaded.filter((source) => source.includes('node_modules/commander/')).length).toBeGreaterThan(0);
   const packages = loaded.filter((source) => source.includes('node_modules/'));
   expect(packages.filter((source) => !source.includes('node_modules/commander/'))).toEqual([]);

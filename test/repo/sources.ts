@@ -28,7 +28,8 @@ function list(folder: string): string[] {
 }
 
 export const isTest = (path: string): boolean => path.endsWith('.test.ts');
-export const isCore = (path: string): boolean => /^src\/(model|api|compose|wording|.+\/core)\//.test(path);
+export const isCore = (path: string): boolean =>
+  /^src\/(model|api|compose|rules|wording|.+\/core)\//.test(path);
 
 const comments = /\/\*[\s\S]*?\*\/|(?<=^|[\s;{}(),])\/\/[^\n]*/g;
 

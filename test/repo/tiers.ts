@@ -1,4 +1,4 @@
-/** The order of topics within the agent and the server. A topic may import only those listed before it. */
+/** The order of topics within each large component. A topic may import only those listed before it. */
 
 /** `.` stands for the files in the component's root that are not listed by name. */
 export const tiers: Readonly<Record<string, Readonly<Record<string, string>>>> = {
@@ -18,10 +18,39 @@ export const tiers: Readonly<Record<string, Readonly<Record<string, string>>>> =
     'Entry points':
       'streams usage.ts cell-presence.ts cell-status.ts create-context.ts cell.ts cell-metrics.ts docker host terminal',
   },
+  api: {
+    Foundation: 'networking mirror metrics logs .',
+    Resources: 'updates workloads routes mesh images failover auth status',
+    Operations: 'applications timeline volumes rehearsals backups alerts log-sinks hosts recovery',
+    'Entry points': 'cells secrets schedules gitops views endpoints.ts',
+  },
+  cli: {
+    Foundation: 'core terminal parsing session progress workload-flags names ssh',
+    Resources: 'top server routes rehearsals mesh logs copy auth log-sinks images console alerts volumes',
+    Operations: 'hosts upgrade status backups applications workloads updates secrets tasks schedules git',
+    'Entry points': 'grammar command-list help completion run main.ts',
+  },
+  tui: {
+    Foundation: 'core/screen core/actions core core/dialogs core/lists',
+    Resources:
+      'core/metrics core/alerts core/mesh core/routes core/volumes core/secrets core/schedules core/hosts',
+    Operations:
+      'core/consoles core/logs core/forwards core/split core/details core/pages core/problems core/applications core/updates core/resources',
+    'Entry points': 'core/app . terminal blessed',
+  },
 };
 
 /** These list every part of their component, so they may import any type. */
-export const contextFiles = ['src/server/context.ts', 'src/agent/cell-parts.ts', 'src/agent/cell-context.ts'];
+export const contextFiles = [
+  'src/server/context.ts',
+  'src/agent/cell-parts.ts',
+  'src/agent/cell-context.ts',
+  'src/cli/terminal/io.ts',
+  'src/tui/core/page.ts',
+  'src/tui/core/pages.ts',
+  'src/tui/core/facts.ts',
+  'src/tui/core/command.ts',
+];
 
 /** The imports that point up. Removing them would scatter handlers or add indirection. */
 export const exceptions = [

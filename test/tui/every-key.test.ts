@@ -2,11 +2,11 @@
 
 import { describe, expect, test } from 'vitest';
 import { paths } from '../../src/api/paths.ts';
-import { actionIds, actions, scrolling } from '../../src/tui/core/actions.ts';
+import { actionIds, actions, scrollActions } from '../../src/tui/core/actions/actions.ts';
+import { keymapOf } from '../../src/tui/core/actions/keymap.ts';
 import { type ShellEffect, topOf } from '../../src/tui/core/app/app-model.ts';
 import { offersOf } from '../../src/tui/core/app/offers.ts';
-import { keymapOf } from '../../src/tui/core/keymap.ts';
-import type { ResourceKind } from '../../src/tui/core/resources/resource.ts';
+import type { ResourceKind } from '../../src/tui/core/resource.ts';
 import type { TuiApp, TuiAppOptions } from '../kit/tui/tui-app.ts';
 import { clusterNow } from '../kit/tui/tui-cluster.ts';
 import { openShop } from '../kit/tui/tui-shop.ts';
@@ -35,7 +35,7 @@ const modes: Readonly<Record<string, Partial<TuiAppOptions>>> = {
 };
 
 /** Keys that may do nothing: scrolling and resizing at their limit. The current tab's key is skipped too. */
-const still = [...scrolling, 'paneUp', 'paneDown'] as const;
+const still = [...scrollActions, 'paneUp', 'paneDown'] as const;
 const printable = Array.from({ length: 94 }, (_, at) => String.fromCharCode(33 + at));
 const keys = [...new Set([...printable, 'f5', ...actionIds.flatMap((id) => actions[id].keys)])].filter(
   (key) => !still.some((id) => actions[id].keys.includes(key)),

@@ -2,7 +2,7 @@
 import { afterOrderMs } from '../../../src/api/routes/certificate-step.ts';
 import { headersMaxBytes } from '../../../src/api/routes/route-change.ts';
 import { clusterLimits } from '../../../src/api/status/cluster-limits.ts';
-import { patienceMs as inForceMs } from '../../../src/cli/in-force.ts';
+import { inForceTimeoutMs as inForceMs } from '../../../src/cli/progress/in-force.ts';
 import { defaults } from '../../../src/model/defaults.ts';
 import { headerLimit } from '../../../src/router/routes/core/haproxy-limits.ts';
 import {

@@ -4,14 +4,14 @@
  */
 
 import { type ConsoleInfo, consoleSessionsMax, loginShells } from '../../api/cells/console-shapes.ts';
-import { hostShellIsOff, mayNotEnterHost } from '../../api/cells/host-shell.ts';
 import { controlSchema, unpackFrame } from '../../api/cells/stream-frames.ts';
-import { withoutExecArguments } from '../../api/workloads/hidden-values.ts';
 import type { Clock } from '../../base/clock.ts';
 import { messageOf, SkepError } from '../../base/core/errors.ts';
 import { type Rng, randomName } from '../../base/core/rng.ts';
 import type { Log } from '../../base/log.ts';
 import type { Socket } from '../../base/socket.ts';
+import { withoutExecArguments } from '../../rules/hidden-values.ts';
+import { hostShellIsOff, mayNotEnterHost } from '../../wording/cells/host-shell.ts';
 import type { Container } from '../core/container.ts';
 import type { CreateEmulator } from '../emulator.ts';
 import type { OpenHostShell } from '../host.ts';

@@ -1,9 +1,9 @@
 /** The doctor's host checks, based on the data from host/host-probe.ts. */
 
 import { asked, atLeast, atMost, type Check, check, type Found } from '../../api/status/doctor-shapes.ts';
-import { hostProblemText } from '../../api/status/status-text.ts';
 import type { HostProblem } from '../../model/host-problem.ts';
 import { lackedBy, needsText, type Rootless } from '../../model/rootless.ts';
+import { hostProblemText } from '../../wording/status/status-text.ts';
 import { type Owner, ownerText } from './isolation.ts';
 import { newerResticHint } from './restic-version.ts';
 import { poolChecks, type VolumeDirectoryFacts, volumeDirectoryCheck } from './volume-doctor.ts';

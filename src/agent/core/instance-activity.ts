@@ -3,11 +3,11 @@
  * next step.
  */
 
-import { checkText } from '../../api/status/why-instance.ts';
 import { activityChecksMax, type InstanceActivity } from '../../api/workloads/instance-activity.ts';
 import { plural } from '../../base/core/text.ts';
 import type { Millis } from '../../model/ids.ts';
 import { clipReason } from '../../model/workload.ts';
+import { checkText } from '../../wording/status/why-instance.ts';
 import { exitReason } from './exit-reason.ts';
 import type { Health } from './health.ts';
 import { graceOf, type InstanceView, localRestartAt, whyUnwanted } from './instance-step.ts';

@@ -1,9 +1,9 @@
 /** The doctor checks for the volume directory and its storage pool. */
 import { type Check, check, type Found } from '../../api/status/doctor-shapes.ts';
-import { createPoolFix, poolFindings, poolSummary, spaceOf } from '../../api/volumes/storage-pool.ts';
 import { advice, wayText } from '../../base/core/advice.ts';
 import { formatMb } from '../../base/core/text.ts';
 import { type PoolStatus } from '../../model/volume-disk.ts';
+import { createPoolFix, poolFindings, poolSummary, spaceOf } from '../../wording/volumes/storage-pool.ts';
 
 export const readOnlyPlaces = 'Under systemd, the agent cannot write to /home, /root, /usr or /etc';
 

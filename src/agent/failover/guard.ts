@@ -1,13 +1,13 @@
 /** Runs this host's side of automatic failover, as the home of some volumes and the standby of others. */
 
 import type { StandbyAnswer, StandbyAsk } from '../../api/failover/protocol.ts';
-import { maySendGrant, renewEveryMs } from '../../api/failover/rules.ts';
 import type { AssignedVolume } from '../../api/volumes/volume-protocol.ts';
 import { type Clock, pause } from '../../base/clock.ts';
 import { messageOf } from '../../base/core/errors.ts';
 import { type Rng, randomName } from '../../base/core/rng.ts';
 import type { Log } from '../../base/log.ts';
 import type { CellPresence } from '../../model/cell.ts';
+import { maySendGrant, renewEveryMs } from '../../rules/failover.ts';
 import { limit } from '../limit.ts';
 import type { Links } from '../links/links.ts';
 import { Fence } from './fence.ts';

@@ -1,15 +1,16 @@
 /** Gives up this host's volumes while its Docker is down. Everything here works without Docker. */
 
 import type { AssignedLrp } from '../../api/cells/cell-protocol.ts';
-import { type HandoverState, handoverDelayMs, mayBlock, stateOfBlock } from '../../api/failover/handover.ts';
 import type { HandoverAsk } from '../../api/failover/protocol.ts';
-import { renewEveryMs } from '../../api/failover/rules.ts';
+import { type HandoverState } from '../../api/failover/verdicts.ts';
 import { type Clock, pause } from '../../base/clock.ts';
 import { messageOf } from '../../base/core/errors.ts';
 import type { Log } from '../../base/log.ts';
 import { defaultDomain } from '../../model/defaults.ts';
 import { cellWithData } from '../../model/image-data.ts';
 import { isSameVolume, volumeMounts, volumesOf } from '../../model/volume-use.ts';
+import { renewEveryMs } from '../../rules/failover.ts';
+import { handoverDelayMs, mayBlock, stateOfBlock } from '../../rules/handover.ts';
 import type { Assigned } from '../core/assignments.ts';
 import type { Engine } from '../engine.ts';
 import type { Links } from '../links/links.ts';

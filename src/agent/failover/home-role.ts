@@ -1,15 +1,16 @@
 /** The permits for volumes whose active copy is on this host. */
+
+import { type PairVerdict } from '../../api/failover/verdicts.ts';
+import type { FailoverPair } from '../../model/volume-failover.ts';
 import {
   mayStart,
-  type PairVerdict,
   type Permit,
   permitAfterAttempt,
   permitAfterGrant,
   permitAtStart,
   permitMs,
   renewEveryMs,
-} from '../../api/failover/rules.ts';
-import type { FailoverPair } from '../../model/volume-failover.ts';
+} from '../../rules/failover.ts';
 import type { GuardedInstance, SavedFailover } from './ports.ts';
 
 type Home = Omit<SavedFailover['homes'][number], 'isFenced'> & {

@@ -1,20 +1,19 @@
 /** Grants permits to the homes of this host's standby copies, and decides whether it may take over from them. */
 import type { StandbyAsk } from '../../api/failover/protocol.ts';
+import { type PairVerdict, type StandbyVerdict } from '../../api/failover/verdicts.ts';
+import type { Clock } from '../../base/clock.ts';
+import type { FailoverPair } from '../../model/volume-failover.ts';
 import {
-  consent,
-  type PairVerdict,
   readiness,
   renewEveryMs,
   type SavedWatch,
-  type StandbyVerdict,
+  standbyConsent,
   type Watch,
   watchAfterRequest,
   watchAfterSilence,
   watchAtStart,
   watchToSave,
-} from '../../api/failover/rules.ts';
-import type { Clock } from '../../base/clock.ts';
-import type { FailoverPair } from '../../model/volume-failover.ts';
+} from '../../rules/failover.ts';
 import type { PeerMessage } from './peer-link.ts';
 import type { FailoverPorts, SavedFailover } from './ports.ts';
 
@@ -116,7 +115,9 @@ export class StandbyRole {
       if (watch === undefined) return 'unpaired';
 
       const copy = { ageMs: this.#ageOf(setId), maxLossMs };
-      return silentMs === undefined ? readiness(watch, copy, now) : consent(watch, copy, silentMs, now);
+      return silentMs === undefined
+        ? readiness(watch, copy, now)
+        : standbyConsent(watch, copy, silentMs, now);
     });
     return verdicts.find((verdict) => verdict !== 'ready') ?? 'ready';
   }

@@ -1,9 +1,9 @@
 /** Inspects the storage pool that `skep host storage` set up. It can change while the agent runs. */
 import { readdir, readFile, stat, statfs } from 'node:fs/promises';
 import { dirname, join, resolve } from 'node:path';
-import { spaceOf } from '../../api/volumes/storage-pool.ts';
 import { type PoolRecord, poolPaths, poolRecordName, poolRecordSchema } from '../../model/storage-pool.ts';
 import type { PoolStatus } from '../../model/volume-disk.ts';
+import { spaceOf } from '../../wording/volumes/storage-pool.ts';
 
 const tryStat = (path: string) => stat(path).catch(() => undefined);
 

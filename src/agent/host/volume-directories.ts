@@ -6,13 +6,13 @@
 import { constants } from 'node:fs';
 import * as fs from 'node:fs/promises';
 import { dirname, join } from 'node:path';
-import { remountHint } from '../../api/volumes/storage-pool.ts';
 import type { Clock } from '../../base/clock.ts';
 import { errnoOf } from '../../base/core/errno.ts';
 import { messageOf, SkepError } from '../../base/core/errors.ts';
 import { renameDurably, syncDirectory, writeDurably } from '../../base/durable.ts';
 import { drawnIdSchema } from '../../model/volume.ts';
 import { type PoolStatus } from '../../model/volume-disk.ts';
+import { remountHint } from '../../wording/volumes/storage-pool.ts';
 import { type Listing } from '../volumes/core/listing.ts';
 import { type SetLabel, type SetNames, setLabelSchema } from '../volumes/core/set-label.ts';
 import { keepsAge } from '../volumes/core/set-state.ts';

@@ -7,11 +7,11 @@ import type {
   PrimaryStatus,
   WalPosition,
 } from '../../api/mirror/protocol.ts';
-import { noNetworkingText } from '../../api/mirror/text.ts';
 import type { AssignedVolume } from '../../api/volumes/volume-protocol.ts';
 import { SkepError } from '../../base/core/errors.ts';
 import { clipped } from '../../base/core/text.ts';
 import { latestEpoch } from '../../model/volume-disk.ts';
+import { noNetworkingText } from '../../wording/mirror/text.ts';
 import type { CellMirrors, MirrorOptions } from './cell-mirrors.ts';
 import { hasRetiredHistory } from './history.ts';
 import { DatabaseInspector, type DatabaseInstance } from './inspector.ts';

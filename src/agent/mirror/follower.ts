@@ -1,13 +1,13 @@
 /** Builds one follower on this host, keeps it replaying, and seals it for a failover. */
 
 import type { FollowerStatus, WalPosition } from '../../api/mirror/protocol.ts';
-import { alteredText } from '../../api/mirror/text.ts';
 import type { AssignedVolume } from '../../api/volumes/volume-protocol.ts';
 import { exactBackoffMs } from '../../base/core/backoff.ts';
 import { messageOf, SkepError } from '../../base/core/errors.ts';
 import { mirrorPort } from '../../model/reserved-ports.ts';
 import type { WalMark } from '../../model/volume-mirror.ts';
 import { volumeText } from '../../model/volume-use.ts';
+import { alteredText } from '../../wording/mirror/text.ts';
 import { limit } from '../limit.ts';
 import type { SetLabel } from '../volumes/core/set-label.ts';
 import { requireFreeSpace } from '../volumes/free-space.ts';

@@ -1,11 +1,11 @@
 /** Coordinates access to a cell's volumes by containers, transfers, backups and snapshots. */
 
-import { createPoolFix, spaceOf } from '../../api/volumes/storage-pool.ts';
-import { strayWritesError } from '../../api/volumes/stray-writes.ts';
 import type { Clock } from '../../base/clock.ts';
 import { type Way } from '../../base/core/advice.ts';
 import { SkepError } from '../../base/core/errors.ts';
 import type { Log } from '../../base/log.ts';
+import { createPoolFix, spaceOf } from '../../wording/volumes/storage-pool.ts';
+import { strayWritesError } from '../../wording/volumes/stray-writes.ts';
 import type { SpecOwner } from '../core/container-spec.ts';
 import type { Container, Runtime } from '../runtime.ts';
 import type { SetLabel } from './core/set-label.ts';

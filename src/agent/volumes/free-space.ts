@@ -1,9 +1,9 @@
 /** Checks that a new copy of a volume fits on the disk. */
 
-import { spaceOf } from '../../api/volumes/storage-pool.ts';
-import { sizeText } from '../../api/volumes/volume-text.ts';
 import { SkepError } from '../../base/core/errors.ts';
 import { isBelow, poolThresholds } from '../../model/volume-disk.ts';
+import { spaceOf } from '../../wording/volumes/storage-pool.ts';
+import { sizeText } from '../../wording/volumes/volume-text.ts';
 import type { VolumeDirectories } from './directories.ts';
 
 /** The space to keep free, so that a copy cannot fill a disk that other volumes use. */

@@ -3,7 +3,6 @@
  * deletes what an operator has removed, and reports what it finds.
  */
 
-import { spaceOf } from '../../api/volumes/storage-pool.ts';
 import { type AssignedVolume, type AssignedVolumes, hasDrifted } from '../../api/volumes/volume-protocol.ts';
 import { pause } from '../../base/clock.ts';
 import { messageOf } from '../../base/core/errors.ts';
@@ -13,6 +12,7 @@ import type { CellPresence } from '../../model/cell.ts';
 import { defaults } from '../../model/defaults.ts';
 import { isPoolBelow, type VolumeDisk } from '../../model/volume-disk.ts';
 import { volumeText } from '../../model/volume-use.ts';
+import { spaceOf } from '../../wording/volumes/storage-pool.ts';
 import type { CellContext } from '../cell-context.ts';
 import type { CellOptions } from '../cell-parts.ts';
 import type { Assigned } from '../core/assignments.ts';

@@ -1,9 +1,9 @@
 /** Tests that a cell runs each task at most once, whatever fails along the way. */
 import { expect, test } from 'vitest';
 import { type CellWorld, cellWorld } from '../../../test/kit/cells/cell-world.ts';
-import { taskFailureText } from '../../api/workloads/crash-text.ts';
 import { SkepError } from '../../base/core/errors.ts';
 import type { HostProblem } from '../../model/host-problem.ts';
+import { taskFailureText } from '../../wording/workloads/crash-text.ts';
 import type { HostProblemSource } from '../host.ts';
 
 const job = { exits: { afterMs: 3_000, code: 0 }, files: { '/out': 'forty-two\n' } };

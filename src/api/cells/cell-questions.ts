@@ -14,8 +14,8 @@ import {
   type ForeignAsk,
   importedPathSchema,
 } from '../applications/foreign-shapes.ts';
-import { handoverStates } from '../failover/handover.ts';
 import { standbyAnswerSchema } from '../failover/protocol.ts';
+import { handoverStates } from '../failover/verdicts.ts';
 import { rebootAnswerSchema } from '../hosts/reboot-question.ts';
 import { copiesSchema } from '../images/image-copies.ts';
 import { storedImageSchema } from '../images/image-list-routes.ts';

@@ -1,7 +1,7 @@
 /** The messages that servers and hosts exchange about automatic failover. */
 import { z } from 'zod';
 import { failoverPairSchema } from '../../model/volume-failover.ts';
-import { pairVerdicts, standbyVerdicts } from './rules.ts';
+import { pairVerdicts, standbyVerdicts } from './verdicts.ts';
 
 /**
  * Asks a quorum for a verdict on each failover pair that a host has saved. The response also includes any new pairs.

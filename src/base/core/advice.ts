@@ -6,7 +6,7 @@ export interface Way {
   readonly text: string;
   /** Ready-to-run arguments to `skep`. Omitted if the fix has no command or requires choosing a value. */
   readonly command?: readonly string[] | undefined;
-  /** What the fix discards, such as `the writes since that backup`. Other costs are in api/status/fix-costs.ts. */
+  /** What the fix discards, such as `the writes since that backup`. Other costs are in wording/status/fix-costs.ts. */
   readonly loses?: string | undefined;
   /** Set if following the advice changes nothing, because it only shows details or suggests waiting. */
   readonly onlyReads?: boolean | undefined;

@@ -1,14 +1,14 @@
 /** `skep alert add`: saves a channel and sends a test message. */
 
-import { filterText } from '../../api/alerts/alert-text.ts';
 import { type ChannelKind, channelKinds, parseChannelUrl } from '../../api/alerts/channel-url.ts';
-import { readCa } from '../ca-flag.ts';
-import { type Cli, isData, printData, runCli } from '../cli.ts';
-import { Command, Option } from '../command.ts';
-import { choiceOption, withGlobals } from '../flags.ts';
-import type { Host } from '../io.ts';
-import { readSecretUrl } from '../secret-url.ts';
-import { collect, inFlags } from '../workloads/spec-flags.ts';
+import { filterText } from '../../wording/alerts/alert-text.ts';
+import { readCa } from '../auth/ca-flag.ts';
+import { Command, Option } from '../parsing/command.ts';
+import { choiceOption, collect, withGlobals } from '../parsing/flags.ts';
+import { type Cli, isMachineOutput, printData, runCli } from '../session/cli.ts';
+import { readSecretUrl } from '../session/secret-url.ts';
+import type { CliProcess } from '../terminal/io.ts';
+import { inFlags } from '../workload-flags/spec-flags.ts';
 import { sendTest, type TestResult } from './send-test.ts';
 
 const manual = `
@@ -47,7 +47,7 @@ interface Flags {
   readonly test: boolean;
 }
 
-export function addCommand(host: Host): Command {
+export function addCommand(host: CliProcess): Command {
   const types = channelKinds.filter((kind) => kind !== 'heartbeat');
   const heartbeat = 'ping the URL every minute, so an external monitor can detect a cluster outage';
   const command = new Command('add')
@@ -101,14 +101,14 @@ async function add(cli: Cli, args: readonly string[], flags: Flags): Promise<num
   }
   if (signingKey !== undefined) {
     cli.note('Use this key to verify message signatures. It will not be shown again.');
-    if (!isData(cli)) cli.print(signingKey);
+    if (!isMachineOutput(cli)) cli.print(signingKey);
   }
   let test: TestResult | undefined;
   try {
     if (flags.test) test = await sendTest(cli, channel.name);
   } finally {
     // Print even after Ctrl-C, because the signing key is returned only once.
-    if (isData(cli))
+    if (isMachineOutput(cli))
       await printData(cli, { name: channel.name, kind, shown: channel.shown, signingKey, test });
   }
   if (test?.failure === undefined) return 0;

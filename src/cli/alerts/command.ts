@@ -1,11 +1,11 @@
 /** `skep alert`: manages alert channels and mute rules. */
 
-import { noChannelText, reachesNobody } from '../../api/alerts/alert-text.ts';
-import { type Cli, isData, printData, runCli } from '../cli.ts';
-import { Command } from '../command.ts';
-import { withGlobals } from '../flags.ts';
-import type { Host } from '../io.ts';
-import { confirm } from '../prompt.ts';
+import { hasNoAlertChannel, noChannelText } from '../../wording/alerts/alert-text.ts';
+import { Command } from '../parsing/command.ts';
+import { withGlobals } from '../parsing/flags.ts';
+import { type Cli, isMachineOutput, printData, runCli } from '../session/cli.ts';
+import { confirm } from '../session/prompt.ts';
+import type { CliProcess } from '../terminal/io.ts';
 import { addCommand } from './add.ts';
 import { listCommand } from './list.ts';
 import { muteCommand, unmuteCommand } from './mute.ts';
@@ -20,7 +20,7 @@ Examples:
   $ skep alert ls
   $ skep alert mute host-c --for 2h --reason 'new disk'`;
 
-export function alertCommand(host: Host): Command {
+export function alertCommand(host: CliProcess): Command {
   return new Command('alert')
     .description('Sends alerts by email, webhook, ntfy, Gotify, Telegram, Slack, Mattermost or Discord.')
     .usage('COMMAND [OPTIONS]')
@@ -33,7 +33,7 @@ export function alertCommand(host: Host): Command {
     .details(manual);
 }
 
-function removeCommand(host: Host): Command {
+function removeCommand(host: CliProcess): Command {
   const command = new Command('rm')
     .aliases(['remove', 'delete'])
     .summary('remove a channel')
@@ -52,11 +52,12 @@ async function remove(cli: Cli, name: string): Promise<undefined> {
   // Skip the prompt for an unknown name, which the server rejects.
   if (channel !== undefined) await confirm(cli, `Remove channel ${name} (${channel.shown})?`);
   const { revision } = await client.call('removeAlertChannel', { params: { name } }, { signal });
-  if (isData(cli)) await printData(cli, { name, revision });
+  if (isMachineOutput(cli)) await printData(cli, { name, revision });
   cli.note(`Removed channel ${name}.`);
   if (channel?.kind === 'heartbeat')
     cli.note(
       'Also remove the heartbeat check from your monitoring service, or that service will report an outage.',
     );
-  else if (reachesNobody(channels.filter((one) => one !== channel))) cli.warn(`Warning: ${noChannelText}.`);
+  else if (hasNoAlertChannel(channels.filter((one) => one !== channel)))
+    cli.warn(`Warning: ${noChannelText}.`);
 }

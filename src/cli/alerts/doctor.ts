@@ -1,7 +1,8 @@
 /** The alert check in `skep doctor`. A failing channel is reported separately, as a problem. */
-import { noChannelText, reachesNobody } from '../../api/alerts/alert-text.ts';
+
 import { type Check, check } from '../../api/status/doctor-shapes.ts';
-import type { Cli } from '../cli.ts';
+import { hasNoAlertChannel, noChannelText } from '../../wording/alerts/alert-text.ts';
+import type { Cli } from '../session/cli.ts';
 
 const deadlineMs = 5_000;
 
@@ -9,7 +10,7 @@ const deadlineMs = 5_000;
 export async function alertChecks({ client, signal }: Cli): Promise<Check[]> {
   try {
     const { channels } = await client.call('listAlerts', {}, { signal, deadlineMs });
-    return reachesNobody(channels) ? [check('alerts', 'warn', noChannelText, 'skep alert add URL')] : [];
+    return hasNoAlertChannel(channels) ? [check('alerts', 'warn', noChannelText, 'skep alert add URL')] : [];
   } catch {
     signal.throwIfAborted();
     // Other checks report an unreachable server.

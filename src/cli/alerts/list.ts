@@ -1,22 +1,22 @@
 /** `skep alert ls`: lists channels, firing alerts and mute rules. */
 
 import type { AlertView, ChannelView } from '../../api/alerts/alert-routes.ts';
+import type { Mute } from '../../model/alert.ts';
 import {
   deliveryText,
   filterText,
+  hasNoAlertChannel,
   healthText,
   noChannelText,
-  reachesNobody,
-} from '../../api/alerts/alert-text.ts';
-import type { Mute } from '../../model/alert.ts';
-import { type Cli, isData, printData, printListing, runCli } from '../cli.ts';
-import { Command } from '../command.ts';
+} from '../../wording/alerts/alert-text.ts';
 import { formatAge, formatDuration } from '../core/format.ts';
 import type { Column } from '../core/table.ts';
-import { withGlobals } from '../flags.ts';
-import type { Host } from '../io.ts';
+import { Command } from '../parsing/command.ts';
+import { withGlobals } from '../parsing/flags.ts';
+import { type Cli, isMachineOutput, printData, printListing, runCli } from '../session/cli.ts';
+import type { CliProcess } from '../terminal/io.ts';
 
-export function listCommand(host: Host): Command {
+export function listCommand(host: CliProcess): Command {
   const command = new Command('ls')
     .alias('list')
     .summary('list channels, active alerts and mute rules')
@@ -63,7 +63,7 @@ const muteColumns = (now: number): Column<Mute>[] => [
 
 async function list(cli: Cli): Promise<undefined> {
   const answer = await cli.client.call('listAlerts', {}, { signal: cli.signal });
-  if (isData(cli)) {
+  if (isMachineOutput(cli)) {
     await printData(cli, answer);
     return;
   }
@@ -86,6 +86,6 @@ async function list(cli: Cli): Promise<undefined> {
   for (const channel of channels.filter(({ health }) => health === 'failing')) {
     cli.warn(`${channel.name} is ${healthText(channel, now)}`);
   }
-  if (reachesNobody(channels)) cli.note(`Note: ${noChannelText}. To add one: skep alert add URL`);
+  if (hasNoAlertChannel(channels)) cli.note(`Note: ${noChannelText}. To add one: skep alert add URL`);
   else if (firing.length === 0) cli.note('No alerts are firing.');
 }

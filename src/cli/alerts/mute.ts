@@ -1,14 +1,14 @@
 /** `skep alert mute` and `unmute`. */
 
-import { mutedText } from '../../api/alerts/alert-text.ts';
 import { shellWord } from '../../base/core/text.ts';
-import { type Cli, isData, printData, runCli } from '../cli.ts';
-import { Command, Option } from '../command.ts';
+import { mutedText } from '../../wording/alerts/alert-text.ts';
 import { formatDuration } from '../core/format.ts';
 import { parseDurationMs, wrongValue } from '../core/quantity.ts';
-import { withGlobals } from '../flags.ts';
-import type { Host } from '../io.ts';
-import { inFlags } from '../workloads/spec-flags.ts';
+import { Command, Option } from '../parsing/command.ts';
+import { withGlobals } from '../parsing/flags.ts';
+import { type Cli, isMachineOutput, printData, runCli } from '../session/cli.ts';
+import type { CliProcess } from '../terminal/io.ts';
+import { inFlags } from '../workload-flags/spec-flags.ts';
 
 const manual = `
 If a problem is still unresolved when the mute expires, its alert is sent then. Heartbeats
@@ -30,7 +30,7 @@ function parseFor(text: string): number {
   throw wrongValue('--for', text, 'a duration from 1s to 30d');
 }
 
-export function muteCommand(host: Host): Command {
+export function muteCommand(host: CliProcess): Command {
   const command = new Command('mute')
     .summary('mute new alerts temporarily')
     .description('Mutes new alerts temporarily.')
@@ -52,13 +52,13 @@ export function muteCommand(host: Host): Command {
 async function mute(cli: Cli, target: string | undefined, flags: Flags): Promise<undefined> {
   const body = { target, forMs: flags.for, reason: flags.reason };
   const answer = await inFlags(cli.client.call('muteAlerts', { body }, { signal: cli.signal }));
-  if (isData(cli)) await printData(cli, answer.mute);
+  if (isMachineOutput(cli)) await printData(cli, answer.mute);
   const undo = `skep alert unmute${target === undefined ? '' : ` ${shellWord(target)}`}`;
   cli.note(`Muted ${mutedText(answer.mute)} for ${formatDuration(flags.for)}. To unmute: ${undo}`);
   for (const note of answer.notes) cli.warn(`Note: ${note}.`);
 }
 
-export function unmuteCommand(host: Host): Command {
+export function unmuteCommand(host: CliProcess): Command {
   const command = new Command('unmute')
     .summary('unmute alerts before their mute period ends')
     .description('Unmutes alerts before their mute period ends.')
@@ -70,6 +70,6 @@ export function unmuteCommand(host: Host): Command {
 
 async function unmute(cli: Cli, target: string | undefined): Promise<undefined> {
   const { ended } = await cli.client.call('unmuteAlerts', { query: { target } }, { signal: cli.signal });
-  if (isData(cli)) await printData(cli, ended);
+  if (isMachineOutput(cli)) await printData(cli, ended);
   for (const one of ended) cli.note(`Unmuted ${mutedText(one)}.`);
 }

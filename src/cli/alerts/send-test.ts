@@ -1,16 +1,16 @@
 /** `skep alert test`: sends a test message from a server and reports the result. */
 
-import { noChannelText } from '../../api/alerts/alert-text.ts';
 import type { RouteOutput } from '../../api/endpoints.ts';
 import { SkepError } from '../../base/core/errors.ts';
-import { type Cli, isData, printData, runCli } from '../cli.ts';
-import { Command } from '../command.ts';
-import { withGlobals } from '../flags.ts';
-import type { Host } from '../io.ts';
+import { noChannelText } from '../../wording/alerts/alert-text.ts';
+import { Command } from '../parsing/command.ts';
+import { withGlobals } from '../parsing/flags.ts';
+import { type Cli, isMachineOutput, printData, runCli } from '../session/cli.ts';
+import type { CliProcess } from '../terminal/io.ts';
 
 export type TestResult = RouteOutput<'testAlertChannel'>;
 
-export function testCommand(host: Host): Command {
+export function testCommand(host: CliProcess): Command {
   const command = new Command('test')
     .summary('send a test message')
     .description(
@@ -34,7 +34,7 @@ async function testAll(cli: Cli, given: readonly string[]): Promise<number> {
   // Test in parallel, so that an unresponsive channel does not delay the others.
   const names = known.filter((name) => given.length === 0 || given.includes(name));
   const results = await Promise.all(names.map((name) => sendTest(cli, name)));
-  if (isData(cli)) await printData(cli, results);
+  if (isMachineOutput(cli)) await printData(cli, results);
   return results.some(({ failure }) => failure !== undefined) ? 1 : 0;
 }
 

@@ -1,14 +1,14 @@
 /** Formats an application's plan and deployment progress for display. */
 
 import type { ApplicationPlan } from '../../api/applications/application-shapes.ts';
-import { planEntries, stepWord } from '../../api/applications/application-text.ts';
 import { verdictLines } from '../../api/failover/verdict.ts';
 import type { Step } from '../../model/application-record.ts';
+import { planEntries, stepWord } from '../../wording/applications/application-text.ts';
 import { escapeText } from '../core/escape.ts';
 import type { Colour, Paint } from '../core/format.ts';
 import { renderTable } from '../core/table.ts';
 
-export { planQuestion } from '../../api/applications/application-text.ts';
+export { planQuestion } from '../../wording/applications/application-text.ts';
 
 const colours: Readonly<Record<string, Colour>> = { '+': 'green', '~': 'yellow', '-': 'red' };
 

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import type { ApplicationPlan } from '../../api/applications/application-shapes.ts';
-import type { Cli } from '../cli.ts';
+import type { Cli } from '../session/cli.ts';
 import { askAboutPlan, refuseOldVersion } from './apply.ts';
 
 test('the prompt says that anonymous volume data is left behind and kept, not deleted', async () => {

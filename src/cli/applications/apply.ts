@@ -4,17 +4,17 @@ import type { ApplicationPlan } from '../../api/applications/application-shapes.
 import type { RouteInput } from '../../api/endpoints.ts';
 import { obstacleLines } from '../../api/failover/verdict.ts';
 import { startsWithoutText } from '../../api/volumes/kept-data.ts';
-import { refuseUncheckedData } from '../../api/volumes/unchecked-data.ts';
 import { SkepError } from '../../base/core/errors.ts';
 import { keptDays } from '../../model/image-data.ts';
-import { type Cli, isData, printData } from '../cli.ts';
+import { refuseUncheckedData } from '../../wording/volumes/unchecked-data.ts';
 import { painted } from '../core/escape.ts';
 import { exitCodes } from '../core/exit-codes.ts';
-import { whileAnswering } from '../feeds.ts';
-import { askPlan, confirm, confirmName } from '../prompt.ts';
-import { skipsWatch, type UntilFlag } from '../updates/until-flag.ts';
+import { applicationIfAny } from '../names/find-application.ts';
+import { skipsWatch, type UntilFlag } from '../progress/until-flag.ts';
+import { type Cli, isMachineOutput, printData } from '../session/cli.ts';
+import { whileServerResponds } from '../session/feeds.ts';
+import { askPlan, confirm, confirmName } from '../session/prompt.ts';
 import { applicationPlanLines, planQuestion, warningLines } from './application-prose.ts';
-import { applicationIfAny } from './find.ts';
 import { followApply, untilHealthy } from './follow.ts';
 import { applyTimeoutMs } from './follow-flags.ts';
 import { applicationInForce } from './in-force.ts';
@@ -64,7 +64,7 @@ export async function planAndApply(
 
   const lines = formatPlan(cli, plan, hooks);
   if (flags.plan === true) {
-    if (isData(cli)) await printData(cli, plan);
+    if (isMachineOutput(cli)) await printData(cli, plan);
     else for (const line of lines) cli.print(line);
     return plan.hasChanges ? exitCodes.changes : exitCodes.done;
   }
@@ -117,7 +117,7 @@ async function applyPlan(
   const finalRequest = hooks?.applied?.(plan) ?? request;
   const { basis } = hooks?.isReplanned === true ? await fetchPlan(cli, name, finalRequest) : plan;
   const body = { ...finalRequest, basis, message: flags.message };
-  const { id } = await whileAnswering(cli, `Submitting ${name}`, ({ signal }) =>
+  const { id } = await whileServerResponds(cli, `Submitting ${name}`, ({ signal }) =>
     cli.client.call('applyApplication', { params: { name }, body }, { signal, deadlineMs: applyDeadlineMs }),
   );
   if (id === undefined) return await waitForCurrentRevision(cli, name, request, wait);

@@ -2,20 +2,20 @@
 
 import type { ApplicationRow, ApplicationServiceView } from '../../api/applications/application-shapes.ts';
 import { verdictLines } from '../../api/failover/verdict.ts';
-import { commitCell, followLines } from '../../api/gitops/follow-text.ts';
-import { sidecarCounts } from '../../api/workloads/sidecar-text.ts';
 import { someOf } from '../../base/core/text.ts';
 import type { ProcessGuid } from '../../model/ids.ts';
 import { withSidecarName } from '../../model/sidecar-use.ts';
-import { type Cli, isData, printData, printListing, runCli } from '../cli.ts';
-import { Command } from '../command.ts';
+import { commitCell, followLines } from '../../wording/gitops/follow-text.ts';
+import { sidecarCounts } from '../../wording/workloads/sidecar-text.ts';
 import { formatAge } from '../core/format.ts';
 import type { Column } from '../core/table.ts';
-import { withGlobals } from '../flags.ts';
-import type { Host } from '../io.ts';
+import { here, requireApplicationHere } from '../names/application-here.ts';
+import { findApplication } from '../names/find-application.ts';
+import { Command } from '../parsing/command.ts';
+import { withGlobals } from '../parsing/flags.ts';
+import { type Cli, isMachineOutput, printData, printListing, runCli } from '../session/cli.ts';
+import type { CliProcess } from '../terminal/io.ts';
 import { stepLines } from './application-prose.ts';
-import { findApplication } from './find.ts';
-import { here, requireApplicationHere } from './here.ts';
 
 const manual = `
 READY excludes one-shot instances that have completed. ERR/S is the rate of 5xx responses.
@@ -27,7 +27,7 @@ Examples:
   $ skep apps shop
   $ skep logs --app shop`;
 
-export function appsCommand(host: Host): Command {
+export function appsCommand(host: CliProcess): Command {
   const command = new Command('apps')
     .summary("list applications, or an application's services")
     .description('Lists all applications, or the services in one application.')
@@ -128,7 +128,7 @@ const withSidecarRows = (service: ApplicationServiceView): ApplicationServiceVie
 export async function listServices(cli: Cli, given: string): Promise<undefined> {
   const name = given === here ? await requireApplicationHere(cli, 'specify an application') : given;
   const view = await findApplication(cli, name);
-  if (isData(cli)) {
+  if (isMachineOutput(cli)) {
     await printData(cli, view);
     return undefined;
   }

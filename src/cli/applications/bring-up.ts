@@ -11,18 +11,18 @@ import type { CellId } from '../../model/ids.ts';
 import { fullImageName } from '../../model/image-name.ts';
 import { withoutIngressMode } from '../../model/local-ports.ts';
 import { volumeMounts } from '../../model/volume-use.ts';
-import type { Cli } from '../cli.ts';
 import { exitCodes } from '../core/exit-codes.ts';
-import { confirmSurprise } from '../prompt.ts';
+import { applicationIfAny } from '../names/find-application.ts';
+import { type SnapshotFlag } from '../parsing/snapshot-flag.ts';
 import { type RehearseFlags, rehearseRequest } from '../rehearsals/rehearse.ts';
-import { type SnapshotFlag } from '../updates/snapshot-flag.ts';
+import type { Cli } from '../session/cli.ts';
+import { confirmSideEffect } from '../session/prompt.ts';
 import { type ApplyFlags, type DeployHooks, fetchPlan, planAndApply } from './apply.ts';
 import { dueBackups, setBackups, withBackups } from './backups.ts';
 import { buildImages } from './build.ts';
 import { printFindings } from './check.ts';
 import { checkDirectories, withMigrationHint } from './compose-project.ts';
 import { fillVolumes, refuseUnknownRefill } from './fill.ts';
-import { applicationIfAny } from './find.ts';
 import type { Loaded } from './load.ts';
 import { bindMountLines, missingSettings } from './plan-end.ts';
 import { findRenewals, renewVolumes, withRenewals } from './renew.ts';
@@ -71,7 +71,7 @@ export async function bringUp(
   refuseUnknownRefill(uploads, refill);
   const adopt = parseAdoptFlags(flags.adopt);
 
-  if (project.remark !== undefined) await confirmSurprise(cli, project.remark, flags);
+  if (project.remark !== undefined) await confirmSideEffect(cli, project.remark, flags);
 
   // Build the images, and assemble the request.
   const keep = only === undefined ? await keptByProfile(cli, reading) : undefined;

@@ -6,8 +6,8 @@ import { shellWord } from '../../base/core/text.ts';
 import { dockerPlatform } from '../../compose/translate/build-platform.ts';
 import type { Build } from '../../compose/translate/builds.ts';
 import { splitImage } from '../../model/image-name.ts';
-import type { Cli } from '../cli.ts';
-import { confirm } from '../prompt.ts';
+import type { Cli } from '../session/cli.ts';
+import { confirm } from '../session/prompt.ts';
 import { ask, type BuildOptions, failedBuild, runBuilder } from './build-docker.ts';
 
 type Where = Pick<BuildOptions, 'folder' | 'platform'>;

@@ -8,8 +8,8 @@ import { readJson } from '../../base/core/read-json.ts';
 import { familyOf } from '../../base/cpu-share.ts';
 import type { Build } from '../../compose/translate/builds.ts';
 import { isExact, splitImage } from '../../model/image-name.ts';
-import type { Cli } from '../cli.ts';
 import { escapeLines, verbatim } from '../core/escape.ts';
+import type { Cli } from '../session/cli.ts';
 import type { LocalBase } from './build-inputs.ts';
 
 const buildMaxMs = 6 * 3_600_000;

@@ -1,10 +1,10 @@
 /** `skep build`: builds the images of a Compose project without deploying them. */
 
-import { runCli } from '../cli.ts';
-import { type Cli, isData, printData } from '../cli-parts.ts';
-import { Command } from '../command.ts';
-import { withGlobals } from '../flags.ts';
-import type { Host } from '../io.ts';
+import { Command } from '../parsing/command.ts';
+import { withGlobals } from '../parsing/flags.ts';
+import { runCli } from '../session/cli.ts';
+import { type Cli, isMachineOutput, printData } from '../session/cli-parts.ts';
+import type { CliProcess } from '../terminal/io.ts';
 import { selectServices } from './bring-up.ts';
 import { buildImages } from './build.ts';
 import { printFindings } from './check.ts';
@@ -23,7 +23,7 @@ Examples:
   $ skep build
   $ skep build --no-cache web`;
 
-export function buildCommand(host: Host): Command {
+export function buildCommand(host: CliProcess): Command {
   const command = new Command('build')
     .summary("build a Compose project's images")
     .description("Builds the images of a Compose project's services without deploying them.")
@@ -64,7 +64,7 @@ async function build(cli: Cli, [name, ...services]: readonly string[], flags: Fl
     .filter((one) => selected.builds.some(({ service }) => service === one.name))
     .map((one) => ({ service: one.name, image: one.image }));
   if (built.length === 0) cli.note('No services to build.');
-  if (isData(cli)) await printData(cli, built);
+  if (isMachineOutput(cli)) await printData(cli, built);
   else
     for (const { service, image } of built) cli.print(cli.format === 'name' ? image : `${service}: ${image}`);
 }

@@ -3,7 +3,7 @@ import { hash } from 'node:crypto';
 import { SkepError } from '../../base/core/errors.ts';
 import type { Build } from '../../compose/translate/builds.ts';
 import { fullImageName, splitImage } from '../../model/image-name.ts';
-import type { Cli } from '../cli.ts';
+import type { Cli } from '../session/cli.ts';
 import { ask } from './build-docker.ts';
 
 /** The image tag for rehearsals. It is reused each time, so that old images do not pile up. */

@@ -16,10 +16,10 @@ import { serviceNamesOf } from '../../model/application-names.ts';
 import { cellLabels } from '../../model/cell-labels.ts';
 import type { DesiredLrpSpec } from '../../model/desired-lrp.ts';
 import { fullImageName, splitImage } from '../../model/image-name.ts';
-import type { Cli } from '../cli.ts';
 import { exitCodes } from '../core/exit-codes.ts';
 import { pushAll } from '../images/push.ts';
-import { ifAllowed } from '../lookup.ts';
+import { unlessUnauthorized } from '../names/lookup.ts';
+import type { Cli } from '../session/cli.ts';
 import { commandWarning, runBuildCommand } from './build-command.ts';
 import { canPullBases, findLocalBase, runBuild } from './build-docker.ts';
 import { type BuildEnvironment, type Inputs, inputsOf } from './build-inputs.ts';
@@ -232,7 +232,7 @@ async function cellsOf({ client, signal }: Cli): Promise<BuildCell[]> {
   );
   // With one CPU architecture it does not matter which cells are servers.
   const isMixed = new Set(views.map(({ presence }) => presence.arch)).size > 1;
-  const servers = isMixed ? (await ifAllowed(client.call('status', {}, { signal })))?.servers : [];
+  const servers = isMixed ? (await unlessUnauthorized(client.call('status', {}, { signal })))?.servers : [];
   return views.map(({ presence, spec }) => ({
     ...presence,
     labels: cellLabels(presence, spec),

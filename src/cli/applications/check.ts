@@ -1,11 +1,12 @@
 /** Prints findings for Compose files, and implements `skep up --check`. */
-import { settingsOf, targetsText } from '../../api/routes/route-text.ts';
+
 import type { Finding } from '../../compose/read/finding.ts';
 import { printable } from '../../compose/read/printable.ts';
 import { redactedProject } from '../../compose/translate/redact.ts';
 import { routeName } from '../../model/route.ts';
-import { type Cli, printData } from '../cli.ts';
+import { settingsOf, targetsText } from '../../wording/routes/route-text.ts';
 import { exitCodes } from '../core/exit-codes.ts';
+import { type Cli, printData } from '../session/cli.ts';
 import type { Loaded } from './load.ts';
 import { bindMountLines, settingLines } from './plan-end.ts';
 

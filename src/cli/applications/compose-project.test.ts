@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { buildService, buildShop } from '../../../test/kit/applications/application-world.ts';
 import type { ApplicationPlan } from '../../api/applications/application-shapes.ts';
-import type { Cli } from '../cli.ts';
+import type { Cli } from '../session/cli.ts';
 import { checkDirectories } from './compose-project.ts';
 import type { Move } from './take-over-facts.ts';
 

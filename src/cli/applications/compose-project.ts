@@ -4,7 +4,6 @@ import { realpath } from 'node:fs/promises';
 import { hostname } from 'node:os';
 import { join } from 'node:path';
 import type { ApplicationPlan } from '../../api/applications/application-shapes.ts';
-import { uncheckedDataHint } from '../../api/volumes/unchecked-data.ts';
 import { SkepError } from '../../base/core/errors.ts';
 import { someOf } from '../../base/core/text.ts';
 import {
@@ -18,15 +17,16 @@ import {
 import { holdsData } from '../../compose/take-over/order.ts';
 import { type TakeOverFacts, titleOf } from '../../compose/take-over/review.ts';
 import type { ApplicationSpec } from '../../model/application.ts';
-import type { Cli } from '../cli.ts';
-import { ifAllowed } from '../lookup.ts';
-import { applicationIfAny } from './find.ts';
+import { uncheckedDataHint } from '../../wording/volumes/unchecked-data.ts';
+import { applicationIfAny } from '../names/find-application.ts';
+import { unlessUnauthorized } from '../names/lookup.ts';
+import type { Cli } from '../session/cli.ts';
 import { glanceMs, type Move, surveyDeadlineMs } from './take-over-facts.ts';
 
 /** Finds nothing for a user who may not inspect the hosts. */
 export async function findProject({ client, signal }: Cli, project: string, deadlineMs = surveyDeadlineMs) {
   const asking = client.call('surveyEngines', { body: { volumes: [], project } }, { signal, deadlineMs });
-  const survey = await ifAllowed(asking);
+  const survey = await unlessUnauthorized(asking);
   const containers = (survey?.cells ?? []).flatMap((cell) =>
     (cell.containers ?? []).map(
       (one): HostedContainer => ({ ...one, host: cell.cellId, hostname: cell.hostname }),

@@ -5,23 +5,23 @@ import { leavesText } from '../../api/volumes/kept-data.ts';
 import { SkepError } from '../../base/core/errors.ts';
 import { plural, someOf } from '../../base/core/text.ts';
 import { volumeText } from '../../model/volume-use.ts';
-import { type Cli, isData, printData, runCli } from '../cli.ts';
-import { Command } from '../command.ts';
 import { exitCodes } from '../core/exit-codes.ts';
-import { withGlobals } from '../flags.ts';
-import { checkRequest } from '../grammar/check-request.ts';
-import { edgeInForce } from '../in-force.ts';
-import type { Host } from '../io.ts';
-import { listTasks } from '../lookup.ts';
-import { confirm } from '../prompt.ts';
+import { applicationHere, requireApplicationHere } from '../names/application-here.ts';
+import { applicationIfAny, findApplication, unlessNotFound } from '../names/find-application.ts';
+import { listTasks } from '../names/lookup.ts';
+import { Command } from '../parsing/command.ts';
+import { withGlobals } from '../parsing/flags.ts';
+import { edgeInForce } from '../progress/in-force.ts';
 import { tellLostLogins } from '../routes/of-login.ts';
 import { tellLostSchedules } from '../schedules/of-application.ts';
+import { checkRequest } from '../session/check-request.ts';
+import { type Cli, isMachineOutput, printData, runCli } from '../session/cli.ts';
+import { confirm } from '../session/prompt.ts';
+import type { CliProcess } from '../terminal/io.ts';
 import { tellImageData } from '../volumes/image-data.ts';
 import { type ApplyFlags, planAndApply } from './apply.ts';
-import { applicationIfAny, findApplication, ifAny } from './find.ts';
 import { followApply } from './follow.ts';
 import { applyTimeoutMs, withFollowFlags } from './follow-flags.ts';
-import { applicationHere, requireApplicationHere } from './here.ts';
 import { limitScope, type ScopeFlag, scopeOption } from './project-scope.ts';
 import { releaseAfterDown } from './release-volumes.ts';
 
@@ -40,7 +40,7 @@ Examples:
   $ skep down shop
   $ skep down shop --forget --yes`;
 
-export function downCommand(host: Host): Command {
+export function downCommand(host: CliProcess): Command {
   const command = new Command('down')
     .summary("remove an application's services, keeping its volumes")
     .description("Removes an application's services and routes.")
@@ -125,7 +125,7 @@ async function tasksToCancel(cli: Cli, name: string, removeOrphans: boolean): Pr
 }
 
 async function cancelTask(cli: Cli, guid: string): Promise<void> {
-  await ifAny(cli.client.call('cancelTask', { params: { guid } }, cli)).catch((error: unknown) => {
+  await unlessNotFound(cli.client.call('cancelTask', { params: { guid } }, cli)).catch((error: unknown) => {
     // The task may have finished in the meantime.
     if (!(error instanceof SkepError) || error.code !== 'InvalidStateTransition') throw error;
   });
@@ -160,7 +160,7 @@ async function printPlan(cli: Cli, view: ApplicationView, forget: boolean): Prom
     `${forget ? 'deletes' : 'keeps  '}  its history, secrets and files`,
     ...keptVolumes.map((volume) => `keeps    volume ${volume}`),
   ];
-  if (isData(cli)) await printData(cli, { name, services, addresses, keptVolumes, forget });
+  if (isMachineOutput(cli)) await printData(cli, { name, services, addresses, keptVolumes, forget });
   else for (const line of lines) cli.print(line);
   return state === 'down' && !forget ? exitCodes.done : exitCodes.changes;
 }

@@ -1,11 +1,11 @@
 /** `skep app drill`. */
 
-import { runCli } from '../cli.ts';
-import { Command, planOption } from '../command.ts';
 import { parseDurationMs } from '../core/quantity.ts';
-import { withGlobals } from '../flags.ts';
-import type { Host } from '../io.ts';
+import { Command, planOption } from '../parsing/command.ts';
+import { withGlobals } from '../parsing/flags.ts';
 import { type RehearseFlags, rehearse } from '../rehearsals/rehearse.ts';
+import { runCli } from '../session/cli.ts';
+import type { CliProcess } from '../terminal/io.ts';
 
 const manual = `
 Skep clones the standby copies on the host that would take over, and starts an isolated test
@@ -19,7 +19,7 @@ Examples:
   $ skep app drill shop
   $ skep app drill shop --plan`;
 
-export function appDrillCommand(host: Host): Command {
+export function appDrillCommand(host: CliProcess): Command {
   const command: Command = new Command('drill')
     .summary("test an application's failover without downtime")
     .description('Tests whether an application starts from its standby copies.')

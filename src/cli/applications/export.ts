@@ -6,12 +6,12 @@ import { exportApplication, exportLrps } from '../../compose/export/export.ts';
 import type { ApplicationSpec } from '../../model/application.ts';
 import { chosenSettings } from '../../model/backup-limits.ts';
 import type { DesiredLrp } from '../../model/desired-lrp.ts';
-import { type Cli, isData, printData, runCli } from '../cli.ts';
-import { Command } from '../command.ts';
 import { escapeData, escapeText } from '../core/escape.ts';
-import { withGlobals } from '../flags.ts';
-import type { Host } from '../io.ts';
-import { parse } from '../yaml.ts';
+import { Command } from '../parsing/command.ts';
+import { withGlobals } from '../parsing/flags.ts';
+import { type Cli, isMachineOutput, printData, runCli } from '../session/cli.ts';
+import { parse } from '../session/yaml.ts';
+import type { CliProcess } from '../terminal/io.ts';
 
 const manual = `
 The file describes what is currently running, including manual changes. Secrets appear as
@@ -23,7 +23,7 @@ Examples:
   $ skep export shop > shop.yml
   $ skep up -f shop.yml --plan`;
 
-export function exportCommand(host: Host): Command {
+export function exportCommand(host: CliProcess): Command {
   const command = new Command('export')
     .description('Prints a running application as a Compose file.')
     .argument('<app>', "application name, as shown by 'skep apps'")
@@ -59,7 +59,7 @@ async function write(cli: Cli, name: string): Promise<undefined> {
     );
     text += `\n# These services were created manually:\n${describe(name, byHand).replace(/^(?=.)/gm, '# ')}`;
   }
-  if (isData(cli) && cli.format !== 'yaml') await printData(cli, parse(text));
+  if (isMachineOutput(cli) && cli.format !== 'yaml') await printData(cli, parse(text));
   else cli.io.stdout.write(escapeData(text));
 }
 

@@ -2,7 +2,7 @@
  * Adds a failing health check's error to the step waiting for it. Until startup fails, only the cell has that error.
  */
 import type { ApplicationView } from '../../api/applications/application-shapes.ts';
-import type { Cli } from '../cli.ts';
+import type { Cli } from '../session/cli.ts';
 
 const askEveryMs = 5_000;
 const askDeadlineMs = 3_000;

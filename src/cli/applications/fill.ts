@@ -3,8 +3,8 @@ import type { ApplicationPlan } from '../../api/applications/application-shapes.
 import { SkepError } from '../../base/core/errors.ts';
 import type { ApplicationSpec } from '../../model/application.ts';
 import { volumeMounts, volumeText } from '../../model/volume-use.ts';
-import type { Cli } from '../cli.ts';
-import { askFor, mayAsk } from '../prompt.ts';
+import type { Cli } from '../session/cli.ts';
+import { askFor, mayAsk } from '../session/prompt.ts';
 import { fillVolume } from '../volumes/archive.ts';
 import type { Loaded } from './load.ts';
 

@@ -1,6 +1,7 @@
 /** Flags that control how long a command waits for a deployment. */
-import { type Command, Option } from '../command.ts';
+
 import { parseDurationMs } from '../core/quantity.ts';
+import { type Command, Option } from '../parsing/command.ts';
 
 /** The cluster enforces its own deadline on each step, except for a waiting canary. */
 export const applyTimeoutMs = 2 * 3_600_000;

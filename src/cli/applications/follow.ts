@@ -2,18 +2,18 @@
 
 import type { ApplicationView } from '../../api/applications/application-shapes.ts';
 import type { RolloutView } from '../../api/updates/rollout-routes.ts';
-import { pausedUpdateText } from '../../api/updates/rollout-text.ts';
 import { SkepError } from '../../base/core/errors.ts';
 import type { Step } from '../../model/application-record.ts';
-import { type Cli, isData, printData } from '../cli.ts';
+import { pausedUpdateText } from '../../wording/updates/rollout-text.ts';
 import { exitCodes } from '../core/exit-codes.ts';
-import type { WaitFlags } from '../flags.ts';
-import { type Change, follow, whenChanged } from '../follow.ts';
-import { tellWatch } from '../updates/until-flag.ts';
-import { sentencesOf } from '../updates/update-progress.ts';
+import { applicationIfAny, unlessNotFound } from '../names/find-application.ts';
+import type { WaitFlags } from '../parsing/flags.ts';
+import { type Change, follow, whenChanged } from '../progress/follow.ts';
+import { reportWatchPeriod } from '../progress/until-flag.ts';
+import { sentencesOf } from '../progress/update-progress.ts';
+import { type Cli, isMachineOutput, printData } from '../session/cli.ts';
 import { stepLines } from './application-prose.ts';
 import { failingChecks } from './failing-checks.ts';
-import { applicationIfAny, ifAny } from './find.ts';
 
 const lookEveryMs = 400;
 
@@ -53,7 +53,7 @@ interface FollowFlags extends WaitFlags {
 /** Returns the exit status. */
 export async function followApply(cli: Cli, name: string, id: string, flags: FollowFlags): Promise<number> {
   if (flags.detach === true) {
-    if (isData(cli)) await printData(cli, { name, id });
+    if (isMachineOutput(cli)) await printData(cli, { name, id });
     cli.note(`The operation on ${name} continues in the background. To check progress: skep apps ${name}`);
     return exitCodes.done;
   }
@@ -105,7 +105,7 @@ async function tellEnd(
   const shown = apply.steps.map((step) =>
     step.state === 'going' ? { ...step, state: 'done' as const } : step,
   );
-  if (isData(cli)) await printData(cli, view);
+  if (isMachineOutput(cli)) await printData(cli, view);
   else if (cli.format === 'name') cli.print(name);
   else for (const line of stepLines(shown, reloading)) cli.print(line);
   const failed = apply.steps.find(({ state }) => state === 'failed');
@@ -116,14 +116,15 @@ async function tellEnd(
     cli.note(
       apply.kind === 'down' ? `${name} is down.` : `${name} is up: deployed revision ${revision}${where}.`,
     );
-    if (watchedUntil !== undefined) tellWatch(cli, watchedUntil, `skep apps ${name}`);
+    if (watchedUntil !== undefined) reportWatchPeriod(cli, watchedUntil, `skep apps ${name}`);
     return exitCodes.done;
   }
   const what =
     apply.kind === 'down' ? `could not take down ${name}` : `revision ${revision} of ${name} failed`;
   cli.warn(`skep: ${what}: ${failed.name}: ${failed.text}`);
   const guid = failed.kind === 'service' ? services.find((one) => one.name === failed.name)?.guid : undefined;
-  const lrp = guid && (await ifAny(cli.client.call('getLrp', { params: { guid } }, { signal: cli.signal })));
+  const lrp =
+    guid && (await unlessNotFound(cli.client.call('getLrp', { params: { guid } }, { signal: cli.signal })));
   if (hasRecovered(failed, lrp?.rollout)) {
     cli.warn(
       `  hint: ${failed.name} has since become healthy. To finish the deployment, run 'skep up' again`,
@@ -173,7 +174,7 @@ export async function untilHealthy(
     isDone: (now) => now.isDone,
     news: whenChanged((now) => (now.isDone ? '' : now.why)),
   });
-  if (isData(cli)) await printData(cli, view);
+  if (isMachineOutput(cli)) await printData(cli, view);
   else if (cli.format === 'name') cli.print(name);
   if (isBroken) {
     cli.warn(`skep: ${name} is not healthy: ${why}`);

@@ -1,9 +1,9 @@
 /** `skep import`: writes Compose files for what Swarm or Docker runs. */
 
-import { runCli } from '../cli.ts';
-import { Command } from '../command.ts';
-import { withGlobals } from '../flags.ts';
-import type { Host } from '../io.ts';
+import { Command } from '../parsing/command.ts';
+import { withGlobals } from '../parsing/flags.ts';
+import { runCli } from '../session/cli.ts';
+import type { CliProcess } from '../terminal/io.ts';
 import { type ImportFlags, importDocker, importSwarm } from './stacks.ts';
 
 const after = `
@@ -30,7 +30,7 @@ role.`,
   },
 ];
 
-export function importCommand(host: Host): Command {
+export function importCommand(host: CliProcess): Command {
   const parent = new Command('import').description(
     'Generates Compose files for workloads running outside Skep.',
   );

@@ -1,9 +1,9 @@
 /** An application is up only once its routes and published ports are serving. */
 import type { ApplicationPlan } from '../../api/applications/application-shapes.ts';
 import { guardsOthers, type Lack } from '../../api/status/in-force.ts';
-import type { Cli } from '../cli.ts';
-import { settleEdge, settleServices, tellLacks } from '../in-force.ts';
-import { applicationIfAny } from './find.ts';
+import { applicationIfAny } from '../names/find-application.ts';
+import { reportNotInForce, settleEdge, settleServices } from '../progress/in-force.ts';
+import type { Cli } from '../session/cli.ts';
 
 /** Returns the exit status. */
 export async function applicationInForce(
@@ -13,7 +13,11 @@ export async function applicationInForce(
   const addresses = (await applicationIfAny(cli, name))?.addresses ?? [];
   const ofRoutes = addresses.length + changes.length === 0 ? [] : await settleRoutes();
   const ofServices = await settleServices(cli, { domain: name });
-  return tellLacks(cli, [...ofRoutes, ...ofServices], ofRoutes.length > 0 ? 'skep routes' : 'skep status');
+  return reportNotInForce(
+    cli,
+    [...ofRoutes, ...ofServices],
+    ofRoutes.length > 0 ? 'skep routes' : 'skep status',
+  );
 
   async function settleRoutes(): Promise<readonly Lack[]> {
     const revokes = changes.some(({ action }) => action !== 'create');

@@ -14,11 +14,11 @@ import type { Earlier } from '../../compose/translate/directory-names.ts';
 import type { Disk } from '../../compose/translate/disk.ts';
 import { type Translation, translate, withoutStored } from '../../compose/translate/translate.ts';
 import type { ApplicationService } from '../../model/application.ts';
-import type { Cli } from '../cli.ts';
-import type { Command } from '../command.ts';
-import { collect } from '../workloads/spec-flags.ts';
+import { unlessNotFound } from '../names/find-application.ts';
+import type { Command } from '../parsing/command.ts';
+import { collect } from '../parsing/flags.ts';
+import type { Cli } from '../session/cli.ts';
 import { loadDisk } from './disk.ts';
-import { ifAny } from './find.ts';
 import { chosenServices, type Meant, meantBy, refuseOddName } from './names.ts';
 import { directoryNameOf, filesHere, textAt, tooLarge } from './project-files.ts';
 
@@ -172,8 +172,10 @@ async function earlierOf(
 ): Promise<Earlier> {
   const hasDirectory = [...disk.values()].some(({ kind }) => kind === 'folder' || kind === 'missing');
   if (client === undefined || !hasDirectory) return { volumes: [] };
-  const listed = await ifAny(client.call('listVolumes', { query: { domain: name } }, { signal }));
-  const stored = await ifAny(client.call('getApplicationSpec', { params: { name }, query: {} }, { signal }));
+  const listed = await unlessNotFound(client.call('listVolumes', { query: { domain: name } }, { signal }));
+  const stored = await unlessNotFound(
+    client.call('getApplicationSpec', { params: { name }, query: {} }, { signal }),
+  );
   // After a restore of the store, cells may have data without a record.
   const all = [...(listed?.rows ?? []), ...(listed?.found ?? [])].filter(({ domain }) => domain === name);
   return { volumes: all.map((one) => one.name), spec: stored?.spec };

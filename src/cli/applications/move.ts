@@ -2,13 +2,13 @@
 
 import { besideText } from '../../api/volumes/kept-data.ts';
 import type { ApplicationMove } from '../../api/volumes/volume-copy-routes.ts';
-import { sizeText } from '../../api/volumes/volume-text.ts';
-import { type Cli, isData, printData, runCli } from '../cli.ts';
-import { Command, planOption } from '../command.ts';
+import { sizeText } from '../../wording/volumes/volume-text.ts';
 import { exitCodes } from '../core/exit-codes.ts';
-import { withGlobals } from '../flags.ts';
-import type { Host } from '../io.ts';
-import { askPlan, confirmSurprise } from '../prompt.ts';
+import { Command, planOption } from '../parsing/command.ts';
+import { withGlobals } from '../parsing/flags.ts';
+import { type Cli, isMachineOutput, printData, runCli } from '../session/cli.ts';
+import { askPlan, confirmSideEffect } from '../session/prompt.ts';
+import type { CliProcess } from '../terminal/io.ts';
 import { confirmLeftData, followMove } from '../volumes/move.ts';
 
 const manual = `
@@ -32,7 +32,7 @@ interface Flags {
   readonly deleteData?: boolean;
 }
 
-export function appMoveCommand(host: Host): Command {
+export function appMoveCommand(host: CliProcess): Command {
   const command: Command = new Command('move')
     .summary("move an application's volumes to another host")
     .description("Moves all of an application's volumes to one host, with a single stop and no data loss.")
@@ -53,10 +53,10 @@ async function planAndMove(cli: Cli, name: string, cell: string | undefined, fla
   const plan = await askPlan(cli, (limits) => cli.client.call('planApplicationMove', input, limits));
   const isOnlyPlan = flags.plan === true || plan.volumes.length === 0;
 
-  if (isOnlyPlan && isData(cli)) await printData(cli, plan);
+  if (isOnlyPlan && isMachineOutput(cli)) await printData(cli, plan);
   else for (const line of planLines(name, plan)) (isOnlyPlan ? cli.print : cli.note)(line);
   for (const row of plan.leftBehind) cli.warn(`Warning: ${besideText(row)}`);
-  for (const warning of plan.warnings) await confirmSurprise(cli, warning, flags);
+  for (const warning of plan.warnings) await confirmSideEffect(cli, warning, flags);
   if (isOnlyPlan) return exitCodes.done;
 
   if (plan.job === undefined) await confirmLeftData(cli, name, plan.leftBehind, flags);

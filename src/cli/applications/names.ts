@@ -5,8 +5,8 @@ import { didYouMean } from '../../base/core/words.ts';
 import type { Reading } from '../../compose/read/reading.ts';
 import { type ApplicationSpec, withNeeded } from '../../model/application.ts';
 import { serviceNamesOf } from '../../model/application-names.ts';
-import type { Cli } from '../cli.ts';
-import { ifAny } from './find.ts';
+import { unlessNotFound } from '../names/find-application.ts';
+import type { Cli } from '../session/cli.ts';
 
 export interface Meant {
   /** The application name. Defaults to the name from the files. */
@@ -26,7 +26,7 @@ export async function meantBy(
   name: string,
   services: readonly string[],
 ): Promise<Meant> {
-  const { rows = [] } = (await ifAny(client.call('listApplications', {}, { signal }))) ?? {};
+  const { rows = [] } = (await unlessNotFound(client.call('listApplications', {}, { signal }))) ?? {};
   if (name === project.name || rows.some((one) => one.name === name.toLowerCase())) return { name, services };
   const runs = rows.some(
     ({ name, state }) => name === project.name && state !== 'down' && state !== 'stopping',

@@ -1,6 +1,6 @@
 /** Declares external networks in the cluster's settings, so that they exist even while no service is on them. */
 
-import type { Cli } from '../cli.ts';
+import type { Cli } from '../session/cli.ts';
 
 export async function declareNetworks(
   { client, signal, note }: Cli,

@@ -16,8 +16,14 @@ import {
 import { titleOf } from '../../compose/take-over/review.ts';
 import type { ApplicationSpec } from '../../model/application.ts';
 import { serviceNamesOf } from '../../model/application-names.ts';
-import type { Cli } from '../cli.ts';
-import { type EngineInfo, listContainers, noManager, readContainers, readSwarm } from '../local-engine.ts';
+import type { Cli } from '../session/cli.ts';
+import {
+  type EngineInfo,
+  listContainers,
+  notSwarmManagerError,
+  readContainers,
+  readSwarm,
+} from '../session/local-engine.ts';
 
 const lookEveryMs = 250;
 /** Added to the containers' stop grace period. */
@@ -56,7 +62,7 @@ export class OldServices {
     return {
       engine,
       ...findOld(engine, this.#project, this.#keys),
-      ...(isHere && { elsewhere: noManager(info) }),
+      ...(isHere && { elsewhere: notSwarmManagerError(info) }),
     };
   }
 

@@ -6,7 +6,7 @@ import { cellSettingLines } from '../../compose/translate/cell-settings.ts';
 import type { ApplicationSpec } from '../../model/application.ts';
 import type { CellPresence } from '../../model/cell.ts';
 import { bindsAsVolumesLine, convertibleBinds } from '../../model/convertible-binds.ts';
-import type { Cli } from '../cli.ts';
+import type { Cli } from '../session/cli.ts';
 
 /** Suggests volumes in place of writable bind mounts. With failover, the plan's warnings already do so. */
 export function bindMountLines({ services, volumes, failover }: ApplicationSpec): string[] {

@@ -7,8 +7,8 @@ import { type Choice, type Choosing, chooseFiles } from '../../compose/read/choo
 import { readProjectName, readServiceNames, readVariable } from '../../compose/read/read-project.ts';
 import { maxFileBytes, type ReadRequest } from '../../compose/read/reading.ts';
 import type { ProjectFlags } from '../core/compose-words.ts';
-import type { Io } from '../io.ts';
-import { directoriesUp } from './directories.ts';
+import { directoriesUp } from '../names/parent-directories.ts';
+import type { Io } from '../terminal/io.ts';
 
 export const filesHere = (given: Pick<Choosing, 'read' | 'shell' | 'envFiles'>, directory?: string): Choice =>
   chooseFiles({

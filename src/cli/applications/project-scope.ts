@@ -4,10 +4,10 @@ import type { ApplicationView } from '../../api/applications/application-shapes.
 import { SkepError } from '../../base/core/errors.ts';
 import { someOf } from '../../base/core/text.ts';
 import { taskCopyName } from '../../model/tool.ts';
-import type { Cli } from '../cli-parts.ts';
-import { Option } from '../command.ts';
-import { confirmSurprise } from '../prompt.ts';
-import { applicationHere } from './here.ts';
+import { applicationHere } from '../names/application-here.ts';
+import { Option } from '../parsing/command.ts';
+import type { Cli } from '../session/cli-parts.ts';
+import { confirmSideEffect } from '../session/prompt.ts';
 
 export interface ScopeFlag {
   readonly onlyEnabled?: boolean;
@@ -56,7 +56,7 @@ export async function limitScope(
   const warning = `unlike in Compose, this command also affects services that the Compose files do not enable: ${someOf(extra, 10)}. To skip them, add --only-enabled`;
   // `stop` and `down` always prompt anyway.
   if (extra.length > 0 && (verb === 'start' || verb === 'restart'))
-    await confirmSurprise(cli, warning, flags);
+    await confirmSideEffect(cli, warning, flags);
   else if (extra.length > 0) cli.warn(`Warning: ${warning}`);
 
   return { ...view, services: view.services.filter((one) => !skipped.includes(one)) };

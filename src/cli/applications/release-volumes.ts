@@ -1,14 +1,14 @@
 /** Lets the original containers of a migrated application mount their Docker volumes again. */
 
 import { messageOf } from '../../base/core/errors.ts';
-import type { Cli } from '../cli.ts';
-import { ifAny } from './find.ts';
+import { unlessNotFound } from '../names/find-application.ts';
+import type { Cli } from '../session/cli.ts';
 
 const deadlineMs = 120_000;
 
 /** A 0.5.0 server has no such endpoint, and has not renamed any data either. */
 const release = (cli: Cli, name: string, isRollback: boolean) =>
-  ifAny(
+  unlessNotFound(
     cli.client.call('releaseVolumes', { params: { name }, body: { isRollback } }, { ...cli, deadlineMs }),
   );
 

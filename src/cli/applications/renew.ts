@@ -5,13 +5,13 @@ import { SkepError } from '../../base/core/errors.ts';
 import { anonymousMounts, keptAnonymousText } from '../../model/anonymous-volumes.ts';
 import type { ApplicationSpec } from '../../model/application.ts';
 import { type VolumeId, volumeText } from '../../model/volume-use.ts';
-import type { Cli } from '../cli-parts.ts';
 import { exitCodes } from '../core/exit-codes.ts';
-import { listLrps } from '../lookup.ts';
-import { confirm } from '../prompt.ts';
+import { applicationIfAny } from '../names/find-application.ts';
+import { listLrps } from '../names/lookup.ts';
+import type { Cli } from '../session/cli-parts.ts';
+import { confirm } from '../session/prompt.ts';
 import { emptyVolume } from '../volumes/archive.ts';
 import { stopService } from '../workloads/stop.ts';
-import { applicationIfAny } from './find.ts';
 
 interface Renewal {
   readonly guid: string;

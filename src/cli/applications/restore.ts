@@ -2,24 +2,25 @@
 
 import type { AppRestorePlan } from '../../api/backups/app-restore-routes.ts';
 import { copyNameSchema, restoredMessage } from '../../api/backups/app-restore-routes.ts';
-import { sizeText } from '../../api/volumes/volume-text.ts';
 import { SkepError } from '../../base/core/errors.ts';
-import type { Cli } from '../cli.ts';
-import { isData, printData, runCli } from '../cli.ts';
-import { Command } from '../command.ts';
+import { sizeText } from '../../wording/volumes/volume-text.ts';
 import { painted } from '../core/escape.ts';
 import { exitCodes } from '../core/exit-codes.ts';
-import { whileAnswering } from '../feeds.ts';
-import { withGlobals } from '../flags.ts';
-import type { Host } from '../io.ts';
-import { confirm } from '../prompt.ts';
+import { applicationIfAny } from '../names/find-application.ts';
+import { Command } from '../parsing/command.ts';
+import { withGlobals } from '../parsing/flags.ts';
 import { printReport, watch } from '../rehearsals/rehearse.ts';
+import type { Cli } from '../session/cli.ts';
+import { isMachineOutput, printData, runCli } from '../session/cli.ts';
+import { whileServerResponds } from '../session/feeds.ts';
+import { timeText } from '../session/local-times.ts';
+import { confirm } from '../session/prompt.ts';
+import type { CliProcess } from '../terminal/io.ts';
 import { searchDeadlineMs } from '../volumes/backup-flags.ts';
-import { isDone, timeText } from '../volumes/new-data.ts';
+import { isDone } from '../volumes/new-data.ts';
 import { parseAt } from '../volumes/point-flags.ts';
 import { applicationPlanLines } from './application-prose.ts';
 import { askAboutPlan, waitForCurrentRevision, waitOptions } from './apply.ts';
-import { applicationIfAny } from './find.ts';
 import { followApply } from './follow.ts';
 import { applicationInForce } from './in-force.ts';
 
@@ -47,7 +48,7 @@ Examples:
   $ skep app restore shop --at 14:04
   $ skep app restore shop --at 14:04 --as rescue`;
 
-export function appRestoreCommand(host: Host): Command {
+export function appRestoreCommand(host: CliProcess): Command {
   const command: Command = new Command('restore')
     .summary('restore an application from a cluster backup')
     .description(
@@ -101,11 +102,11 @@ async function restore(cli: Cli, name: string, backup: string | undefined, flags
 
   const params = { name };
   const request = { backup, at: parseAt(cli, flags.at), as: flags.as, cell: flags.host };
-  const plan = await whileAnswering(cli, 'Reading the backup', ({ signal }) =>
+  const plan = await whileServerResponds(cli, 'Reading the backup', ({ signal }) =>
     cli.client.call('planAppRestore', { params, body: request }, { signal, deadlineMs: searchDeadlineMs }),
   );
 
-  if (flags.plan && isData(cli)) await printData(cli, plan);
+  if (flags.plan && isMachineOutput(cli)) await printData(cli, plan);
   else for (const line of describePlan(cli, name, plan, flags.as)) (flags.plan ? cli.print : cli.warn)(line);
   if (flags.plan) return exitCodes.done;
   if (plan.deployment) await askAboutPlan(cli, plan.deployment, flags, `Restore ${name}?`);
@@ -120,7 +121,7 @@ async function restore(cli: Cli, name: string, backup: string | undefined, flags
     volumes: plan.volumes.map((volume) => volume.backup.id),
   };
   const earlierApply = (await applicationIfAny(cli, name))?.apply.id;
-  const { jobId, copy } = await whileAnswering(cli, 'Starting the restore', ({ signal }) =>
+  const { jobId, copy } = await whileServerResponds(cli, 'Starting the restore', ({ signal }) =>
     cli.client.call('restoreAppData', { params, body }, { signal, deadlineMs: loadDeadlineMs }),
   );
   if (copy === undefined) return await finishInPlace(cli, name, plan, { jobId, earlierApply });
@@ -145,7 +146,7 @@ async function finishInPlace(
     current?.history[0]?.message === restoredMessage(backup.id) && current.apply.id !== earlierApply;
   const { id } = isDeployed
     ? current.apply
-    : await whileAnswering(cli, `Submitting ${name}`, ({ signal }) =>
+    : await whileServerResponds(cli, `Submitting ${name}`, ({ signal }) =>
         cli.client.call(
           'deployRestoredApp',
           { params: { name }, body: { backup: backup.id } },

@@ -1,15 +1,15 @@
 /** `skep history` and `skep rollback` of an application. */
 
 import type { ApplicationView } from '../../api/applications/application-shapes.ts';
-import { followLines } from '../../api/gitops/follow-text.ts';
-import { personOf } from '../../api/status/event-text.ts';
 import { SkepError } from '../../base/core/errors.ts';
 import { someOf } from '../../base/core/text.ts';
 import type { RevisionFacts } from '../../model/application-record.ts';
 import { previousRevision } from '../../model/previous-revision.ts';
-import { type Cli, printListing } from '../cli.ts';
+import { followLines } from '../../wording/gitops/follow-text.ts';
+import { personOf } from '../../wording/status/event-text.ts';
 import { formatAge } from '../core/format.ts';
-import type { PolicyFlags } from '../updates/policy-flags.ts';
+import type { PolicyFlags } from '../progress/policy-flags.ts';
+import { type Cli, printListing } from '../session/cli.ts';
 import { planAndApply } from './apply.ts';
 import { prepareDataRollback } from './undo.ts';
 

@@ -4,9 +4,9 @@ import type { ApplicationView } from '../../api/applications/application-shapes.
 import { SkepError } from '../../base/core/errors.ts';
 import type { DesiredLrp } from '../../model/desired-lrp.ts';
 import { isTool } from '../../model/tool.ts';
-import type { Cli } from '../cli.ts';
-import { findLrp, listLrps } from '../lookup.ts';
-import { applicationIfAny } from './find.ts';
+import { applicationIfAny } from '../names/find-application.ts';
+import { findLrp, listLrps } from '../names/lookup.ts';
+import type { Cli } from '../session/cli.ts';
 
 /**
  * Returns the services in dependency order, omitting completed one-shot services so that they do not run again. Throws

@@ -16,11 +16,17 @@ import {
 } from '../../compose/import/engine.ts';
 import { importStack, type SwarmSecret, secretsOf } from '../../compose/import/swarm.ts';
 import type { CellId } from '../../model/ids.ts';
-import { type Cli, isData, printData } from '../cli.ts';
 import { escapeData } from '../core/escape.ts';
 import { exitCodes } from '../core/exit-codes.ts';
-import { type EngineInfo, type LocalEngine, noManager, readContainers, readSwarm } from '../local-engine.ts';
-import { confirm } from '../prompt.ts';
+import { type Cli, isMachineOutput, printData } from '../session/cli.ts';
+import {
+  type EngineInfo,
+  type LocalEngine,
+  notSwarmManagerError,
+  readContainers,
+  readSwarm,
+} from '../session/local-engine.ts';
+import { confirm } from '../session/prompt.ts';
 import { declareNetworks } from './networks.ts';
 
 export interface ImportFlags {
@@ -42,7 +48,7 @@ async function surroundings({ client, signal, warn }: Cli, engine: LocalEngine) 
 export async function importSwarm(cli: Cli, names: readonly string[], { to }: ImportFlags): Promise<number> {
   const engine = await cli.io.localEngine(cli.signal);
   const info = await engine.get<EngineInfo>('/info');
-  if (info.Swarm?.ControlAvailable !== true) throw noManager(info);
+  if (info.Swarm?.ControlAvailable !== true) throw notSwarmManagerError(info);
   const swarm = await readSwarm(engine);
   const stacks = chosen(
     swarm.services.map(({ Spec }) => stackOf(Spec)),
@@ -117,7 +123,7 @@ async function finish(
     ...write(cli, file, folder),
     notes: file.notes,
   }));
-  if (isData(cli)) await printData(cli, results);
+  if (isMachineOutput(cli)) await printData(cli, results);
   else for (const { path } of results.filter(({ isWritten }) => isWritten)) cli.print(path);
   const names = [...new Set(files.flatMap(({ externalNetworks }) => externalNetworks))];
   const networks = await declareNetworks(cli, names).then(

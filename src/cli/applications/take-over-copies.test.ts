@@ -7,7 +7,7 @@ import { dataOf } from '../../api/volumes/backup-asks.ts';
 import { patientIncoming } from '../../base/incoming.ts';
 import { systemClock } from '../../base/node/system-clock.ts';
 import type { Socket } from '../../base/socket.ts';
-import type { Cli } from '../cli.ts';
+import type { Cli } from '../session/cli.ts';
 import { copyData } from './take-over-copies.ts';
 
 test('starts each final pass once nothing mounts its source, and reports a failed one', async () => {

@@ -10,7 +10,7 @@ import { SkepError } from '../../base/core/errors.ts';
 import { incoming } from '../../base/incoming.ts';
 import type { DataCopy } from '../../compose/take-over/copies.ts';
 import { isWithin } from '../../model/host-mounts.ts';
-import type { Cli } from '../cli.ts';
+import type { Cli } from '../session/cli.ts';
 import { followJob } from '../volumes/follow-job.ts';
 
 /** Short, because the project is down while its volumes are activated. */

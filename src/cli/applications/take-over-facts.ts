@@ -7,10 +7,10 @@ import type { Project } from '../../compose/read/project.ts';
 import { refuseUnseenData, type TakeOverFacts, titleOf } from '../../compose/take-over/review.ts';
 import type { ApplicationSpec } from '../../model/application.ts';
 import type { CellId } from '../../model/ids.ts';
-import type { Cli } from '../cli.ts';
-import { ifAllowed } from '../lookup.ts';
+import { applicationIfAny } from '../names/find-application.ts';
+import { unlessUnauthorized } from '../names/lookup.ts';
+import type { Cli } from '../session/cli.ts';
 import type { ApplyFlags, ApplyRequest, DeployHooks } from './apply.ts';
-import { applicationIfAny } from './find.ts';
 import type { Loaded } from './load.ts';
 import { OldServices } from './old-services.ts';
 import type { GroupMember } from './take-over-group.ts';
@@ -101,5 +101,5 @@ export async function warnOfOld(cli: Cli, move: Move): Promise<void> {
   cli.warn(
     `Docker is still running ${names.join(', ') || `the stack ${spec.name}`}. Without --take-over, the existing containers would keep running alongside Skep's. A Skep service cannot start while an existing container is using its volume.`,
   );
-  if (names.length > 0) await ifAllowed(gatherTakeOverFacts(cli, move, found));
+  if (names.length > 0) await unlessUnauthorized(gatherTakeOverFacts(cli, move, found));
 }

@@ -1,8 +1,8 @@
 /** Keeps the migrations of several projects in step, so that they stop together and either all succeed or all roll back. */
 
 import { SkepError } from '../../base/core/errors.ts';
-import type { Cli } from '../cli.ts';
-import { applicationIfAny } from './find.ts';
+import { applicationIfAny } from '../names/find-application.ts';
+import type { Cli } from '../session/cli.ts';
 
 const lookEveryMs = 200;
 

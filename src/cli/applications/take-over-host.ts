@@ -23,10 +23,10 @@ import { refuseMovedVolumes, type TakeOverFacts, titleOf } from '../../compose/t
 import type { ApplicationSpec } from '../../model/application.ts';
 import { serviceNamesOf } from '../../model/application-names.ts';
 import { volumeMounts } from '../../model/volume-use.ts';
-import type { Cli } from '../cli.ts';
+import { applicationIfAny } from '../names/find-application.ts';
+import type { Cli } from '../session/cli.ts';
 import type { ApplyRequest } from './apply.ts';
 import { itemAt } from './disk.ts';
-import { applicationIfAny } from './find.ts';
 import { returnToCompose } from './release-volumes.ts';
 import { copyData } from './take-over-copies.ts';
 import { gatherTakeOverFacts, type HostedProject, type Move } from './take-over-facts.ts';

@@ -5,7 +5,7 @@ import { messageOf, SkepError } from '../../base/core/errors.ts';
 import { pullHint, type RunningImage, runningImages, withPins } from '../../compose/take-over/images.ts';
 import type { Old } from '../../compose/take-over/old.ts';
 import { isBuiltName, repositoryOf, splitImage } from '../../model/image-name.ts';
-import type { Cli } from '../cli.ts';
+import type { Cli } from '../session/cli.ts';
 import { sendImage } from './build.ts';
 import type { Move } from './take-over-facts.ts';
 

@@ -14,13 +14,13 @@ import {
 } from '../../compose/take-over/links.ts';
 import { cut } from '../../compose/translate/location.ts';
 import { isHandedBack } from '../../model/migration.ts';
-import type { Cli } from '../cli.ts';
 import type { Line } from '../core/escape.ts';
 import { exitCodes } from '../core/exit-codes.ts';
-import { confirm } from '../prompt.ts';
+import { unlessNotFound } from '../names/find-application.ts';
+import type { Cli } from '../session/cli.ts';
+import { confirm } from '../session/prompt.ts';
 import { bringUp, type UpFlags } from './bring-up.ts';
 import { printFindings } from './check.ts';
-import { ifAny } from './find.ts';
 import { type Loaded, loadApplication } from './load.ts';
 import { declareNetworks } from './networks.ts';
 import type { HostedProject } from './take-over-facts.ts';
@@ -103,7 +103,8 @@ async function findLinked(cli: Cli, first: Linked, flags: UpFlags): Promise<Link
 
 /** An earlier run stopped the project's containers, and Skep has not taken over yet. */
 async function wasInterrupted(cli: Cli, name: string): Promise<boolean> {
-  const { migration } = (await ifAny(cli.client.call('getMigration', { params: { name } }, cli))) ?? {};
+  const { migration } =
+    (await unlessNotFound(cli.client.call('getMigration', { params: { name } }, cli))) ?? {};
   return migration !== undefined && migration.deployed === undefined && !isHandedBack(migration);
 }
 

@@ -3,9 +3,9 @@
 import type { RouteList } from '../../api/routes/edge-routes.ts';
 import type { ApplicationSpec } from '../../model/application.ts';
 import { routeName } from '../../model/route.ts';
-import type { Cli } from '../cli.ts';
-import { follow, whenChanged } from '../follow.ts';
-import { settleEdge } from '../in-force.ts';
+import { follow, whenChanged } from '../progress/follow.ts';
+import { settleEdge } from '../progress/in-force.ts';
+import type { Cli } from '../session/cli.ts';
 
 const certificateMs = 120_000;
 

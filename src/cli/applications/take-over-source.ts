@@ -6,7 +6,7 @@ import { someOf } from '../../base/core/text.ts';
 import type { Project } from '../../compose/read/project.ts';
 import type { ApplicationSpec } from '../../model/application.ts';
 import type { CellId } from '../../model/ids.ts';
-import type { Cli } from '../cli.ts';
+import type { Cli } from '../session/cli.ts';
 import { findProject } from './compose-project.ts';
 import { glanceAtLocalEngine, type HostedProject, surveyDeadlineMs } from './take-over-facts.ts';
 

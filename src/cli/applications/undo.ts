@@ -1,15 +1,15 @@
 /** `skep rollback --data` for an application: restores its volumes from their pre-update snapshots. */
 import type { ApplicationPlan, ApplicationView } from '../../api/applications/application-shapes.ts';
 import type { UndoPlan } from '../../api/volumes/undo-routes.ts';
-import { undoLines } from '../../api/volumes/undo-text.ts';
 import { SkepError } from '../../base/core/errors.ts';
 import type { RevisionFacts } from '../../model/application-record.ts';
 import { defaults } from '../../model/defaults.ts';
 import type { ProcessGuid } from '../../model/ids.ts';
 import { volumeText } from '../../model/volume-use.ts';
-import type { Cli } from '../cli.ts';
-import { follow } from '../follow.ts';
-import { listLrps } from '../lookup.ts';
+import { undoLines } from '../../wording/volumes/undo-text.ts';
+import { listLrps } from '../names/lookup.ts';
+import { follow } from '../progress/follow.ts';
+import type { Cli } from '../session/cli.ts';
 import { carryOutUndo } from '../volumes/undo.ts';
 import type { DeployHooks } from './apply.ts';
 

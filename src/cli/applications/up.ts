@@ -1,18 +1,17 @@
 /** `skep up`: deploys an application from Compose files. */
 
 import { SkepError } from '../../base/core/errors.ts';
-import { type Cli, runCli } from '../cli.ts';
-import { Command, Option } from '../command.ts';
 import { pullAlone } from '../core/compose-words.ts';
 import { parseDurationMs } from '../core/quantity.ts';
-import { withGlobals } from '../flags.ts';
-import type { Host } from '../io.ts';
-import { noSnapshotOption } from '../updates/snapshot-flag.ts';
-import { untilOption } from '../updates/until-flag.ts';
-import { collect } from '../workloads/spec-flags.ts';
+import { applicationIfAny } from '../names/find-application.ts';
+import { Command, Option } from '../parsing/command.ts';
+import { collect, withGlobals } from '../parsing/flags.ts';
+import { noSnapshotOption } from '../parsing/snapshot-flag.ts';
+import { untilOption } from '../progress/until-flag.ts';
+import { type Cli, runCli } from '../session/cli.ts';
+import type { CliProcess } from '../terminal/io.ts';
 import type { UpFlags } from './bring-up.ts';
 import { printCheck } from './check.ts';
-import { applicationIfAny } from './find.ts';
 import { withFollowFlags } from './follow-flags.ts';
 import { type FileOptions, loadApplication, withFileOptions, withProjectFlags } from './load.ts';
 
@@ -63,7 +62,7 @@ const withMigrationOptions = (command: Command): Command =>
       'with --take-over, leave behind the containers that share a network with this project',
     );
 
-export function upCommand(host: Host): Command {
+export function upCommand(host: CliProcess): Command {
   const command = new Command('up')
     .description('Deploys an application from Compose files, or updates it to match them.')
     .argument('[name]', "application or service name (default: the file's `name`, or its directory name)")

@@ -2,7 +2,7 @@
 import { expect, test, vi } from 'vitest';
 import { type AccessCluster, accessCluster, contextsIn } from '../../../test/kit/access-cluster.ts';
 import { because, noRoot } from '../../../test/kit/skips.ts';
-import { addressOf } from '../cli.ts';
+import { addressOf } from '../session/cli.ts';
 
 /** Adds a viewer with context a, which is the current one, and an operator with context b. */
 async function aliceAndBob(): Promise<AccessCluster> {

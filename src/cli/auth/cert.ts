@@ -1,11 +1,11 @@
 /** `skep cert`: lists and revokes the certificates that the cluster has issued. */
 
 import type { CertificateView } from '../../api/auth/auth-shapes.ts';
-import { printListing, runCli } from '../cli.ts';
-import { Command, Option } from '../command.ts';
 import { formatDuration } from '../core/format.ts';
-import { withGlobals } from '../flags.ts';
-import type { Host } from '../io.ts';
+import { Command, Option } from '../parsing/command.ts';
+import { withGlobals } from '../parsing/flags.ts';
+import { printListing, runCli } from '../session/cli.ts';
+import type { CliProcess } from '../terminal/io.ts';
 import { rotateCommand } from './rotate-ca.ts';
 
 const manual = `
@@ -17,7 +17,7 @@ Examples:
   $ skep cert ls
   $ skep cert revoke host-c`;
 
-export function certCommand(host: Host): Command {
+export function certCommand(host: CliProcess): Command {
   return new Command('cert')
     .description('Lists and revokes host and user certificates.')
     .usage('COMMAND [OPTIONS]')
@@ -27,7 +27,7 @@ export function certCommand(host: Host): Command {
     .details(manual);
 }
 
-function listCommand(host: Host): Command {
+function listCommand(host: CliProcess): Command {
   const command = new Command('ls')
     .alias('list')
     .summary('list certificates')
@@ -72,7 +72,7 @@ function renewsText({ renewsAt, isReplaced, revokedAt }: CertificateView, now: n
 const heldKeys = (server: string): string =>
   `${server} is no longer a server, but it had access to the CA keys. If the keys may have been compromised, rotate them now: skep cert rotate-ca start`;
 
-function revokeCommand(host: Host): Command {
+function revokeCommand(host: CliProcess): Command {
   const command = new Command('revoke')
     .alias('rm')
     .summary('revoke certificates immediately')

@@ -2,8 +2,6 @@
 
 import { SkepError } from '../../base/core/errors.ts';
 import { readText } from '../../base/read-text.ts';
-import { type Cli, hostAndPort, printData, printListing, runCli } from '../cli.ts';
-import { Command } from '../command.ts';
 import {
   checkContextName,
   contextSchema,
@@ -12,10 +10,12 @@ import {
   withOwnServers,
 } from '../core/context.ts';
 import { formatDuration } from '../core/format.ts';
-import { withGlobals } from '../flags.ts';
-import { checkDestination } from '../hosts/core/ssh-words.ts';
-import type { Host } from '../io.ts';
-import { loadContext } from '../load-context.ts';
+import { Command } from '../parsing/command.ts';
+import { withGlobals } from '../parsing/flags.ts';
+import { type Cli, hostAndPort, printData, printListing, runCli } from '../session/cli.ts';
+import { loadContext } from '../session/load-context.ts';
+import { checkDestination } from '../ssh/core/ssh-words.ts';
+import type { CliProcess } from '../terminal/io.ts';
 
 const manual = `
 A context holds a cluster's addresses and your client certificate. Commands select one from
@@ -32,7 +32,7 @@ Examples:
   $ skep ctx set prod --ssh alice@host-a --ssh alice@host-b
   $ skep --context lab ps`;
 
-export function ctxCommand(host: Host): Command {
+export function ctxCommand(host: CliProcess): Command {
   return new Command('ctx')
     .description('Manages contexts, which store the addresses and credentials for each cluster.')
     .usage('COMMAND [OPTIONS]')
@@ -46,7 +46,7 @@ export function ctxCommand(host: Host): Command {
     .details(manual);
 }
 
-function listCommand(host: Host): Command {
+function listCommand(host: CliProcess): Command {
   const command = new Command('ls')
     .alias('list')
     .summary('list contexts')
@@ -85,7 +85,7 @@ function endText({ endsAt, renews }: { endsAt: number | undefined; renews: boole
   return `in ${formatDuration(endsAt - now)}${renews ? ', renews automatically' : ''}`;
 }
 
-function useCommand(host: Host): Command {
+function useCommand(host: CliProcess): Command {
   const command = new Command('use')
     .summary('set the current context')
     .description("Sets the current context. Use '-' to unset it.")
@@ -100,7 +100,7 @@ function useCommand(host: Host): Command {
   return withGlobals(command);
 }
 
-function addCommand(host: Host): Command {
+function addCommand(host: CliProcess): Command {
   const command = new Command('add')
     .alias('create')
     .summary('import a context file')
@@ -127,7 +127,7 @@ interface SetFlags {
   readonly ssh?: string[] | false;
 }
 
-function setCommand(host: Host): Command {
+function setCommand(host: CliProcess): Command {
   const command = new Command('set')
     .summary('configure how a context connects to the servers')
     .description(
@@ -178,7 +178,7 @@ function nameOrCurrent({ flags, io }: Cli, given: string | undefined): string {
   });
 }
 
-function renameCommand(host: Host): Command {
+function renameCommand(host: CliProcess): Command {
   const command = new Command('rename')
     .summary('rename a context')
     .description('Renames a context.')
@@ -202,7 +202,7 @@ const taken = (name: string): SkepError =>
     hint: 'choose another name with --name NAME, or remove the existing context: skep ctx rm ' + name,
   });
 
-function removeCommand(host: Host): Command {
+function removeCommand(host: CliProcess): Command {
   const command = new Command('rm')
     .aliases(['remove', 'delete'])
     .summary('remove a context')
@@ -219,7 +219,7 @@ function removeCommand(host: Host): Command {
   return withGlobals(command);
 }
 
-function showCommand(host: Host): Command {
+function showCommand(host: CliProcess): Command {
   const command = new Command('show')
     .aliases(['inspect', 'describe'])
     .summary('show a context, omitting its private key')
@@ -238,7 +238,11 @@ function showCommand(host: Host): Command {
 }
 
 /** Contexts are local files, so these commands need no cluster and must work even with a broken context. */
-function offline(host: Host, command: Command, work: (cli: Cli) => Promise<void> | void): Promise<void> {
+function offline(
+  host: CliProcess,
+  command: Command,
+  work: (cli: Cli) => Promise<void> | void,
+): Promise<void> {
   return runCli(
     host,
     command,

@@ -1,13 +1,13 @@
 /** `skep user grant`: gives an application's users access to resources outside it. */
 
-import { grantFlags, grantKinds } from '../../api/auth/grant-flags.ts';
 import { didYouMean } from '../../base/core/words.ts';
 import type { GrantLists } from '../../model/grants.ts';
-import { type Cli, printListing, runCli } from '../cli.ts';
-import { Command, Option } from '../command.ts';
-import { withGlobals } from '../flags.ts';
-import type { Host } from '../io.ts';
-import { inFlags } from '../workloads/spec-flags.ts';
+import { grantFlags, grantKinds } from '../../wording/auth/grant-flags.ts';
+import { Command, Option } from '../parsing/command.ts';
+import { withGlobals } from '../parsing/flags.ts';
+import { type Cli, printListing, runCli } from '../session/cli.ts';
+import type { CliProcess } from '../terminal/io.ts';
+import { inFlags } from '../workload-flags/spec-flags.ts';
 
 const manual = `
 Grants apply to every Skep user who is restricted to the application with --app. Every flag
@@ -41,7 +41,7 @@ async function warnOfUnknown(cli: Cli, name: string): Promise<void> {
   if (hint !== undefined) cli.warn(`  hint: ${hint}`);
 }
 
-export function grantCommand(host: Host): Command {
+export function grantCommand(host: CliProcess): Command {
   const command = new Command('grant')
     .summary('grant permissions to application-scoped users')
     .description(

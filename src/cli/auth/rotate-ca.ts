@@ -2,11 +2,11 @@
 
 import type { Rotation } from '../../api/auth/auth-shapes.ts';
 import { someOf } from '../../base/core/text.ts';
-import { type Cli, isData, printData, runCli } from '../cli.ts';
-import { Command, Option } from '../command.ts';
 import { formatDuration } from '../core/format.ts';
-import { withGlobals } from '../flags.ts';
-import type { Host } from '../io.ts';
+import { Command, Option } from '../parsing/command.ts';
+import { withGlobals } from '../parsing/flags.ts';
+import { type Cli, isMachineOutput, printData, runCli } from '../session/cli.ts';
+import type { CliProcess } from '../terminal/io.ts';
 
 const manual = `
 The rotation is controlled by four commands:
@@ -27,7 +27,7 @@ Examples:
   $ skep cert rotate-ca status
   $ skep cert rotate-ca finish`;
 
-export function rotateCommand(host: Host): Command {
+export function rotateCommand(host: CliProcess): Command {
   return new Command('rotate-ca')
     .summary("rotate the cluster's certificate authorities (CAs)")
     .description("Rotates the cluster's certificate authorities (CAs).")
@@ -39,7 +39,7 @@ export function rotateCommand(host: Host): Command {
     .details(manual);
 }
 
-function startCommand(host: Host): Command {
+function startCommand(host: CliProcess): Command {
   const command = new Command('start')
     .summary('create new CAs and distribute them to all hosts')
     .description('Creates new CAs, which every host trusts alongside the old ones.')
@@ -56,14 +56,14 @@ function startCommand(host: Host): Command {
   return withGlobals(command);
 }
 
-function statusCommand(host: Host): Command {
+function statusCommand(host: CliProcess): Command {
   const command = new Command('status')
     .summary("show the rotation's progress and any pending hosts")
     .description("Shows the rotation's progress and any pending hosts.")
     .action(() =>
       runCli(host, command, async (cli) => {
         const rotation = await cli.client.call('getRotation', {}, { signal: cli.signal });
-        if (isData(cli)) await printData(cli, rotation);
+        if (isMachineOutput(cli)) await printData(cli, rotation);
         else for (const line of standing(rotation, cli.io.clock.now())) cli.print(line);
         return undefined;
       }),
@@ -71,7 +71,7 @@ function statusCommand(host: Host): Command {
   return withGlobals(command);
 }
 
-function finishCommand(host: Host): Command {
+function finishCommand(host: CliProcess): Command {
   const command = new Command('finish')
     .summary('remove the old CAs')
     .description('Removes the old CAs. Certificates they signed are no longer accepted.')
@@ -104,7 +104,7 @@ async function warnUsers({ client, signal, warn }: Cli): Promise<void> {
   );
 }
 
-function abortCommand(host: Host): Command {
+function abortCommand(host: CliProcess): Command {
   const command = new Command('cancel')
     .summary('roll back to the old CAs')
     .description(

@@ -2,12 +2,12 @@
 
 import { plural } from '../../base/core/text.ts';
 import { type TokenRole, tokenRoles } from '../../model/auth.ts';
-import { type Cli, isData, printData, printListing, runCli } from '../cli.ts';
-import { Command, Option } from '../command.ts';
 import { formatDuration } from '../core/format.ts';
 import { parseTtlMs, parseWhole } from '../core/quantity.ts';
-import { choiceOption, withGlobals } from '../flags.ts';
-import type { Host } from '../io.ts';
+import { Command, Option } from '../parsing/command.ts';
+import { choiceOption, withGlobals } from '../parsing/flags.ts';
+import { type Cli, isMachineOutput, printData, printListing, runCli } from '../session/cli.ts';
+import type { CliProcess } from '../terminal/io.ts';
 
 const manual = `
 Keep tokens secret: anyone who has one can add a host to the cluster until it expires or is
@@ -20,7 +20,7 @@ Examples:
   $ skep token ls
   $ skep token revoke k3v9x2ab`;
 
-export function tokenCommand(host: Host): Command {
+export function tokenCommand(host: CliProcess): Command {
   return new Command('token')
     .description('Creates, lists and revokes the tokens that hosts use to join the cluster.')
     .usage('COMMAND [OPTIONS]')
@@ -37,7 +37,7 @@ interface CreateFlags {
   readonly printJoin?: boolean;
 }
 
-function createCommand(host: Host): Command {
+function createCommand(host: CliProcess): Command {
   const command = new Command('add')
     .alias('create')
     .summary('create a join token')
@@ -63,7 +63,7 @@ function createCommand(host: Host): Command {
 async function create(cli: Cli, flags: CreateFlags): Promise<number> {
   const body = { role: flags.role, ttlMs: flags.ttl, uses: flags.uses };
   const made = await cli.client.call('createToken', { body }, { signal: cli.signal });
-  if (isData(cli)) {
+  if (isMachineOutput(cli)) {
     await printData(cli, made);
     return 0;
   }
@@ -81,7 +81,7 @@ async function create(cli: Cli, flags: CreateFlags): Promise<number> {
   return 0;
 }
 
-function listCommand(host: Host): Command {
+function listCommand(host: CliProcess): Command {
   const command = new Command('ls')
     .alias('list')
     .summary('list join tokens')
@@ -112,7 +112,7 @@ function listCommand(host: Host): Command {
   return withGlobals(command);
 }
 
-function revokeCommand(host: Host): Command {
+function revokeCommand(host: CliProcess): Command {
   const command = new Command('revoke')
     .alias('rm')
     .summary('revoke a token')

@@ -3,13 +3,13 @@
 import { messageOf, SkepError } from '../../base/core/errors.ts';
 import { type UserRole, userRoles } from '../../model/identity.ts';
 import { cellIdSchema } from '../../model/ids.ts';
-import { type Cli, printListing, runCli } from '../cli.ts';
-import { Command } from '../command.ts';
 import { type Context, contextText } from '../core/context.ts';
 import { formatAge, formatDuration } from '../core/format.ts';
 import { parseTtlMs } from '../core/quantity.ts';
-import { choiceOption, withGlobals } from '../flags.ts';
-import type { Host } from '../io.ts';
+import { Command } from '../parsing/command.ts';
+import { choiceOption, withGlobals } from '../parsing/flags.ts';
+import { type Cli, printListing, runCli } from '../session/cli.ts';
+import type { CliProcess } from '../terminal/io.ts';
 import { grantCommand } from './grant.ts';
 
 const manual = `
@@ -33,7 +33,7 @@ Examples:
   $ skep user ls
   $ skep user revoke alice`;
 
-export function userCommand(host: Host): Command {
+export function userCommand(host: CliProcess): Command {
   return new Command('user')
     .description('Adds, lists and revokes users. Each user has their own client certificate.')
     .usage('COMMAND [OPTIONS]')
@@ -55,7 +55,7 @@ interface AddFlags {
 const defaultTtlMs = 90 * 24 * 60 * 60 * 1_000;
 const variableTtlMs = 365 * 24 * 60 * 60 * 1_000;
 
-function addCommand(host: Host): Command {
+function addCommand(host: CliProcess): Command {
   const command = new Command('add')
     .alias('create')
     .summary('add a user and create their credentials')
@@ -151,7 +151,7 @@ const until = (ttlMs: number | undefined): string =>
     ? `until revoked, provided they connect at least every ${formatDuration(defaultTtlMs / 3)}`
     : `for ${formatDuration(ttlMs)}`;
 
-function listCommand(host: Host): Command {
+function listCommand(host: CliProcess): Command {
   const command = new Command('ls')
     .alias('list')
     .summary('list users')
@@ -187,7 +187,7 @@ function listCommand(host: Host): Command {
   return withGlobals(command);
 }
 
-function revokeCommand(host: Host): Command {
+function revokeCommand(host: CliProcess): Command {
   const command = new Command('revoke')
     .alias('rm')
     .summary("revoke a user's access immediately")

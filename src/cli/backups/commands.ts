@@ -2,24 +2,24 @@
 
 import type { ClusterBackupRow, ClusterBackupView } from '../../api/backups/cluster-backup-routes.ts';
 import { remediesFor } from '../../api/backups/damage.ts';
-import { retentionText } from '../../api/volumes/backup-text.ts';
-import { sizeText } from '../../api/volumes/volume-text.ts';
 import { messageOf, SkepError } from '../../base/core/errors.ts';
 import { plural } from '../../base/core/text.ts';
 import { isFailure } from '../../model/backup-manifest.ts';
 import type { ClusterBackup } from '../../model/cluster-backup.ts';
 import { currentFaults } from '../../model/cluster-backup.ts';
-import { type Cli, isData, printData, printListing, runCli } from '../cli.ts';
-import { Command } from '../command.ts';
+import { retentionText } from '../../wording/volumes/backup-text.ts';
+import { sizeText } from '../../wording/volumes/volume-text.ts';
 import { exitCodes } from '../core/exit-codes.ts';
 import { formatAge } from '../core/format.ts';
-import { whileAnswering } from '../feeds.ts';
-import { withGlobals } from '../flags.ts';
-import { follow, whenChanged } from '../follow.ts';
-import type { Host } from '../io.ts';
-import { confirm } from '../prompt.ts';
+import { Command } from '../parsing/command.ts';
+import { withGlobals } from '../parsing/flags.ts';
+import { follow, whenChanged } from '../progress/follow.ts';
+import { type Cli, isMachineOutput, printData, printListing, runCli } from '../session/cli.ts';
+import { whileServerResponds } from '../session/feeds.ts';
+import { timeText } from '../session/local-times.ts';
+import { confirm } from '../session/prompt.ts';
+import type { CliProcess } from '../terminal/io.ts';
 import { repositoryDeadlineMs } from '../volumes/backup-flags.ts';
-import { timeText } from '../volumes/new-data.ts';
 
 const pollMs = 500;
 
@@ -36,7 +36,7 @@ Examples:
   $ skep backup now
   $ skep backup now --check`;
 
-export function nowCommand(host: Host): Command {
+export function nowCommand(host: CliProcess): Command {
   const command: Command = new Command('now')
     .summary('back up the whole cluster now')
     .description(
@@ -77,7 +77,7 @@ export async function backUpNow(cli: Cli, { check, detach }: NowFlags): Promise<
   const { runId } = await cli.client.call('startClusterBackup', { body: { check } }, { signal: cli.signal });
   if (detach) {
     cli.note('Backup started. To check its progress: skep backup show');
-    if (isData(cli)) await printData(cli, await view(cli));
+    if (isMachineOutput(cli)) await printData(cli, await view(cli));
     return exitCodes.done;
   }
   // The response may come from another server that has not seen the run yet.
@@ -87,7 +87,7 @@ export async function backUpNow(cli: Cli, { check, detach }: NowFlags): Promise<
     cli,
     (backup) => !backup || (backup.run?.id !== runId && !isAsBefore(backup)),
   );
-  if (isData(cli)) await printData(cli, after);
+  if (isMachineOutput(cli)) await printData(cli, after);
   await printVolumeWarnings(cli);
   if (after.backup?.ended?.id === runId) return tellEnd(cli, after.backup);
   throw new SkepError('Cancelled', 'the backup was cancelled because the target changed');
@@ -124,7 +124,7 @@ function tellEnd(cli: Cli, backup: ClusterBackup): number {
 export const nextText = (cli: Cli, { nextAt }: ClusterBackupView): string =>
   nextAt === undefined ? 'No backups are scheduled.' : `The next backup is due at ${timeText(cli, nextAt)}.`;
 
-export function showCommand(host: Host): Command {
+export function showCommand(host: CliProcess): Command {
   const command: Command = new Command('show')
     .aliases(['inspect', 'describe'])
     .summary('show the backup target and list cluster backups')
@@ -135,10 +135,10 @@ export function showCommand(host: Host): Command {
 
 async function show(cli: Cli): Promise<number> {
   const seen = await view(cli);
-  const isText = !isData(cli) && cli.format !== 'name';
+  const isText = !isMachineOutput(cli) && cli.format !== 'name';
   if (isText) for (const line of factLines(cli, seen)) cli.print(line);
   let failure: unknown;
-  const { rows } = await whileAnswering(cli, 'Reading the target', async ({ signal }) =>
+  const { rows } = await whileServerResponds(cli, 'Reading the target', async ({ signal }) =>
     seen.backup === undefined
       ? { rows: [] }
       : await cli.client.call('listClusterBackups', {}, { signal, deadlineMs: repositoryDeadlineMs }),
@@ -147,7 +147,7 @@ async function show(cli: Cli): Promise<number> {
     failure = error;
     return { rows: undefined };
   });
-  if (isData(cli)) await printData(cli, { ...seen, rows });
+  if (isMachineOutput(cli)) await printData(cli, { ...seen, rows });
   else if (rows !== undefined && seen.backup !== undefined) await printRows(cli, rows, isText);
   if (rows !== undefined) return exitCodes.done;
   cli.warn(`skep: cannot list backups: ${messageOf(failure)}`);
@@ -201,7 +201,7 @@ async function printRows(cli: Cli, rows: ClusterBackupRow[], isText: boolean): P
   });
 }
 
-export function offCommand(host: Host): Command {
+export function offCommand(host: CliProcess): Command {
   const command: Command = new Command('off')
     .summary('disable cluster backups')
     .description(

@@ -1,13 +1,13 @@
 /** `skep backup restore-dir`: restores a bind-mounted directory. */
 
-import { sizeText } from '../../api/volumes/volume-text.ts';
 import { directoryText } from '../../model/backup-manifest.ts';
-import { type Cli, isData, printData, runCli } from '../cli.ts';
-import { Command } from '../command.ts';
-import { whileAnswering } from '../feeds.ts';
-import { withGlobals } from '../flags.ts';
-import type { Host } from '../io.ts';
-import { timeText } from '../volumes/new-data.ts';
+import { sizeText } from '../../wording/volumes/volume-text.ts';
+import { Command } from '../parsing/command.ts';
+import { withGlobals } from '../parsing/flags.ts';
+import { type Cli, isMachineOutput, printData, runCli } from '../session/cli.ts';
+import { whileServerResponds } from '../session/feeds.ts';
+import { timeText } from '../session/local-times.ts';
+import type { CliProcess } from '../terminal/io.ts';
 import { parseAt } from '../volumes/point-flags.ts';
 
 interface Flags {
@@ -30,7 +30,7 @@ Examples:
   $ skep backup restore-dir /srv/www --host host-b
   $ skep backup restore-dir /srv/www --at 14:04 --to /srv/rescue`;
 
-export function restoreDirectoryCommand(host: Host): Command {
+export function restoreDirectoryCommand(host: CliProcess): Command {
   const command: Command = new Command('restore-dir')
     .summary('restore a bind-mounted directory')
     .description('Restores a bind-mounted host directory from a cluster backup.')
@@ -59,11 +59,11 @@ async function restore(cli: Cli, path: string, backup: string | undefined, flags
     cell,
     at: parseAt(cli, flags.at),
   };
-  const answer = await whileAnswering(cli, `Restoring ${path}`, ({ signal }) =>
+  const answer = await whileServerResponds(cli, `Restoring ${path}`, ({ signal }) =>
     cli.client.call('restoreDirectory', { body }, { signal, deadlineMs }),
   );
 
-  if (isData(cli)) await printData(cli, answer);
+  if (isMachineOutput(cli)) await printData(cli, answer);
   for (const {
     backup: { at, bytes },
     ...place

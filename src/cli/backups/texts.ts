@@ -1,10 +1,10 @@
 /** Output of the cluster backup commands. The caller escapes it. */
 
 import type { BackupPlan } from '../../api/backups/cluster-backup-routes.ts';
-import { directorySizeText } from '../../api/backups/directory-text.ts';
-import { proposalCommand, retentionText } from '../../api/volumes/backup-text.ts';
 import { plural, shellWord, someLines, someOf } from '../../base/core/text.ts';
 import { parseTarget } from '../../model/backup-target.ts';
+import { directorySizeText } from '../../wording/backups/directory-text.ts';
+import { proposalCommand, retentionText } from '../../wording/volumes/backup-text.ts';
 
 const namedMax = 10;
 

@@ -1,10 +1,11 @@
 /** Computes completions at the cursor from the same command definitions as the help, without running any command. */
-import { type Command, type Option } from '../command.ts';
-import { formats } from '../flags.ts';
+
+import { commandAliases, type Verb } from '../command-list/verbs.ts';
 import { type Row, shownCommands, shownVerbs, summaryOf } from '../help/page.ts';
-import type { Host } from '../io.ts';
-import { subcommandOf } from '../usage.ts';
-import { otherNames, type Verb } from '../verbs.ts';
+import { type Command, type Option } from '../parsing/command.ts';
+import { formats } from '../parsing/flags.ts';
+import { subcommandOf } from '../parsing/usage.ts';
+import type { CliProcess } from '../terminal/io.ts';
 import { liveNames } from './live-names.ts';
 import { filesAnswer } from './scripts.ts';
 import { type Wanted, wantedByArgument, wantedByFlag } from './wanted.ts';
@@ -75,12 +76,12 @@ export function firstWords(verbs: readonly Verb[], typed: string): string[] {
   );
   return own.length > 0
     ? own
-    : linesOf([...otherNames(verbs), ...plain(['--help', '--version', '--context'])], typed);
+    : linesOf([...commandAliases(verbs), ...plain(['--help', '--version', '--context'])], typed);
 }
 
 /** Returns the candidates as lines for the shell's completion script. */
 export async function laterWords(
-  host: Host,
+  host: CliProcess,
   program: Command,
   words: readonly string[],
   last: string,

@@ -1,8 +1,8 @@
 /** `skep completion`: prints a shell completion script for commands, flags and names. */
 import { Argument } from 'commander';
-import { Command } from '../command.ts';
 import { parseOneOf } from '../core/quantity.ts';
-import type { Host } from '../io.ts';
+import { Command } from '../parsing/command.ts';
+import type { CliProcess } from '../terminal/io.ts';
 import { completionScripts } from './scripts.ts';
 
 const manual = `
@@ -20,7 +20,7 @@ Examples:
 
 const shells = ['bash', 'zsh', 'fish'] as const;
 
-export const completionCommand = ({ io }: Host): Command =>
+export const completionCommand = ({ io }: CliProcess): Command =>
   new Command('completion')
     .description('Prints a shell completion script for commands, flags and names.')
     .addArgument(

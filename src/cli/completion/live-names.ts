@@ -5,12 +5,12 @@ import { SkepError } from '../../base/core/errors.ts';
 import { createClient } from '../../client/client.ts';
 import { listNames } from '../../client/names.ts';
 import { lrpNameOf } from '../../model/application-names.ts';
-import { applicationHere } from '../applications/here.ts';
-import { addressOf } from '../cli.ts';
-import { chosenContext } from '../contexts.ts';
-import type { GlobalFlags } from '../flags.ts';
 import type { Row } from '../help/page.ts';
-import type { Host } from '../io.ts';
+import { applicationHere } from '../names/application-here.ts';
+import type { GlobalFlags } from '../parsing/flags.ts';
+import { addressOf } from '../session/cli.ts';
+import { chosenContext } from '../session/contexts.ts';
+import type { CliProcess } from '../terminal/io.ts';
 import type { Wanted } from './wanted.ts';
 
 const patienceMs = 1_000;
@@ -19,7 +19,7 @@ type Place = Pick<GlobalFlags, 'server' | 'context'>;
 
 /** @param typed the start of the name, optionally prefixed with its kind */
 export async function liveNames(
-  host: Host,
+  host: CliProcess,
   place: Place,
   wanted: readonly Wanted[],
   typed: string,
@@ -32,8 +32,7 @@ export async function liveNames(
   const client = createClient({
     ...address,
     // Firewalls rate-limit SSH logins, so a key press must not trigger one.
-    tunnel:
-      context?.ssh && (await import('../hosts/ssh-tunnel.ts')).tunnelOf(io, context, { neverLogsIn: true }),
+    tunnel: context?.ssh && (await import('../ssh/tunnel.ts')).tunnelOf(io, context, { neverLogsIn: true }),
     dial: io.dial,
     clock: io.clock,
     prove: io.prove,

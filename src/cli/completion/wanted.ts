@@ -1,10 +1,10 @@
 /** Determines which kinds of names an argument or flag accepts. */
 
 import { type NameKind, nameKinds } from '../../api/names.ts';
-import { type Command, type Option } from '../command.ts';
 import { kindsOfVerb, takesAnyName } from '../core/by-kind.ts';
 import { namePlaces } from '../core/short-names.ts';
-import { wordsOf } from '../usage.ts';
+import { type Command, type Option } from '../parsing/command.ts';
+import { commandWords } from '../parsing/usage.ts';
 
 /** `file` is a file stored in the cluster, and `path` is a local path. */
 export type Wanted = NameKind | 'secret' | 'file' | 'ctx' | 'path';
@@ -29,7 +29,7 @@ export function wantedByFlag(option: Option): Wanted[] {
 }
 
 export function wantedByArgument(command: Command, at: number): readonly Wanted[] {
-  const path = wordsOf(command);
+  const path = commandWords(command);
   const [noun = '', verb] = path.split(' ');
   const name = command.registeredArguments[at]?.name() ?? '';
   if (name === 'file' || name === 'files' || path === 'cp') return ['path'];

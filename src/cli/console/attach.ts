@@ -1,10 +1,10 @@
 /** `skep attach`: streams an instance's output and forwards input to it. */
 
-import { type Cli, runCli } from '../cli.ts';
-import { Command } from '../command.ts';
-import { withGlobals } from '../flags.ts';
-import type { Host } from '../io.ts';
-import { pickInstance } from './pick-instance.ts';
+import { pickInstance } from '../names/pick-instance.ts';
+import { Command } from '../parsing/command.ts';
+import { withGlobals } from '../parsing/flags.ts';
+import { type Cli, runCli } from '../session/cli.ts';
+import type { CliProcess } from '../terminal/io.ts';
 import { ScreenFollower } from './screen-follower.ts';
 import { tidyTerminal } from './session.ts';
 import { joinConsole } from './terminal.ts';
@@ -21,7 +21,7 @@ Examples:
   $ skep attach hello/0
   $ skep attach -i console/0`;
 
-export function attachCommand(host: Host): Command {
+export function attachCommand(host: CliProcess): Command {
   const command = new Command('attach')
     .description("Attaches to an instance's output and, with -i, its input.")
     .argument('<name>', 'service name or NAME/INDEX')

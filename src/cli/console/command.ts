@@ -3,13 +3,13 @@
 import { consoleSessionSchema } from '../../api/cells/console-shapes.ts';
 import { SkepError } from '../../base/core/errors.ts';
 import type { StreamOptions } from '../../client/urls.ts';
-import { type Cli, runCli } from '../cli.ts';
-import { Command } from '../command.ts';
 import { escapeText } from '../core/escape.ts';
-import { withGlobals } from '../flags.ts';
-import type { Host } from '../io.ts';
+import { pickConsole } from '../names/pick-instance.ts';
+import { Command } from '../parsing/command.ts';
+import { withGlobals } from '../parsing/flags.ts';
+import { type Cli, runCli } from '../session/cli.ts';
+import type { CliProcess } from '../terminal/io.ts';
 import { consoleCloseCommand, consoleListCommand } from './list.ts';
-import { pickConsole } from './pick-instance.ts';
 import { openConsole } from './session.ts';
 
 interface Flags {
@@ -37,7 +37,7 @@ Examples:
   $ skep console --session host-4.x7f3k2 --watch
   $ skep console close host-4.x7f3k2`;
 
-export function consoleCommand(host: Host): Command {
+export function consoleCommand(host: CliProcess): Command {
   const command = new Command('console')
     .description('Opens a shell in an instance or task, or reattaches to an existing session.')
     .usage('[OPTIONS] NAME[/INDEX] [-- COMMAND ARGUMENTS…]')

@@ -4,18 +4,17 @@ import { SkepError } from '../../base/core/errors.ts';
 import type { StreamOptions } from '../../client/urls.ts';
 import { withSidecarName } from '../../model/sidecar-use.ts';
 import { utf8Length } from '../../model/workload.ts';
-import { mayHaveApplication } from '../applications/here.ts';
-import { type Cli, runCli } from '../cli.ts';
-import { Command, Option } from '../command.ts';
 import { escapeText } from '../core/escape.ts';
 import { sortExecWords } from '../core/exec-words.ts';
 import { exitCodes } from '../core/exit-codes.ts';
 import { wrongValue } from '../core/quantity.ts';
-import { withGlobals } from '../flags.ts';
-import type { Host } from '../io.ts';
-import { parseEnvVar, withoutUnset } from '../workloads/env-file.ts';
-import { collect } from '../workloads/spec-flags.ts';
-import { openOrFail, pickAnyContainer } from './pick-instance.ts';
+import { mayHaveApplication } from '../names/application-here.ts';
+import { openOrFail, pickAnyContainer } from '../names/pick-instance.ts';
+import { Command, Option } from '../parsing/command.ts';
+import { collect, withGlobals } from '../parsing/flags.ts';
+import { type Cli, runCli } from '../session/cli.ts';
+import type { CliProcess } from '../terminal/io.ts';
+import { parseEnvVar, withoutUnset } from '../workload-flags/env-file.ts';
 import { joinConsole, terminalSize } from './terminal.ts';
 
 interface Flags {
@@ -59,9 +58,9 @@ Examples:
   $ tar c data | skep exec -i hello -- tar x -C /srv`;
 
 class ExecCommand extends Command {
-  readonly #host: Host;
+  readonly #host: CliProcess;
 
-  constructor(host: Host) {
+  constructor(host: CliProcess) {
     super('exec');
     this.#host = host;
   }
@@ -88,7 +87,7 @@ class ExecCommand extends Command {
 
 const isHelp = (word: string): boolean => /^(--help|-[itqy]*h[itqyh]*)$/.test(word);
 
-export function execCommand(host: Host): Command {
+export function execCommand(host: CliProcess): Command {
   const command = new ExecCommand(host)
     .description('Runs a command in a running instance.')
     .usage('[OPTIONS] NAME[/INDEX][:SIDECAR] [--] [COMMAND ARGUMENTS…]')

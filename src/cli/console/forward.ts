@@ -15,14 +15,14 @@ import {
 import { type ForwardOptions, forwardHost, startForward } from '../../client/forward.ts';
 import { withPort } from '../../model/address.ts';
 import { tcpPortsOf } from '../../model/service.ts';
-import { type Cli, isData, printData, runCli } from '../cli.ts';
-import { Command } from '../command.ts';
+import { serverPass } from '../auth/server-pass.ts';
 import { wrongValue } from '../core/quantity.ts';
-import { withGlobals } from '../flags.ts';
-import type { Host } from '../io.ts';
-import { findLrp, listInstances } from '../lookup.ts';
-import { serverPass } from '../server-pass.ts';
-import { pickAnyContainer } from './pick-instance.ts';
+import { findLrp, listInstances } from '../names/lookup.ts';
+import { pickAnyContainer } from '../names/pick-instance.ts';
+import { Command } from '../parsing/command.ts';
+import { withGlobals } from '../parsing/flags.ts';
+import { type Cli, isMachineOutput, printData, runCli } from '../session/cli.ts';
+import type { CliProcess } from '../terminal/io.ts';
 
 const manual = `
 Listens on ${forwardHost} until you press Ctrl-C. PORT can be any TCP port in the container, even an
@@ -40,7 +40,7 @@ Examples:
   $ skep forward web/2 8080:80 :9090
   $ skep forward task:import 5005`;
 
-export function forwardCommand(host: Host): Command {
+export function forwardCommand(host: CliProcess): Command {
   const command = new Command('forward')
     .description('Forwards local ports to a service, instance or task.')
     .usage('[OPTIONS] NAME[/INDEX] [[LOCAL:]PORT…]')
@@ -120,7 +120,7 @@ async function forward(cli: Cli, name: string, typed: readonly PortPair[]): Prom
       rows.push({ address: forwardHost, localPort: local, target, port: pair.remote, instance });
     }
     clients = await allServers(cli);
-    if (isData(cli)) await printData(cli, rows);
+    if (isMachineOutput(cli)) await printData(cli, rows);
     else
       for (const { localPort, port } of rows)
         cli.print(`Forwarding from ${withPort(forwardHost, localPort)} to ${withPort(target, port)}`);

@@ -5,15 +5,15 @@ import { messageOf, SkepError } from '../../base/core/errors.ts';
 import { closeConsole, listConsoles } from '../../client/console-sessions.ts';
 import { allPages } from '../../client/pages.ts';
 import type { CellId } from '../../model/ids.ts';
-import { type Cli, printListing, runCli } from '../cli.ts';
-import { Command } from '../command.ts';
 import { exitCodes } from '../core/exit-codes.ts';
 import { formatAge } from '../core/format.ts';
 import type { Column } from '../core/table.ts';
 import { parseTarget } from '../core/target.ts';
-import { withGlobals } from '../flags.ts';
-import type { Host } from '../io.ts';
-import { findLrp, listInstances } from '../lookup.ts';
+import { findLrp, listInstances } from '../names/lookup.ts';
+import { Command } from '../parsing/command.ts';
+import { withGlobals } from '../parsing/flags.ts';
+import { type Cli, printListing, runCli } from '../session/cli.ts';
+import type { CliProcess } from '../terminal/io.ts';
 
 const closeManual = `
 The process receives SIGHUP, followed by SIGKILL two seconds later. All attached users are
@@ -22,7 +22,7 @@ told who closed the console.
 Example:
   $ skep console close host-4.x7f3k2`;
 
-export function consoleCloseCommand(host: Host): Command {
+export function consoleCloseCommand(host: CliProcess): Command {
   const command = new Command('close')
     .summary('close a console')
     .description('Closes a console and terminates its process.')
@@ -47,7 +47,7 @@ Examples:
   $ skep console ls hello
   $ skep console ls --host host-4 -o json`;
 
-export function consoleListCommand(host: Host): Command {
+export function consoleListCommand(host: CliProcess): Command {
   const command = new Command('ls')
     .summary('list consoles')
     .description('Lists the consoles for a service, a host or the whole cluster.')

@@ -9,9 +9,9 @@ import type { Socket } from '../../base/socket.ts';
 import { type PrefixAction, PrefixKeys, prefixHelp } from '../../client/core/prefix-keys.ts';
 import { sendControl } from '../../client/stream.ts';
 import type { StreamOptions } from '../../client/urls.ts';
-import type { Cli } from '../cli.ts';
 import { exitCodes } from '../core/exit-codes.ts';
-import { openOrFail } from './pick-instance.ts';
+import { openOrFail } from '../names/pick-instance.ts';
+import type { Cli } from '../session/cli.ts';
 import { ScreenFollower } from './screen-follower.ts';
 import { joinConsole, terminalSize } from './terminal.ts';
 

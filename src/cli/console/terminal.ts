@@ -7,9 +7,9 @@ import type { Control } from '../../api/cells/stream-frames.ts';
 import { messageOf, SkepError } from '../../base/core/errors.ts';
 import type { Socket } from '../../base/socket.ts';
 import { readStream, sendControl, sendInput } from '../../client/stream.ts';
-import type { Cli } from '../cli.ts';
 import { exitCodeOfSignal, exitCodes } from '../core/exit-codes.ts';
-import type { OutStream, SignalName } from '../io.ts';
+import type { Cli } from '../session/cli.ts';
+import type { OutStream, SignalName } from '../terminal/io.ts';
 
 /** The detach key is Ctrl-]. */
 const detachByte = 0x1d;

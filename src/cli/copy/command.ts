@@ -4,15 +4,15 @@ import { SkepError } from '../../base/core/errors.ts';
 import { formatBytes, plural } from '../../base/core/text.ts';
 import { instanceName } from '../../model/instance-name.ts';
 import { withSidecarName } from '../../model/sidecar-use.ts';
-import { type Cli, isData, printData, runCli } from '../cli.ts';
-import { Command } from '../command.ts';
-import { pickAnyContainer } from '../console/pick-instance.ts';
 import { exitCodes } from '../core/exit-codes.ts';
 import { wrongValue } from '../core/quantity.ts';
 import { parseTarget } from '../core/target.ts';
-import { withGlobals } from '../flags.ts';
-import type { Host } from '../io.ts';
-import { findLrp, listInstances } from '../lookup.ts';
+import { findLrp, listInstances } from '../names/lookup.ts';
+import { pickAnyContainer } from '../names/pick-instance.ts';
+import { Command } from '../parsing/command.ts';
+import { withGlobals } from '../parsing/flags.ts';
+import { type Cli, isMachineOutput, printData, runCli } from '../session/cli.ts';
+import type { CliProcess } from '../terminal/io.ts';
 import { confirmCopyInto } from '../volumes/mirror-warning.ts';
 import { type Owner, parseOwner, parseRemote, type Remote } from './core/paths.ts';
 import { Tally, withProgress } from './progress.ts';
@@ -43,7 +43,7 @@ Examples:
   $ skep cp web:proxy:/etc/nginx - | tar t
   $ tar c data | skep cp - web:/srv`;
 
-export function copyCommand(host: Host): Command {
+export function copyCommand(host: CliProcess): Command {
   const command = new Command('cp')
     .description('Copies files and directories between this machine and a container.')
     .usage('[OPTIONS] SOURCE TARGET')
@@ -77,7 +77,7 @@ function sidesOf(cli: Cli, source: string, target: string): { remote: Remote; lo
   if (remote.path === '' || local === '') refuse('path cannot be empty', `for example: ${remote.name}:/srv`);
   if (local === '-' && (isIn ? cli.io.stdin : cli.io.stdout).isTTY === true)
     refuse('cannot stream a tar archive to or from a terminal', 'specify a path, or use a pipe');
-  if (local === '-' && !isIn && isData(cli))
+  if (local === '-' && !isIn && isMachineOutput(cli))
     refuse(`cannot write both a tar archive and ${cli.format} to standard output`);
   return { remote, local, isIn };
 }
@@ -144,7 +144,7 @@ async function copy(cli: Cli, source: string, target: string, flags: Flags): Pro
   const instance = withSidecarName(container.target, container.sidecar);
   const [from, to] = isIn ? [local, `${instance}:${path}`] : [`${instance}:${remote.path}`, path];
   const { files, bytes, warnings } = tally;
-  if (isData(cli)) await printData(cli, { from, to, instance, files, bytes, warnings });
+  if (isMachineOutput(cli)) await printData(cli, { from, to, instance, files, bytes, warnings });
   else cli.note(`Copied ${plural(files, 'file')} (${formatBytes(bytes)}) from ${from} to ${to}`);
   if (isIn && container.task !== true && !remote.name.includes('/')) await tellOthers(cli, container.target);
   return tally.isPartial ? exitCodes.partial : exitCodes.done;

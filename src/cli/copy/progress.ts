@@ -1,8 +1,8 @@
 /** Tracks copy progress and displays it on a terminal. */
 import type { Timer } from '../../base/clock.ts';
 import { formatBytes, plural } from '../../base/core/text.ts';
-import type { Cli } from '../cli.ts';
-import { redrawer } from '../redraw.ts';
+import type { Cli } from '../session/cli.ts';
+import { redrawer } from '../terminal/redraw.ts';
 
 const drawEveryMs = 250;
 const warningsMax = 20;

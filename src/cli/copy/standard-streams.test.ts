@@ -3,7 +3,7 @@ import { buffer } from 'node:stream/consumers';
 import { gzipSync } from 'node:zlib';
 import { pack } from 'tar-stream';
 import { expect, onTestFinished, test } from 'vitest';
-import type { Cli } from '../cli.ts';
+import type { Cli } from '../session/cli.ts';
 import { Tally } from './progress.ts';
 import { fromInput } from './standard-streams.ts';
 

@@ -3,8 +3,8 @@ import { once } from 'node:events';
 import { PassThrough, pipeline } from 'node:stream';
 import { createGunzip } from 'node:zlib';
 import { messageOf, SkepError } from '../../base/core/errors.ts';
-import type { Cli } from '../cli.ts';
-import { inputOf, written } from '../pipes.ts';
+import type { Cli } from '../session/cli.ts';
+import { inputOf, writeToStdout } from '../session/pipes.ts';
 import type { Packing } from './pack.ts';
 import type { Tally } from './progress.ts';
 import { readTar, type TarHeader } from './read-tar.ts';
@@ -30,7 +30,7 @@ async function* through(
 
 export function toOutput(cli: Cli, tar: AsyncIterable<Uint8Array>, tally: Tally): Promise<void> {
   return readTar(
-    through(tar, (chunk) => written(cli, chunk)),
+    through(tar, (chunk) => writeToStdout(cli, chunk)),
     {
       take: (header, content) => count(tally, header, content),
       broken: brokenArchive,

@@ -8,7 +8,7 @@ import { errnoOf } from '../../base/core/errno.ts';
 import { messageOf, SkepError } from '../../base/core/errors.ts';
 import { type DataStream, type Notice, openDataStream } from '../../client/copy-forward.ts';
 import type { StreamOptions } from '../../client/urls.ts';
-import type { Cli } from '../cli.ts';
+import type { Cli } from '../session/cli.ts';
 import { meansDirectory, type Owner, placeCopy, type Side } from './core/paths.ts';
 import { packTar } from './pack.ts';
 import type { Tally } from './progress.ts';

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import { problem, problemList } from '../../api/status/problem.ts';
-import { problemGroups } from '../../api/status/problem-groups.ts';
+import { problemGroups } from '../../wording/status/problem-groups.ts';
 import { groupLines } from './problem-prose.ts';
 
 function linesOf(text: string, fixes: number): string[] {

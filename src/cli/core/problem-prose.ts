@@ -1,10 +1,10 @@
 /** Formats a problem's cause, effects and suggested fixes. */
 
-import { fixCost } from '../../api/status/fix-costs.ts';
-import type { ProblemGroup } from '../../api/status/problem-groups.ts';
 import type { Problem } from '../../api/status/status-shapes.ts';
 import { wayText } from '../../base/core/advice.ts';
 import { plural, someLines } from '../../base/core/text.ts';
+import { fixCost } from '../../wording/status/fix-costs.ts';
+import type { ProblemGroup } from '../../wording/status/problem-groups.ts';
 import { escapeText } from './escape.ts';
 import type { Paint } from './format.ts';
 

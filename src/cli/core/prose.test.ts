@@ -1,11 +1,11 @@
 import { describe, expect, test } from 'vitest';
 import { buildActual } from '../../../test/kit/builders.ts';
 import { atText } from '../../api/moments.ts';
-import { firstLine } from '../../api/status/first-line.ts';
 import type { PlacementScores } from '../../api/status/placement-scores.ts';
 import type { Status } from '../../api/status/status-shapes.ts';
 import type { Why } from '../../api/status/why-shapes.ts';
 import type { CellId } from '../../model/ids.ts';
+import { firstLine } from '../../wording/status/first-line.ts';
 import { painter } from './format.ts';
 import { scoreLines, statusLines, whyLines } from './prose.ts';
 

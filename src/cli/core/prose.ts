@@ -2,15 +2,15 @@
 
 import { withTimes } from '../../api/moments.ts';
 import { type PlacementScores, scoreColumns, scoreSentences } from '../../api/status/placement-scores.ts';
-import { problemGroups } from '../../api/status/problem-groups.ts';
 import { helpLines, type Shortfall, shortfallColumns } from '../../api/status/shortfall.ts';
 import type { Headline, Status } from '../../api/status/status-shapes.ts';
-import { quorumLine, survivesText } from '../../api/status/status-text.ts';
-import { whyGroups } from '../../api/status/why-groups.ts';
 import type { Why } from '../../api/status/why-shapes.ts';
 import { plural } from '../../base/core/text.ts';
 import { roughSpan } from '../../base/core/words.ts';
 import type { ClusterEvent } from '../../model/event.ts';
+import { problemGroups } from '../../wording/status/problem-groups.ts';
+import { quorumLine, survivesText } from '../../wording/status/status-text.ts';
+import { whyGroups } from '../../wording/status/why-groups.ts';
 import { escapeLines, escapeText } from './escape.ts';
 import type { Paint } from './format.ts';
 import { formatAge, formatTime } from './format.ts';

@@ -3,10 +3,6 @@
 import type { AwayCell } from '../../api/cells/cell-shapes.ts';
 import type { ContainerMetrics, HostMetrics } from '../../api/cells/usage-shapes.ts';
 import type { CellView, InstanceView, LrpView } from '../../api/endpoints.ts';
-import { wantedPorts } from '../../api/networking/service-text.ts';
-import { asleepWords, isAsleep } from '../../api/workloads/autoscale-text.ts';
-import { lastCrashText } from '../../api/workloads/crash-text.ts';
-import { endedSidecarsText, imageWithSidecars } from '../../api/workloads/sidecar-text.ts';
 import { formatMb } from '../../base/core/text.ts';
 import { pullingWords } from '../../base/core/words.ts';
 import type { ActualLrp } from '../../model/actual-lrp.ts';
@@ -21,6 +17,10 @@ import { nextStartOf } from '../../model/restart-policy.ts';
 import { rootlessText } from '../../model/rootless.ts';
 import type { Task } from '../../model/task.ts';
 import { taskReason, taskState } from '../../wording/descriptions/task-status.ts';
+import { wantedPorts } from '../../wording/networking/service-text.ts';
+import { asleepWords, isAsleep } from '../../wording/workloads/autoscale-text.ts';
+import { lastCrashText } from '../../wording/workloads/crash-text.ts';
+import { endedSidecarsText, imageWithSidecars } from '../../wording/workloads/sidecar-text.ts';
 import { formatAge, formatDuration } from './format.ts';
 import type { Column } from './table.ts';
 

@@ -1,20 +1,20 @@
 /** Shows the plan for a pending commit and prompts for approval. */
 import type { FollowView } from '../../api/gitops/follow-shapes.ts';
-import { commitText } from '../../api/gitops/follow-text.ts';
+import { commitText } from '../../wording/gitops/follow-text.ts';
 import { applicationPlanLines } from '../applications/application-prose.ts';
 import { type ApplyFlags, askAboutPlan } from '../applications/apply.ts';
-import { type Cli, isData, printData } from '../cli.ts';
 import { painted } from '../core/escape.ts';
 import { exitCodes } from '../core/exit-codes.ts';
-import { whileAnswering } from '../feeds.ts';
-import { mayAsk } from '../prompt.ts';
+import { type Cli, isMachineOutput, printData } from '../session/cli.ts';
+import { whileServerResponds } from '../session/feeds.ts';
+import { mayAsk } from '../session/prompt.ts';
 import { findFollow, reportResult, untilSettled, type WatchFlags, waitForResult } from './status.ts';
 
 /** Long enough for the server to fetch the commit first. */
 const planDeadlineMs = 15 * 60_000;
 
 async function fetchPlan(cli: Cli, { name, head }: FollowView) {
-  const { commit, plan, details } = await whileAnswering(cli, `Planning ${name}`, ({ signal }) =>
+  const { commit, plan, details } = await whileServerResponds(cli, `Planning ${name}`, ({ signal }) =>
     cli.client.call('planFollow', { params: { name } }, { signal, deadlineMs: planDeadlineMs }),
   );
   const isSeen = head?.commit === commit;
@@ -38,7 +38,7 @@ export async function approve(cli: Cli, name: string, flags: ApplyFlags): Promis
   const planned = await fetchPlan(cli, await findFollow(cli, name));
   const { plan, lines } = planned;
   if (flags.plan === true) {
-    if (isData(cli)) await printData(cli, plan);
+    if (isMachineOutput(cli)) await printData(cli, plan);
     else for (const line of lines) cli.print(line);
     return plan.hasChanges ? exitCodes.changes : exitCodes.done;
   }

@@ -1,13 +1,13 @@
 /** `skep app`: manages applications that track a Git repository. */
 
-import { sourceText } from '../../api/gitops/follow-text.ts';
+import { sourceText } from '../../wording/gitops/follow-text.ts';
 import type { ApplyFlags } from '../applications/apply.ts';
 import { withFollowFlags } from '../applications/follow-flags.ts';
-import { type Cli, isData, printData, runCli } from '../cli.ts';
-import { Command } from '../command.ts';
-import { withGlobals } from '../flags.ts';
-import type { Host } from '../io.ts';
-import { confirm } from '../prompt.ts';
+import { Command } from '../parsing/command.ts';
+import { withGlobals } from '../parsing/flags.ts';
+import { type Cli, isMachineOutput, printData, runCli } from '../session/cli.ts';
+import { confirm } from '../session/prompt.ts';
+import type { CliProcess } from '../terminal/io.ts';
 import { approve } from './approve.ts';
 import { followCommand } from './follow.ts';
 import { findFollow, statusCommand, untilSettled } from './status.ts';
@@ -23,7 +23,7 @@ Examples:
   $ skep app status shop
   $ skep app approve shop`;
 
-export function appCommand(host: Host): Command {
+export function appCommand(host: CliProcess): Command {
   const about = (
     word: string,
     summary: string,
@@ -92,7 +92,7 @@ async function steer(cli: Cli, name: string, order: 'pause' | 'resume' | 'sync')
 
 async function pause(cli: Cli, name: string): Promise<undefined> {
   const follow = await steer(cli, name, 'pause');
-  if (isData(cli)) await printData(cli, follow);
+  if (isMachineOutput(cli)) await printData(cli, follow);
   cli.note(`Git deployments for ${name} are paused. To resume: skep app resume ${name}`);
 }
 
@@ -101,6 +101,6 @@ async function unfollow(cli: Cli, name: string): Promise<undefined> {
   const login = view.login === 'none' ? '' : ` and delete its ${view.login}`;
   await confirm(cli, `Stop deploying ${name} from ${sourceText(view)}${login}?`);
   const { revision } = await cli.client.call('removeFollow', { params: { name } }, cli);
-  if (isData(cli)) await printData(cli, { name, revision });
+  if (isMachineOutput(cli)) await printData(cli, { name, revision });
   cli.note(`${name} no longer tracks a repository. Running services are not affected.`);
 }

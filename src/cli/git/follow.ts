@@ -2,22 +2,22 @@
 
 import { followRoutes } from '../../api/gitops/follow-routes.ts';
 import type { FollowView } from '../../api/gitops/follow-shapes.ts';
-import { sourceText } from '../../api/gitops/follow-text.ts';
 import { isSameServer, parseGitUrl } from '../../api/gitops/git-url.ts';
 import { validate } from '../../api/validation.ts';
 import { messageOf, SkepError } from '../../base/core/errors.ts';
+import { sourceText } from '../../wording/gitops/follow-text.ts';
 import { withFollowFlags } from '../applications/follow-flags.ts';
 import { textAt } from '../applications/project-files.ts';
-import { readCa } from '../ca-flag.ts';
-import { type Cli, isData, printData, runCli } from '../cli.ts';
-import { Command } from '../command.ts';
+import { readCa } from '../auth/ca-flag.ts';
 import { exitCodes } from '../core/exit-codes.ts';
 import { formatDuration } from '../core/format.ts';
 import { parseDurationMs } from '../core/quantity.ts';
-import { withGlobals } from '../flags.ts';
-import type { Host } from '../io.ts';
-import { confirm, mayAsk, readPassword } from '../prompt.ts';
-import { collect, inFlags } from '../workloads/spec-flags.ts';
+import { Command } from '../parsing/command.ts';
+import { collect, withGlobals } from '../parsing/flags.ts';
+import { type Cli, isMachineOutput, printData, runCli } from '../session/cli.ts';
+import { confirm, mayAsk, readPassword } from '../session/prompt.ts';
+import type { CliProcess } from '../terminal/io.ts';
+import { inFlags } from '../workload-flags/spec-flags.ts';
 import { settleFirstCommit } from './approve.ts';
 import { followsOf, type WatchFlags } from './status.ts';
 
@@ -64,7 +64,7 @@ const fieldFlags = {
   'token.value': 'the token',
 };
 
-export function followCommand(host: Host): Command {
+export function followCommand(host: CliProcess): Command {
   const command = new Command('follow')
     .summary('automatically deploy new commits from a Git branch')
     .description('Polls a Git repository and deploys the Compose file from each new commit.')
@@ -207,7 +207,7 @@ async function setUp(
   if (key !== undefined || follow.publicKey === undefined || follow.publicKey === before?.publicKey)
     return await settleFirstCommit(cli, follow, flags);
   cli.note('Add this deploy key to the repository. It only needs read access:');
-  if (isData(cli)) await printData(cli, follow);
+  if (isMachineOutput(cli)) await printData(cli, follow);
   else cli.print(follow.publicKey);
   cli.note(
     `Skep will fetch the latest commit once the Git server accepts the deploy key. To sync now and follow the progress: skep app sync ${name}`,

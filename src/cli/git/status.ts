@@ -1,17 +1,23 @@
 /** Implements `skep app status` and waits for a commit's deployment result. */
 
 import type { FollowView } from '../../api/gitops/follow-shapes.ts';
-import { commitText, followLines, followNews, headNews, staleLines } from '../../api/gitops/follow-text.ts';
 import { SkepError } from '../../base/core/errors.ts';
 import { shortCommit } from '../../model/follow.ts';
+import {
+  commitText,
+  followLines,
+  followMessages,
+  headMessage,
+  staleLines,
+} from '../../wording/gitops/follow-text.ts';
 import { applyTimeoutMs } from '../applications/follow-flags.ts';
-import { type Cli, isData, printData, printListing, runCli } from '../cli.ts';
-import { Command } from '../command.ts';
 import { exitCodes } from '../core/exit-codes.ts';
 import { formatDuration } from '../core/format.ts';
-import { withGlobals } from '../flags.ts';
-import { follow, whenChanged } from '../follow.ts';
-import type { Host } from '../io.ts';
+import { Command } from '../parsing/command.ts';
+import { withGlobals } from '../parsing/flags.ts';
+import { follow, whenChanged } from '../progress/follow.ts';
+import { type Cli, isMachineOutput, printData, printListing, runCli } from '../session/cli.ts';
+import type { CliProcess } from '../terminal/io.ts';
 
 export interface WatchFlags {
   readonly detach?: boolean;
@@ -30,7 +36,7 @@ export async function findFollow(cli: Cli, name: string): Promise<FollowView> {
   });
 }
 
-export function statusCommand(host: Host): Command {
+export function statusCommand(host: CliProcess): Command {
   const command = new Command('status')
     .summary('show the deployed commit and any pending or failed deployments')
     .description('Lists tracked repositories. With NAME, shows the settings, deploy key and detailed status.')
@@ -45,7 +51,7 @@ async function listAll(cli: Cli): Promise<undefined> {
   await printListing<FollowView>(cli, {
     columns: [
       { title: 'NAME', cell: ({ name }) => name },
-      { title: 'STATE', cell: (view) => followNews(view)[0]?.word ?? '' },
+      { title: 'STATE', cell: (view) => followMessages(view)[0]?.word ?? '' },
       { title: 'COMMIT', cell: ({ current }) => (current ? shortCommit(current.commit) : '') },
       { title: 'BRANCH', cell: ({ branch }) => branch },
       { title: 'REPOSITORY', cell: ({ url }) => url },
@@ -60,7 +66,7 @@ async function listAll(cli: Cli): Promise<undefined> {
 
 async function showOne(cli: Cli, name: string): Promise<undefined> {
   const view = await findFollow(cli, name);
-  if (isData(cli)) {
+  if (isMachineOutput(cli)) {
     await printData(cli, view);
     return;
   }
@@ -90,7 +96,7 @@ const howToWatch = (name: string): string => `skep app status ${name}`;
 export async function untilSettled(cli: Cli, begun: FollowView, flags: WatchFlags): Promise<number> {
   const { name } = begun;
   if (flags.detach === true) {
-    if (isData(cli)) await printData(cli, begun);
+    if (isMachineOutput(cli)) await printData(cli, begun);
     cli.note(`The deployment of ${name} continues in the background. To check progress: ${howToWatch(name)}`);
     return exitCodes.done;
   }
@@ -107,7 +113,7 @@ export function waitForResult(cli: Cli, name: string, flags: WatchFlags): Promis
     isDone: isSettled,
     news: whenChanged((now) => {
       if (isSettled(now)) return '';
-      if (!now.isDue || isApplying(now)) return `${name}: ${headNews(now).text}`;
+      if (!now.isDue || isApplying(now)) return `${name}: ${headMessage(now).text}`;
       return now.isBusy
         ? `${name}: waiting for another deployment to finish`
         : `${name}: checking the repository`;
@@ -122,8 +128,8 @@ export async function reportResult(
   details = view.head?.details ?? [],
 ): Promise<number> {
   const { name } = view;
-  if (isData(cli)) await printData(cli, view);
-  const [{ word, text, hint } = headNews(view)] = followNews(view);
+  if (isMachineOutput(cli)) await printData(cli, view);
+  const [{ word, text, hint } = headMessage(view)] = followMessages(view);
   if (word === view.head?.state) for (const line of details) cli.warn(line);
   if (word === 'applied' && view.current !== undefined) {
     cli.note(`${name} is running commit ${commitText(view.current)}: revision ${view.current.revision}.`);

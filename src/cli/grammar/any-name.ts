@@ -6,16 +6,16 @@
 import type { Named } from '../../api/names.ts';
 import { SkepError } from '../../base/core/errors.ts';
 import { resolveName } from '../../client/names.ts';
-import { applicationHere, here, requireApplicationHere } from '../applications/here.ts';
-import { type Cli, runCli } from '../cli.ts';
-import { Command } from '../command.ts';
 import { commandFor } from '../core/by-kind.ts';
-import { withGlobals } from '../flags.ts';
-import type { Exit, Host } from '../io.ts';
-import { findContainer, findLrp } from '../lookup.ts';
-import { isUnclearName } from '../named.ts';
+import { applicationHere, here, requireApplicationHere } from '../names/application-here.ts';
+import { findContainer, findLrp } from '../names/lookup.ts';
+import { isUnclearName } from '../names/named.ts';
+import { Command } from '../parsing/command.ts';
+import { withGlobals } from '../parsing/flags.ts';
+import { untilOption } from '../progress/until-flag.ts';
+import { type Cli, runCli } from '../session/cli.ts';
+import type { CliProcess, Exit } from '../terminal/io.ts';
 import { type SteerFlags } from '../updates/steer.ts';
-import { untilOption } from '../updates/until-flag.ts';
 import { showLrp } from '../workloads/show.ts';
 
 export async function findNamed(cli: Cli, name: string, isWhole: boolean): Promise<Named> {
@@ -31,7 +31,7 @@ service), task, schedule, host, app, volume and route.
 Examples:
 ${examples.map((example) => `  $ skep ${example}`).join('\n')}`;
 
-export function showCommand(host: Host): Command {
+export function showCommand(host: CliProcess): Command {
   const command: Command = new Command('show')
     .description('Shows details of an application, service, instance, task, schedule, volume, route or host.')
     .argument('<name>', 'name or unique prefix')
@@ -51,7 +51,7 @@ export function showCommand(host: Host): Command {
   return withGlobals(command);
 }
 
-export function shellCommand(host: Host): Command {
+export function shellCommand(host: CliProcess): Command {
   const command: Command = new Command('shell')
     .description("Opens a shell using 'skep console', 'skep host shell' or, for a sidecar, 'skep exec'.")
     .argument('<name>', 'service, task, host, NAME/INDEX or NAME:SIDECAR')
@@ -90,7 +90,7 @@ const updateOrders = { pause: 'pause', resume: 'continue', cancel: 'abort' } as 
 
 export const orderCommand =
   (order: Order) =>
-  (host: Host): Command => {
+  (host: CliProcess): Command => {
     const { description, examples } = orders[order];
     const command: Command = new Command(order)
       .description(description)

@@ -21,19 +21,19 @@ import {
 } from '../../compose/export/edited-file.ts';
 import type { DesiredLrp, DesiredLrpUpdate } from '../../model/desired-lrp.ts';
 import { type ApplyFlags, planAndApply } from '../applications/apply.ts';
-import { findApplication } from '../applications/find.ts';
-import { here } from '../applications/here.ts';
-import { type Cli, isData, printData, runCli } from '../cli.ts';
-import { Command, planOption } from '../command.ts';
 import { commandFor } from '../core/by-kind.ts';
 import { exitCodes } from '../core/exit-codes.ts';
-import { withGlobals } from '../flags.ts';
-import type { Host } from '../io.ts';
-import { findLrp } from '../lookup.ts';
-import { confirm, mayAsk } from '../prompt.ts';
+import { here } from '../names/application-here.ts';
+import { findApplication } from '../names/find-application.ts';
+import { findLrp } from '../names/lookup.ts';
+import { Command, planOption } from '../parsing/command.ts';
+import { withGlobals } from '../parsing/flags.ts';
+import { untilOption } from '../progress/until-flag.ts';
+import { type Cli, isMachineOutput, printData, runCli } from '../session/cli.ts';
+import { confirm, mayAsk } from '../session/prompt.ts';
+import * as yaml from '../session/yaml.ts';
+import type { CliProcess } from '../terminal/io.ts';
 import { carryOut } from '../updates/begin.ts';
-import { untilOption } from '../updates/until-flag.ts';
-import * as yaml from '../yaml.ts';
 import { findNamed, manualOf } from './any-name.ts';
 
 const manual = `
@@ -47,7 +47,7 @@ editor reopens with the error above the affected line. Edits that were not appli
 to a file.
 `;
 
-export function editCommand(host: Host): Command {
+export function editCommand(host: CliProcess): Command {
   const command: Command = new Command('edit')
     .description('Opens a service or application in your editor, then previews and applies your changes.')
     .argument('[name]', 'full name (default: the application in the current directory)')
@@ -168,7 +168,7 @@ async function changeLrp(cli: Cli, desired: DesiredLrp, edited: Edited, flags: A
   const code = isUpdate ? await carryOut(cli, guid, body, flags) : exitCodes.done;
   if (code !== exitCodes.done || (routes ?? annotation) === undefined) return code;
   await changeNotes(cli, desired, { routes, annotation }, flags);
-  if (isData(cli) && !isUpdate) await printData(cli, { guid, routes, annotation });
+  if (isMachineOutput(cli) && !isUpdate) await printData(cli, { guid, routes, annotation });
   return code;
 }
 

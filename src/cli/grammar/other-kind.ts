@@ -5,16 +5,16 @@
 
 import { partsOfName } from '../../api/names.ts';
 import { type SkepError } from '../../base/core/errors.ts';
-import { runCli } from '../cli.ts';
-import { type Command } from '../command.ts';
 import { commandFor, takesAnyName } from '../core/by-kind.ts';
-import type { Host } from '../io.ts';
-import { isUnclearName, namedIfAny } from '../named.ts';
-import { wordsOf } from '../usage.ts';
+import { isUnclearName, namedIfAny } from '../names/named.ts';
+import { type Command } from '../parsing/command.ts';
+import { commandWords } from '../parsing/usage.ts';
+import { runCli } from '../session/cli.ts';
+import type { CliProcess } from '../terminal/io.ts';
 
 /** Delegates to the right command if another kind of object has the name. Otherwise rethrows `error`. */
-export async function tryOtherKind(host: Host, command: Command, error: SkepError): Promise<void> {
-  const verb = wordsOf(command);
+export async function tryOtherKind(host: CliProcess, command: Command, error: SkepError): Promise<void> {
+  const verb = commandWords(command);
   const [typed, ...more]: unknown[] = command.processedArgs.flat();
   const { app, lrp, host: cell } = command.opts();
   if (!isUnclearName(error) || !['name', 'index', 'sidecar'].includes(error.field ?? '')) throw error;

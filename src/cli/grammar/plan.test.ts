@@ -8,8 +8,8 @@ import { cell } from '../../../test/kit/problems/scenario.ts';
 import { buildVolume, volumeTexts } from '../../../test/kit/volumes/volume-play.ts';
 import { isReading } from '../../tui/core/app/shell-language.ts';
 import { allShown } from '../help/page.ts';
+import { commandWords } from '../parsing/usage.ts';
 import { verbs } from '../run/all-verbs.ts';
-import { wordsOf } from '../usage.ts';
 
 vi.setConfig({ testTimeout: 120_000, hookTimeout: 120_000 });
 
@@ -108,7 +108,7 @@ test('every mutating command that is not exempt accepts --plan', async () => {
   const leaves = allShown(await wholeProgram()).filter(({ commands }) => commands.length === 0);
   const lacking = leaves
     .filter(({ options }) => !options.some((one) => /--plan\b/.test(one.flags)))
-    .map(wordsOf)
+    .map(commandWords)
     .filter((path) => !isReading({ verbs } as never, path.split(' ')) && !withoutPlan.test(path));
   expect(lacking, 'declare them plannable()').toEqual([]);
 });

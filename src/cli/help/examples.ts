@@ -1,6 +1,6 @@
 /** The examples of a command. A subcommand without any takes them from its parent. */
-import { Command } from '../command.ts';
-import { pathOf } from '../usage.ts';
+import { Command } from '../parsing/command.ts';
+import { pathOf } from '../parsing/usage.ts';
 
 /** Splits a command's extra help into text and examples. Each example starts with `$` and may span several lines. */
 export function manualOf(command: Command): { readonly text: string; readonly examples: readonly string[] } {

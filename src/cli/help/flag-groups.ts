@@ -1,5 +1,5 @@
 /** Help headings for commands with many flags. Ungrouped flags appear under "Options". */
-import { type Command, type Option } from '../command.ts';
+import { type Command, type Option } from '../parsing/command.ts';
 
 type Groups = Readonly<Record<string, string>>;
 

@@ -2,15 +2,15 @@
 import { expect, test, vi } from 'vitest';
 import { runCli } from '../../../test/kit/cli/cli-run.ts';
 import { parsedLine, skepCalls, wholeProgram } from '../../../test/kit/cli/parsed-line.ts';
+import { commandWords } from '../parsing/usage.ts';
 import { verbs } from '../run/all-verbs.ts';
-import { wordsOf } from '../usage.ts';
 import { allShown, helpPage } from './page.ts';
 import { shortHelp } from './text.ts';
 
 vi.setConfig({ testTimeout: 120_000 });
 
 const program = await wholeProgram();
-const commands = [program, ...allShown(program)].map((command) => [wordsOf(command), command] as const);
+const commands = [program, ...allShown(program)].map((command) => [commandWords(command), command] as const);
 
 async function skep(...words: string[]) {
   const { code, out, err } = runCli(words);

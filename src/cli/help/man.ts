@@ -1,9 +1,10 @@
 /** skep(1): the help of every command as one manual page. */
-import { type Command } from '../command.ts';
+
+import type { Verb } from '../command-list/verbs.ts';
 import { generatedMark } from '../completion/scripts.ts';
-import { everyCommand } from '../flags.ts';
-import { pathOf } from '../usage.ts';
-import type { Verb } from '../verbs.ts';
+import { type Command } from '../parsing/command.ts';
+import { globalOptionsHeading } from '../parsing/flags.ts';
+import { pathOf } from '../parsing/usage.ts';
 import { allShown, type HelpPage, helpPage, type Section } from './page.ts';
 
 /** Roff would render these as typographic characters, breaking copied commands. */
@@ -37,7 +38,7 @@ const listOf = ({ heading, rows }: Section): string[] => [
 const bodyOf = ({ description, examples, sections, text }: HelpPage): string[] => [
   ...paragraph(description),
   ...paragraph(examples.join('\n')),
-  ...sections.filter(({ heading }) => heading !== everyCommand).flatMap(listOf),
+  ...sections.filter(({ heading }) => heading !== globalOptionsHeading).flatMap(listOf),
   ...(text === '' ? [] : text.split('\n\n').flatMap(paragraph)),
 ];
 
@@ -45,7 +46,7 @@ const bodyOf = ({ description, examples, sections, text }: HelpPage): string[] =
 export function manPage(program: Command, verbs: readonly Verb[]): string {
   const top = helpPage(program, verbs);
   const pages = allShown(program).map((command) => ({ path: pathOf(command), ...helpPage(command, verbs) }));
-  const shared = pages[0]?.sections.filter(({ heading }) => heading === everyCommand) ?? [];
+  const shared = pages[0]?.sections.filter(({ heading }) => heading === globalOptionsHeading) ?? [];
   return [
     `.\\" ${generatedMark}`,
     `.TH SKEP 1 "" "skep ${program.version()}"`,

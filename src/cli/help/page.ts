@@ -1,9 +1,9 @@
 /** Structured help for a command, used to generate `-h`, `--help`, the man page and shell completion. */
 import { Help } from 'commander';
-import { type Command } from '../command.ts';
-import { everyCommand } from '../flags.ts';
-import { usageOf } from '../usage.ts';
-import type { Verb } from '../verbs.ts';
+import type { Verb } from '../command-list/verbs.ts';
+import { type Command } from '../parsing/command.ts';
+import { globalOptionsHeading } from '../parsing/flags.ts';
+import { usageOf } from '../parsing/usage.ts';
 import { examplesOf, manualOf } from './examples.ts';
 import { flagGroups, headingOf } from './flag-groups.ts';
 import { topExamples, topManual } from './top.ts';
@@ -84,7 +84,7 @@ function flagSections(command: Command): Section[] {
     const rows = (groups.get(heading) ?? []).map(
       (option): Row => [option.flags, help.optionDescription(option)],
     );
-    if (heading === everyCommand) rows.push(['-h, --help', 'show brief (-h) or full (--help) help']);
+    if (heading === globalOptionsHeading) rows.push(['-h, --help', 'show brief (-h) or full (--help) help']);
     return { heading, rows };
   });
 }

@@ -2,11 +2,10 @@
 
 import { Help } from 'commander';
 import { someOf } from '../../base/core/text.ts';
-
-import { type Command } from '../command.ts';
-import { everyCommand } from '../flags.ts';
-import { pathOf } from '../usage.ts';
-import type { Verb } from '../verbs.ts';
+import type { Verb } from '../command-list/verbs.ts';
+import { type Command } from '../parsing/command.ts';
+import { globalOptionsHeading } from '../parsing/flags.ts';
+import { pathOf } from '../parsing/usage.ts';
 import { helpPage, type Row, summaryOf } from './page.ts';
 import { topShort } from './top.ts';
 
@@ -53,7 +52,7 @@ export function shortHelp(command: Command): string {
   const { usage, examples, sections } = helpPage(command, []);
   const few = examples.filter((_, at) => at === 0 || heightOf(examples.slice(0, at + 1)) <= exampleRows);
   const head = ['Examples:', ...few, '', `Usage: ${usage}`, `  ${summaryOf(command)}`, ''];
-  const all = sections.flatMap(({ heading, rows }) => (heading === everyCommand ? [] : rows));
+  const all = sections.flatMap(({ heading, rows }) => (heading === globalOptionsHeading ? [] : rows));
   const room = screen.rows - heightOf(head) - 2;
   // Prioritize flags used in the examples, since most users need those.
   const used = new Set(examples.join(' ').split(/[\s=]/));

@@ -5,13 +5,13 @@
 import { X509Certificate } from 'node:crypto';
 import { z } from 'zod';
 import { certificateViewSchema } from '../../api/auth/auth-shapes.ts';
-import type { Cli } from '../cli.ts';
+import type { Cli } from '../session/cli.ts';
+import type { Remote } from '../ssh/ssh.ts';
 import { mendingOf } from './core/absent.ts';
 import { votes } from './core/facts.ts';
 import { type AddPlan, type HostPlan, isNew } from './core/plan.ts';
 import { skepScript } from './core/scripts.ts';
 import { askJson, cellsOf, statusOf } from './members.ts';
-import type { Remote } from './ssh.ts';
 
 export async function withAbsentHosts(cli: Cli, plan: AddPlan, server: Remote | undefined): Promise<AddPlan> {
   if (server === undefined || plan.hosts.every(isNew)) return plan;

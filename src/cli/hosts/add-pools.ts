@@ -2,11 +2,11 @@
 import { messageOf, SkepError } from '../../base/core/errors.ts';
 import { formatBytes, shellWord } from '../../base/core/text.ts';
 import { loopFileCost, type PoolRequest } from '../../model/storage-pool.ts';
-import type { Cli } from '../cli.ts';
+import type { Cli } from '../session/cli.ts';
+import type { Remote } from '../ssh/ssh.ts';
 import { type HostPlan, isNew } from './core/plan.ts';
 import type { Visits } from './members.ts';
 import { awaitArrival } from './set-up.ts';
-import type { Remote } from './ssh.ts';
 import { flagsOf } from './storage-flags.ts';
 import { applyStorage } from './storage-step.ts';
 

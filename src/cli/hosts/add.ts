@@ -4,17 +4,17 @@ import { SkepError } from '../../base/core/errors.ts';
 import { plural } from '../../base/core/text.ts';
 import { ipAddress } from '../../model/ip.ts';
 import type { PoolRequest } from '../../model/storage-pool.ts';
-import { type Cli, isData, printData, runCli } from '../cli.ts';
-import { Command, Option } from '../command.ts';
 import { checkContextName } from '../core/context.ts';
 import { exitCodes } from '../core/exit-codes.ts';
-import { withGlobals } from '../flags.ts';
-import type { Host } from '../io.ts';
-import { confirm } from '../prompt.ts';
+import { Command, Option } from '../parsing/command.ts';
+import { withGlobals } from '../parsing/flags.ts';
+import { type Cli, isMachineOutput, printData, runCli } from '../session/cli.ts';
+import { confirm } from '../session/prompt.ts';
+import { checkDestination } from '../ssh/core/ssh-words.ts';
+import type { CliProcess } from '../terminal/io.ts';
 import { addPools, poolLines } from './add-pools.ts';
 import { type AddPlan, behindNat, getsRelease, type HostPlan } from './core/plan.ts';
 import { endText } from './core/plan-prose.ts';
-import { checkDestination } from './core/ssh-words.ts';
 import { finish } from './finish.ts';
 import { type Visits, withVisits } from './members.ts';
 import {
@@ -75,7 +75,7 @@ interface Flags extends RestoreFlags {
   readonly anyway?: boolean;
 }
 
-export function hostAddCommand(host: Host): Command {
+export function hostAddCommand(host: CliProcess): Command {
   const command = new Command('add')
     .alias('create')
     .summary('create a cluster, or add hosts to the current one')
@@ -180,7 +180,8 @@ async function add(
   refuseTakenName(cli, contextName, cluster?.id);
   showPlan(cli, found);
   const pool = storageSize ?? storageDevice;
-  for (const line of pool ? poolLines(plan.hosts, pool) : []) (isData(cli) ? cli.note : cli.print)(line);
+  for (const line of pool ? poolLines(plan.hosts, pool) : [])
+    (isMachineOutput(cli) ? cli.note : cli.print)(line);
   if (isOnlyPlan === true) {
     await printHosts(cli, plan, (host) => !getsRelease(host));
     return exitCodes.done;
@@ -218,5 +219,5 @@ async function printHosts(cli: Cli, { hosts }: AddPlan, isIn: (host: HostPlan) =
     const { destination, name, role, address } = host;
     return { destination, name, role, address, isInCluster: isIn(host) };
   });
-  if (isData(cli)) await printData(cli, rows);
+  if (isMachineOutput(cli)) await printData(cli, rows);
 }

@@ -7,7 +7,7 @@ import { gunzip, gzip } from 'node:zlib';
 import { pack } from 'tar-stream';
 import { SkepError } from '../../base/core/errors.ts';
 import { readTar } from '../copy/read-tar.ts';
-import type { Remote } from './ssh.ts';
+import type { Remote } from '../ssh/ssh.ts';
 
 /** Keyed by relative path. */
 export type Files = Map<string, { readonly bytes: Buffer; readonly isProgram: boolean }>;

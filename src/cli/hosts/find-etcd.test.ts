@@ -2,13 +2,13 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
-import type { Cli } from '../cli.ts';
+import type { Cli } from '../session/cli.ts';
+import type { Remote } from '../ssh/ssh.ts';
 import { packFiles } from './archives.ts';
 import { parseFacts } from './core/facts.ts';
 import { etcdScript } from './core/scripts.ts';
 import { type EtcdSearch, findEtcds, readEtcdRelease } from './find-etcd.ts';
 import type { Visited } from './members.ts';
-import type { Remote } from './ssh.ts';
 
 const cli = { signal: new AbortController().signal } as Cli;
 const archiveOf = (files: Record<string, string>): Promise<Buffer> =>

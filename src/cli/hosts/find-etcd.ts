@@ -9,7 +9,7 @@ import {
   minorOf,
   missingCorruptionFix,
 } from '../../model/etcd-version.ts';
-import type { Cli } from '../cli.ts';
+import type { Cli } from '../session/cli.ts';
 import { downloadFiles, unpackFiles } from './archives.ts';
 import { type EtcdNeeds, type EtcdPlace, placesToLook, programFacts, whyUnfit } from './core/etcd-choice.ts';
 import type { Arch } from './core/facts.ts';

@@ -1,12 +1,12 @@
 /** The last step of `skep host add`: saves the SSH logins and the context, then tests the context. */
 import { shellWord } from '../../base/core/text.ts';
-import type { Cli } from '../cli.ts';
+import type { Cli } from '../session/cli.ts';
+import type { Remote } from '../ssh/ssh.ts';
 import type { HostPlan } from './core/plan.ts';
 import { patiently } from './install.ts';
 import { rememberLogins } from './logins.ts';
 import { statusOf } from './members.ts';
 import { saveAndTestContext, saveContext } from './save-context.ts';
-import type { Remote } from './ssh.ts';
 
 /** Returns whether this machine can reach the cluster. */
 export async function finish(

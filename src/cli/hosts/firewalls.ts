@@ -1,6 +1,6 @@
 /** Opens the firewalls between hosts before `skep host add` joins them. Their agents maintain the rules afterwards. */
 import { firewallWords } from '../../model/firewall.ts';
-import type { Cli } from '../cli.ts';
+import type { Cli } from '../session/cli.ts';
 import { needsOf, type Peer } from './core/ports.ts';
 import type { Network } from './core/ports-prose.ts';
 import { firewallScript } from './core/scripts.ts';

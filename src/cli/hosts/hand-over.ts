@@ -1,9 +1,9 @@
 /** Keeps the upgrade signing key in the cluster as its original hosts are replaced. */
-import type { Cli } from '../cli.ts';
+import type { Cli } from '../session/cli.ts';
+import type { Remote } from '../ssh/ssh.ts';
 import { parseFacts } from './core/facts.ts';
 import { factsScript } from './core/scripts.ts';
 import { fromAny, pinnedKeyOn, serverLogins, withVisits, writeKey } from './members.ts';
-import type { Remote } from './ssh.ts';
 
 /**
  * If this host stores the key, ensures that another server has a copy.

@@ -2,12 +2,12 @@
 
 import { Writable } from 'node:stream';
 import { SkepError } from '../../base/core/errors.ts';
-import type { Cli } from '../cli.ts';
+import type { Cli } from '../session/cli.ts';
+import { SshError } from '../ssh/core/ssh-words.ts';
+import type { Remote } from '../ssh/ssh.ts';
 import { arrivedScript, followScript, receiveScript, startScript } from './core/scripts.ts';
-import { SshError } from './core/ssh-words.ts';
 import type { Tell } from './progress.ts';
 import type { Release } from './release.ts';
-import type { Remote } from './ssh.ts';
 
 const uploadDeadlineMs = 4 * 60 * 60_000;
 const installDeadlineMs = 60 * 60_000;

@@ -6,7 +6,7 @@ import { z } from 'zod';
 import { readJson } from '../../base/core/read-json.ts';
 import { writeDurablySync } from '../../base/durable.ts';
 import { readText } from '../../base/read-text.ts';
-import type { Io } from '../io.ts';
+import type { Io } from '../terminal/io.ts';
 
 function fileOf({ env }: Io, clusterId: string): string {
   const base = env['XDG_CONFIG_HOME'] || join(env['HOME'] || homedir(), '.config');

@@ -4,13 +4,13 @@ import { z } from 'zod';
 import { messageOf, SkepError } from '../../base/core/errors.ts';
 import { readJson } from '../../base/core/read-json.ts';
 import { splitPort } from '../../model/address.ts';
-import type { Cli } from '../cli.ts';
-import { pinOf } from '../upgrade/release-bytes.ts';
+import type { Cli } from '../session/cli.ts';
+import { openLocal, openRemote, type Remote } from '../ssh/ssh.ts';
 import { type ClusterStatus, clusterStatusSchema, doorOf, type Facts, parseFacts } from './core/facts.ts';
 import { factsScript, readKeyScript, skepScript, writeKeyScript } from './core/scripts.ts';
 import { patiently } from './install.ts';
 import { loginsOf } from './logins.ts';
-import { openLocal, openRemote, type Remote } from './ssh.ts';
+import { pinOf } from './release-bytes.ts';
 
 const apiDeadlineMs = 5_000;
 /** A pseudo-destination for the local machine. */

@@ -3,7 +3,7 @@ import { connect } from 'node:net';
 import { type Clock } from '../../base/clock.ts';
 import { SkepError } from '../../base/core/errors.ts';
 import { defaultMeshRange } from '../../model/mesh.ts';
-import type { Cli } from '../cli.ts';
+import type { Cli } from '../session/cli.ts';
 import type { AddPlan, Seen } from './core/plan.ts';
 import {
   type Heard,

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import type { Status } from '../../api/status/status-shapes.ts';
-import type { Cli } from '../cli.ts';
+import type { Cli } from '../session/cli.ts';
 import { dropFromContext } from './other-servers.ts';
 
 test('drops a removed server from the context without adding servers that have no address', () => {

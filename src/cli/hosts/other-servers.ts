@@ -2,13 +2,13 @@
 import type { Status } from '../../api/status/status-shapes.ts';
 import { SkepError } from '../../base/core/errors.ts';
 import { createClient } from '../../client/client.ts';
-import type { Cli } from '../cli.ts';
 import { type Context, contextText } from '../core/context.ts';
-import { mayAsk } from '../flags.ts';
-import { loadContext } from '../load-context.ts';
+import { mayAsk } from '../parsing/flags.ts';
+import type { Cli } from '../session/cli.ts';
+import { loadContext } from '../session/load-context.ts';
+import { tunnelOf } from '../ssh/tunnel.ts';
 import { doorOf, doorsOf } from './core/facts.ts';
 import { loginsOf } from './logins.ts';
-import { tunnelOf } from './ssh-tunnel.ts';
 
 /** Replaces the host's addresses, if present, with those of the other servers. */
 function without(addresses: readonly string[], servers: Status['servers'], own: readonly string[]): string[] {

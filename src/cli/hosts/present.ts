@@ -1,5 +1,5 @@
 /** Logs in to existing hosts to test ports with the new hosts and open firewalls for them. */
-import type { Cli } from '../cli.ts';
+import type { Cli } from '../session/cli.ts';
 import { loginsOf } from './logins.ts';
 import type { Visited, Visits } from './members.ts';
 import type { Present } from './network.ts';

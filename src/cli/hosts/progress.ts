@@ -1,8 +1,9 @@
 /** Shows one live progress line per host. Without a terminal, prints each new step instead. */
-import type { Cli } from '../cli.ts';
+
 import { escapeText } from '../core/escape.ts';
 import { clip, padEnd } from '../core/table.ts';
-import { redrawer } from '../redraw.ts';
+import type { Cli } from '../session/cli.ts';
+import { redrawer } from '../terminal/redraw.ts';
 
 /** `detail` changes often, so only a terminal shows it. */
 export type Tell = (step: string, detail?: string) => void;

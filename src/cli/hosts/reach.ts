@@ -5,11 +5,11 @@ import { SkepError } from '../../base/core/errors.ts';
 import { didYouMean } from '../../base/core/words.ts';
 import { readText } from '../../base/read-text.ts';
 import { allPages } from '../../client/pages.ts';
-import type { Cli } from '../cli.ts';
+import type { Cli } from '../session/cli.ts';
+import { openLocal, openRemote, type Remote } from '../ssh/ssh.ts';
 import { type ExpectedHost, wrongHost } from './core/wrong-host.ts';
 import { loginsOf } from './logins.ts';
 import { unless } from './remove-steps.ts';
-import { openLocal, openRemote, type Remote } from './ssh.ts';
 
 const configPath = '/etc/skep/agent.yaml';
 

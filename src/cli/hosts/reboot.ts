@@ -6,12 +6,12 @@ import { plural } from '../../base/core/text.ts';
 import { hostBootHere } from '../../base/host-boot.ts';
 import { allPages } from '../../client/pages.ts';
 import type { CellId } from '../../model/ids.ts';
-import { type Cli, isData, printData, runCli } from '../cli.ts';
-import { Command, Option } from '../command.ts';
 import { exitCodes } from '../core/exit-codes.ts';
-import { withGlobals } from '../flags.ts';
-import type { Host } from '../io.ts';
-import { askPlan, confirm } from '../prompt.ts';
+import { Command, Option } from '../parsing/command.ts';
+import { withGlobals } from '../parsing/flags.ts';
+import { type Cli, isMachineOutput, printData, runCli } from '../session/cli.ts';
+import { askPlan, confirm } from '../session/prompt.ts';
+import type { CliProcess } from '../terminal/io.ts';
 import {
   pauseText,
   possibleMoves,
@@ -55,7 +55,7 @@ interface Flags {
   readonly moveVolumes?: boolean;
 }
 
-export function hostRebootCommand(host: Host): Command {
+export function hostRebootCommand(host: CliProcess): Command {
   const command = new Command('reboot')
     .summary('drain and reboot hosts one at a time')
     .description('Reboots hosts one at a time, moving their services elsewhere first.')
@@ -87,11 +87,11 @@ async function reboot(cli: Cli, names: readonly string[], flags: Flags): Promise
     roles,
     flags,
   );
-  const say = flags.plan === true && !isData(cli) ? cli.print : cli.warn;
+  const say = flags.plan === true && !isMachineOutput(cli) ? cli.print : cli.warn;
   for (const line of rebootLines(moveVolumes ? withRepeatedMoves(plans) : plans, roles.own)) say(line);
   if (!moveVolumes && plans.some((plan) => possibleMoves(plan).length > 0))
     say('To move the volumes first, so that their services do not wait for the reboot, add --move-volumes.');
-  if (flags.plan === true && isData(cli)) await printData(cli, plans);
+  if (flags.plan === true && isMachineOutput(cli)) await printData(cli, plans);
   // While a host is drained, the other hosts' plans assume it is unavailable.
   const isBegun = plans[0]?.host === roles.begun;
   for (const [place, plan] of plans.entries()) refuse(plan, flags.anyway === true || (isBegun && place > 0));
@@ -115,7 +115,7 @@ async function reboot(cli: Cli, names: readonly string[], flags: Flags): Promise
 const nothingToDo = 'No host needs a reboot.';
 
 async function report(cli: Cli, rebooted: readonly CellId[], rebooting: CellId | undefined): Promise<void> {
-  if (isData(cli)) return await printData(cli, { rebooted, rebooting });
+  if (isMachineOutput(cli)) return await printData(cli, { rebooted, rebooting });
   if (cli.format === 'name') for (const host of rebooted) cli.print(host);
   else if (rebooted.length > 0) cli.print(`Rebooted and healthy: ${rebooted.join(', ')}.`);
   else if (rebooting === undefined) cli.print(nothingToDo);

@@ -11,13 +11,13 @@ import { z } from 'zod';
 import { messageOf, SkepError } from '../../base/core/errors.ts';
 import { runShortProgram } from '../../base/short-program.ts';
 import { upgradePermitFile } from '../../model/etcd-version.ts';
-import type { Cli } from '../cli.ts';
-import { pinning, pinOf, releaseFileBytes, sha256Of } from '../upgrade/release-bytes.ts';
+import type { Cli } from '../session/cli.ts';
+import type { Remote } from '../ssh/ssh.ts';
 import { downloadFiles, type Files, packFiles, unpackFiles } from './archives.ts';
 import type { EtcdFacts } from './core/etcd-choice.ts';
 import type { Arch } from './core/facts.ts';
 import { programScript } from './core/scripts.ts';
-import type { Remote } from './ssh.ts';
+import { pinOf, releaseFileBytes, sha256Of, withPinnedKey } from './release-bytes.ts';
 
 const toolDeadlineMs = 20 * 60_000;
 /** A build is a single directory. In a checkout, this file is three levels below the root. */
@@ -119,7 +119,7 @@ export async function makeRelease(
     program.files.get(pty)?.bytes ?? fromNpm(cli, `@lydell/node-pty-linux-${arch}`, program.pty, 'pty.node'),
   ]);
   const pin = key === undefined ? pinned : pinOf(key);
-  const script = pin === undefined ? installerOf(program) : pinning(installerOf(program), pin);
+  const script = pin === undefined ? installerOf(program) : withPinnedKey(installerOf(program), pin);
   const programs = { node, [pty]: terminals, etcd: etcd.bytes, 'install.sh': Buffer.from(script) };
   for (const [name, bytes] of Object.entries(programs)) files.set(name, { bytes, isProgram: true });
   const sums = [...files.keys()]

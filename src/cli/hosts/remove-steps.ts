@@ -3,11 +3,11 @@ import type { RemovalPlan } from '../../api/hosts/upkeep-routes.ts';
 import { SkepError } from '../../base/core/errors.ts';
 import type { CellId } from '../../model/ids.ts';
 import { oldStateDeletionMs } from '../../model/quorum.ts';
-import { watchMoves } from '../cells/watch-drain.ts';
-import type { Cli } from '../cli.ts';
-import { askPlan } from '../prompt.ts';
 import { deadAfterMs, dueRestarts, silentBefore } from '../server/restarts.ts';
+import type { Cli } from '../session/cli.ts';
+import { askPlan } from '../session/prompt.ts';
 import { serverLacks, untilNothingLeft } from './wait.ts';
+import { watchMoves } from './watch-drain.ts';
 
 const drainLimitMs = 60 * 60_000;
 const serversLimitMs = 10 * 60_000;

@@ -1,14 +1,14 @@
 /** `skep host rm`. Each step checks the cluster state first, so rerunning the command resumes it. */
 
 import type { RemovalPlan } from '../../api/hosts/upkeep-routes.ts';
-import { sizeText } from '../../api/volumes/volume-text.ts';
 import { plural } from '../../base/core/text.ts';
 import type { CellId } from '../../model/ids.ts';
-import { type Cli, isData, printData, runCli } from '../cli.ts';
-import { Command, Option } from '../command.ts';
-import { withGlobals } from '../flags.ts';
-import type { Host } from '../io.ts';
-import { confirm } from '../prompt.ts';
+import { sizeText } from '../../wording/volumes/volume-text.ts';
+import { Command, Option } from '../parsing/command.ts';
+import { withGlobals } from '../parsing/flags.ts';
+import { type Cli, isMachineOutput, printData, runCli } from '../session/cli.ts';
+import { confirm } from '../session/prompt.ts';
+import type { CliProcess } from '../terminal/io.ts';
 import { handOverKey } from './hand-over.ts';
 import { addressesOf, dropFromContext, viaOthers } from './other-servers.ts';
 import { expectedHosts, noSuchHost, type Reached, reachHost } from './reach.ts';
@@ -50,7 +50,7 @@ interface Flags {
   readonly uninstall: boolean;
 }
 
-export function hostRmCommand(host: Host): Command {
+export function hostRmCommand(host: CliProcess): Command {
   const command = new Command('rm')
     .aliases(['remove', 'delete'])
     .summary('drain a host and remove it from the cluster')
@@ -87,9 +87,9 @@ async function remove(cli: Cli, given: string, flags: Flags): Promise<undefined>
     const host = (reached?.name ?? given) as CellId;
     if (reached === undefined && !names.includes(host)) throw noSuchHost(given, names);
     const plan = await removalPlan(cli, host, flags.anyway === true);
-    const say = flags.plan === true && !isData(cli) ? cli.print : cli.warn;
+    const say = flags.plan === true && !isMachineOutput(cli) ? cli.print : cli.warn;
     for (const line of planLines(plan, reached)) say(line);
-    if (flags.plan === true && isData(cli)) await printData(cli, plan);
+    if (flags.plan === true && isMachineOutput(cli)) await printData(cli, plan);
     refuseObstacles(plan);
     if (flags.leaveData !== true) refuseLeftData(plan);
     const others = await viaOthers(cli, status, host);
@@ -167,7 +167,7 @@ async function carryOut(
 }
 
 async function report(cli: Cli, host: CellId, reached: Reached | undefined): Promise<void> {
-  if (isData(cli)) await printData(cli, { removed: host, isUninstalled: reached !== undefined });
+  if (isMachineOutput(cli)) await printData(cli, { removed: host, isUninstalled: reached !== undefined });
   else cli.print(cli.format === 'name' ? host : `Removed ${host} from the cluster.`);
   cli.note(
     reached === undefined

@@ -4,18 +4,18 @@ import { messageOf, SkepError } from '../../base/core/errors.ts';
 import { createClient } from '../../client/client.ts';
 import { splitPort } from '../../model/address.ts';
 import { isDrill } from '../../model/recovery.ts';
-import type { Cli } from '../cli.ts';
-import { tlsOf } from '../contexts.ts';
 import { type Context, contextText, type NamedContext, parseContext } from '../core/context.ts';
-import { mayAsk } from '../flags.ts';
-import { loadContext } from '../load-context.ts';
+import { mayAsk } from '../parsing/flags.ts';
+import type { Cli } from '../session/cli.ts';
+import { tlsOf } from '../session/contexts.ts';
+import { loadContext } from '../session/load-context.ts';
+import type { Remote } from '../ssh/ssh.ts';
+import { tunnelOf } from '../ssh/tunnel.ts';
 import { type ClusterStatus, doorsOf } from './core/facts.ts';
 import { type HostPlan, outerDoorsOf } from './core/plan.ts';
 import { userScript } from './core/scripts.ts';
 import { loginsOf } from './logins.ts';
 import { answers } from './network.ts';
-import type { Remote } from './ssh.ts';
-import { tunnelOf } from './ssh-tunnel.ts';
 
 const tryDeadlineMs = 15_000;
 

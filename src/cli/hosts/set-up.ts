@@ -4,18 +4,18 @@
  */
 import { generateKeyPairSync, type KeyObject } from 'node:crypto';
 import { SkepError } from '../../base/core/errors.ts';
-import type { Cli } from '../cli.ts';
+import type { Cli } from '../session/cli.ts';
+import { SshError } from '../ssh/core/ssh-words.ts';
+import type { Remote } from '../ssh/ssh.ts';
 import { freeName } from './absent.ts';
 import { type Arch, doorOf, votes } from './core/facts.ts';
 import { getsRelease, type HostPlan, installWords, isNew, type Refusal } from './core/plan.ts';
 import type { Peer } from './core/ports.ts';
-import { SshError } from './core/ssh-words.ts';
 import { closeFirewalls, openFirewalls } from './firewalls.ts';
 import { install, patiently, upload } from './install.ts';
 import { cellsOf, readKey, statusOf, type Visited, type Visits, withToken, writeKey } from './members.ts';
 import { hostProgress, type Tell } from './progress.ts';
 import { installerOf, makeRelease, type Program, type Release } from './release.ts';
-import type { Remote } from './ssh.ts';
 import { forHosts, type Survey } from './survey.ts';
 
 const arriveDeadlineMs = 120_000;

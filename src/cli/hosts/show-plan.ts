@@ -1,5 +1,5 @@
 /** Prints what `skep host add` will do on each host. */
-import { type Cli, isData } from '../cli.ts';
+import { type Cli, isMachineOutput } from '../session/cli.ts';
 import { isNew } from './core/plan.ts';
 import { planLines } from './core/plan-prose.ts';
 import { networkLines } from './core/ports-prose.ts';
@@ -23,5 +23,5 @@ export function showPlan(cli: Cli, { plan, cluster, network, program, etcds }: S
     allowsReboot: plan.hosts.some(isNew) && allowsReboot(program),
   });
   for (const line of [...(title === undefined ? lines : lines.with(0, title)), ...networkLines(network)])
-    (isData(cli) ? cli.note : cli.print)(line);
+    (isMachineOutput(cli) ? cli.note : cli.print)(line);
 }

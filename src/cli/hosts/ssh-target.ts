@@ -5,10 +5,10 @@ import { withDeadline } from '../../base/clock.ts';
 import { SkepError } from '../../base/core/errors.ts';
 import { isLoopback } from '../../model/address.ts';
 import { ipAddress } from '../../model/ip.ts';
-import type { Cli } from '../cli.ts';
+import type { Cli } from '../session/cli.ts';
+import { exitOf, textOf } from '../ssh/process.ts';
 import type { Seen } from './core/plan.ts';
 import { outerAddressOf } from './core/ports.ts';
-import { exitOf, textOf } from './ssh-process.ts';
 
 const deadlineMs = 15_000;
 

@@ -1,8 +1,8 @@
 /** The flags that describe a storage pool. */
 import { SkepError } from '../../base/core/errors.ts';
 import type { PoolRequest } from '../../model/storage-pool.ts';
-import { type Command, Option } from '../command.ts';
 import { parseMebibytes } from '../core/quantity.ts';
+import { type Command, Option } from '../parsing/command.ts';
 
 export type StorageRequest = PoolRequest | 'delete-originals';
 

@@ -2,8 +2,8 @@
 import { Writable } from 'node:stream';
 import { SkepError } from '../../base/core/errors.ts';
 import { shellWord } from '../../base/core/text.ts';
-import type { Cli } from '../cli.ts';
-import { SshError } from './core/ssh-words.ts';
+import type { Cli } from '../session/cli.ts';
+import { SshError } from '../ssh/core/ssh-words.ts';
 import type { Reached } from './reach.ts';
 import { flagsOf, type StorageRequest } from './storage-flags.ts';
 

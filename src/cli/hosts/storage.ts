@@ -1,10 +1,10 @@
 /** `skep host storage`: puts a host's volumes on XFS. */
 import type { CellId } from '../../model/ids.ts';
-import { type Cli, isData, printData, runCli } from '../cli.ts';
-import { Command } from '../command.ts';
-import { withGlobals } from '../flags.ts';
-import type { Host } from '../io.ts';
-import { confirm } from '../prompt.ts';
+import { Command } from '../parsing/command.ts';
+import { withGlobals } from '../parsing/flags.ts';
+import { type Cli, isMachineOutput, printData, runCli } from '../session/cli.ts';
+import { confirm } from '../session/prompt.ts';
+import type { CliProcess } from '../terminal/io.ts';
 import { expectedHosts, type Reached, reachHost, reachLocalHost } from './reach.ts';
 import { requestOf, type StorageFlags, type StorageRequest, withStorageFlags } from './storage-flags.ts';
 import { applyStorage, planStorage } from './storage-step.ts';
@@ -28,7 +28,7 @@ Examples:
 
 const settleLimitMs = 5 * 60_000;
 
-export function hostStorageCommand(host: Host): Command {
+export function hostStorageCommand(host: CliProcess): Command {
   const command: Command = withStorageFlags(new Command('storage'))
     .summary("put a host's volumes on XFS, for snapshots and short pauses")
     .description("Creates or grows an XFS storage pool on a host, and moves the host's volumes into it.")
@@ -47,7 +47,7 @@ async function changeStorage(cli: Cli, given: string, flags: StorageFlags): Prom
 
   try {
     const steps = await planStorage(host, request);
-    const say = flags.plan && !isData(cli) ? cli.print : cli.warn;
+    const say = flags.plan && !isMachineOutput(cli) ? cli.print : cli.warn;
     say(steps.length === 0 ? `${name} has no original data to delete.` : `On ${name}, Skep will:`);
     for (const step of steps) say(`  - ${step}`);
 
@@ -61,7 +61,7 @@ async function changeStorage(cli: Cli, given: string, flags: StorageFlags): Prom
       request === 'delete-originals'
         ? `Deleted the original data on ${name}.`
         : `The volumes of ${name} are on XFS.`;
-    if (isData(cli)) await printData(cli, { host: name, steps, isApplied });
+    if (isMachineOutput(cli)) await printData(cli, { host: name, steps, isApplied });
     else if (isApplied) cli.print(cli.format === 'name' ? name : done);
   } finally {
     host.remote.close();

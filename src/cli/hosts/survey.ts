@@ -3,8 +3,8 @@ import type { KeyObject } from 'node:crypto';
 import { messageOf, SkepError } from '../../base/core/errors.ts';
 import { plural } from '../../base/core/text.ts';
 import { isLoopback, splitPort } from '../../model/address.ts';
-import type { Cli } from '../cli.ts';
 import { escapeLines, escapeText, verbatim } from '../core/escape.ts';
+import type { Cli } from '../session/cli.ts';
 import { withAbsentHosts } from './absent.ts';
 import { doorsOf, votes } from './core/facts.ts';
 import {

@@ -1,7 +1,7 @@
 /** Has all hosts probe each other's ports concurrently. Changes nothing. */
 import { Writable } from 'node:stream';
 import { SkepError } from '../../base/core/errors.ts';
-import type { Cli } from '../cli.ts';
+import type { Cli } from '../session/cli.ts';
 import { portScript } from './core/port-script.ts';
 import type { Heard, Peer, Try } from './core/ports.ts';
 import { patiently } from './install.ts';

@@ -2,12 +2,12 @@
 
 import { SkepError } from '../../base/core/errors.ts';
 import { someLines, someOf } from '../../base/core/text.ts';
-import type { Cli } from '../cli.ts';
-import { Option } from '../command.ts';
 import { formatDuration } from '../core/format.ts';
 import { parseDurationMs } from '../core/quantity.ts';
-import type { WaitFlags } from '../flags.ts';
-import { follow, whenChanged } from '../follow.ts';
+import { Option } from '../parsing/command.ts';
+import type { WaitFlags } from '../parsing/flags.ts';
+import { follow, whenChanged } from '../progress/follow.ts';
+import type { Cli } from '../session/cli.ts';
 
 const pollMs = 1_000;
 

@@ -1,7 +1,7 @@
 /** `skep image`: the images on the cells. */
 
-import { Command } from '../command.ts';
-import type { Host } from '../io.ts';
+import { Command } from '../parsing/command.ts';
+import type { CliProcess } from '../terminal/io.ts';
 import { listCommand, pruneCommand, removeCommand } from './list.ts';
 import { loadCommand, pushCommand } from './push.ts';
 import { watchedCommand } from './watched.ts';
@@ -12,7 +12,7 @@ Examples:
   $ skep update web --image web:2
   $ skep image load web.tar.gz --all`;
 
-export function imageCommand(host: Host): Command {
+export function imageCommand(host: CliProcess): Command {
   return new Command('image')
     .description('Manages images on hosts, and distributes them without a registry.')
     .usage('COMMAND [OPTIONS]')

@@ -2,14 +2,14 @@
 
 import { prunedAtOnce } from '../../api/images/image-copies.ts';
 import type { ImageList, ImageRow } from '../../api/images/image-list-routes.ts';
-import { imageTitle, imageUsers, shortImageId } from '../../api/images/image-rows.ts';
 import { formatMb, plural } from '../../base/core/text.ts';
-import { type Cli, isData, printData, printListing, runCli } from '../cli.ts';
-import { Command } from '../command.ts';
+import { imageTitle, imageUsers, shortImageId } from '../../wording/images/image-rows.ts';
 import { exitCodes } from '../core/exit-codes.ts';
-import { withGlobals } from '../flags.ts';
-import type { Host } from '../io.ts';
-import { confirm } from '../prompt.ts';
+import { Command } from '../parsing/command.ts';
+import { withGlobals } from '../parsing/flags.ts';
+import { type Cli, isMachineOutput, printData, printListing, runCli } from '../session/cli.ts';
+import { confirm } from '../session/prompt.ts';
+import type { CliProcess } from '../terminal/io.ts';
 
 /** Long enough for the server to wait for slow cells and report them. */
 const deadlineMs = 90_000;
@@ -18,7 +18,7 @@ interface CellFlag {
   readonly host?: string;
 }
 
-export function listCommand(host: Host): Command {
+export function listCommand(host: CliProcess): Command {
   const command = new Command('ls')
     .alias('list')
     .summary('list the images on each host')
@@ -66,7 +66,7 @@ You cannot remove an image used by a container, a task or either of a service's 
 versions. Images used by older versions can be removed only if they came from a
 registry.`;
 
-export function removeCommand(host: Host): Command {
+export function removeCommand(host: CliProcess): Command {
   const command = new Command('rm')
     .aliases(['remove', 'delete'])
     .summary('remove an unused image')
@@ -87,7 +87,7 @@ async function remove(cli: Cli, image: string, { host: cell }: CellFlag): Promis
     { body: { image, cell } },
     { signal: cli.signal, deadlineMs },
   );
-  if (isData(cli)) await printData(cli, answer);
+  if (isMachineOutput(cli)) await printData(cli, answer);
   cli.note(`Removed ${image} from ${answer.removed.join(', ')}.`);
   return tellCells(cli, 'may still have the image', answer.failed);
 }
@@ -102,7 +102,7 @@ interface PruneFlags extends CellFlag {
   readonly plan?: boolean;
 }
 
-export function pruneCommand(host: Host): Command {
+export function pruneCommand(host: CliProcess): Command {
   const command = new Command('prune')
     .summary('remove all unused images')
     .description('Removes unused images that Skep pulled or pushed to the hosts.')
@@ -118,7 +118,7 @@ async function prune(cli: Cli, { host: cell, plan }: PruneFlags): Promise<number
   const { rows, silent } = await cli.client.call('listUnusedImages', { query: { cell } }, limits);
   const onlyLists = plan === true || rows.length === 0;
   const none = silent.length === 0 ? 'No unused images found.' : 'No images can be removed right now.';
-  if (onlyLists || !isData(cli)) await printImages(cli, rows, none);
+  if (onlyLists || !isMachineOutput(cli)) await printImages(cli, rows, none);
   const exitCode = tellCells(cli, 'was skipped', silent);
   if (onlyLists) return exitCode;
   await confirm(cli, `Remove ${plural(rows.length, 'image')}?`);
@@ -131,7 +131,7 @@ async function prune(cli: Cli, { host: cell, plan }: PruneFlags): Promise<number
       if (tellCells(cli, 'may still have unused images', answer.silent) !== exitCodes.done) break;
     }
   }
-  if (isData(cli)) await printData(cli, removed);
+  if (isMachineOutput(cli)) await printData(cli, removed);
   cli.note(`Removed ${plural(removed.length, 'image')}.`);
   if (removed.length === rows.length) return exitCode;
   cli.warn(

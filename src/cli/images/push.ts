@@ -8,11 +8,11 @@ import { ImageWire, sendImage, type WireMessage } from '../../base/image-wire.ts
 import { bytesOf, distinctLayers, type ImageArchive, type SavedImage } from '../../model/image-content.ts';
 import { fullImageName, isExact } from '../../model/image-name.ts';
 import { imageProblem } from '../../model/image-reference.ts';
-import { type Cli, isData, printData, runCli } from '../cli.ts';
-import { Command, Option } from '../command.ts';
 import { exitCodes } from '../core/exit-codes.ts';
-import { withGlobals } from '../flags.ts';
-import type { Host, ImageSource } from '../io.ts';
+import { Command, Option } from '../parsing/command.ts';
+import { withGlobals } from '../parsing/flags.ts';
+import { type Cli, isMachineOutput, printData, runCli } from '../session/cli.ts';
+import type { CliProcess, ImageSource } from '../terminal/io.ts';
 
 const manual = `
 The image is sent to every host running another version of it, and to at least two hosts.
@@ -29,7 +29,7 @@ interface Flags {
   readonly all?: boolean;
 }
 
-export function pushCommand(host: Host): Command {
+export function pushCommand(host: CliProcess): Command {
   const command = new Command('push')
     .summary('push a local image to hosts')
     .description('Pushes an image from your local container engine to the hosts that need it.')
@@ -38,7 +38,7 @@ export function pushCommand(host: Host): Command {
   return sending(host, command, (image) => ({ image }));
 }
 
-export function loadCommand(host: Host): Command {
+export function loadCommand(host: CliProcess): Command {
   const command = new Command('load')
     .summary('load images from an archive onto hosts')
     .description('Sends the images in an archive to the hosts that need them.')
@@ -49,7 +49,7 @@ export function loadCommand(host: Host): Command {
   return sending(host, command, (file) => ({ file }));
 }
 
-function sending(host: Host, command: Command, sourceOf: (word: string) => ImageSource): Command {
+function sending(host: CliProcess, command: Command, sourceOf: (word: string) => ImageSource): Command {
   command
     .option('--as <image>', 'image name to use in the cluster')
     .addOption(
@@ -82,7 +82,7 @@ export async function pushAll(cli: Cli, source: ImageSource, flags: Flags): Prom
       results.push(pushed);
       tell(cli, pushed);
     }
-    if (isData(cli)) await printData(cli, results);
+    if (isMachineOutput(cli)) await printData(cli, results);
     const hasFailed = results.some(({ cells }) => cells.some(({ error }) => error !== undefined));
     if (hasFailed)
       cli.warn('To retry the push to these hosts, run the command again. Only missing layers are sent.');
@@ -215,7 +215,7 @@ function tell(cli: Cli, { image, id, bytes, cells }: Pushed): void {
   const done = cells.filter(({ error }) => error === undefined).length;
   if (done === 0) cli.warn(`No host received ${image}. The tag was not updated in the cluster.`);
   else if (cli.format === 'name') cli.print(image);
-  else if (!isData(cli))
+  else if (!isMachineOutput(cli))
     cli.print(
       `${image} (${id.slice(7, 19)}) is on ${done < cells.length ? `${done} of ` : ''}${plural(cells.length, 'host')}.`,
     );

@@ -4,15 +4,15 @@ import { registryText } from '../../api/images/registry-change.ts';
 import type { RegistryChange } from '../../api/images/registry-routes.ts';
 import { SkepError } from '../../base/core/errors.ts';
 import { registryPlaceSchema } from '../../model/registry.ts';
-import { readCa } from '../ca-flag.ts';
-import { type Cli, isData, printData, printListing, runCli } from '../cli.ts';
-import { Command } from '../command.ts';
+import { readCa } from '../auth/ca-flag.ts';
 import { formatAge } from '../core/format.ts';
 import { wrongValue } from '../core/quantity.ts';
-import { withGlobals } from '../flags.ts';
-import type { Host } from '../io.ts';
-import { askFor, readPassword } from '../prompt.ts';
-import { collect, inFlags } from '../workloads/spec-flags.ts';
+import { Command } from '../parsing/command.ts';
+import { collect, withGlobals } from '../parsing/flags.ts';
+import { type Cli, isMachineOutput, printData, printListing, runCli } from '../session/cli.ts';
+import { askFor, readPassword } from '../session/prompt.ts';
+import type { CliProcess } from '../terminal/io.ts';
+import { inFlags } from '../workload-flags/spec-flags.ts';
 
 /** Allows time for two cells to run the test in sequence. */
 const testDeadlineMs = 40_000;
@@ -30,7 +30,7 @@ Examples:
   $ skep registry set 10.0.0.9:5000 --plain-http
   $ skep registry set docker.io --mirror 10.0.0.9:5000`;
 
-export function registryCommand(host: Host): Command {
+export function registryCommand(host: CliProcess): Command {
   return new Command('registry')
     .description('Manages registry credentials and connection settings for all hosts.')
     .usage('COMMAND [OPTIONS]')
@@ -80,7 +80,7 @@ function parseHost(text: string): string {
   throw wrongValue('HOST', text, 'a registry such as docker.io or registry.example.org:5000');
 }
 
-function loginCommand(host: Host): Command {
+function loginCommand(host: CliProcess): Command {
   const command = new Command('login')
     .summary('log in to a registry')
     .description('Prompts for the password, tests it from a host and stores it encrypted.')
@@ -104,7 +104,7 @@ async function loginOf(cli: Cli, flags: LoginFlags): Promise<RegistryChange['log
   });
 }
 
-function setCommand(host: Host): Command {
+function setCommand(host: CliProcess): Command {
   const command = new Command('set')
     .summary("configure a registry's CA, plain HTTP or mirrors")
     .description('Changes how hosts connect to a registry. Settings you omit are unchanged.')
@@ -134,7 +134,7 @@ async function save(cli: Cli, host: string, body: RegistryChange): Promise<undef
   const { registry, testedBy, replaced } = await inFlags(
     cli.client.call('setRegistry', { params: { host }, body }, limits),
   );
-  if (isData(cli)) await printData(cli, registry);
+  if (isMachineOutput(cli)) await printData(cli, registry);
   const used = registryText(registry) || 'their own settings';
   const tested = testedBy === undefined ? '' : ` Tested from host ${testedBy}.`;
   cli.note(`Saved.${tested} For ${host}, hosts now use ${used}.`);
@@ -146,7 +146,7 @@ async function save(cli: Cli, host: string, body: RegistryChange): Promise<undef
     cli.warn('Without TLS, the password is sent to the registry in plaintext.');
 }
 
-function listCommand(host: Host): Command {
+function listCommand(host: CliProcess): Command {
   const command = new Command('ls')
     .alias('list')
     .summary('list configured registries and their settings')
@@ -173,7 +173,7 @@ async function list(cli: Cli): Promise<undefined> {
   });
 }
 
-function logoutCommand(host: Host): Command {
+function logoutCommand(host: CliProcess): Command {
   const command = new Command('logout')
     .summary('log out of a registry')
     .description(
@@ -188,7 +188,7 @@ function logoutCommand(host: Host): Command {
 
 async function logout(cli: Cli, host: string): Promise<undefined> {
   const { registry } = await cli.client.call('logoutRegistry', { params: { host } }, { signal: cli.signal });
-  if (isData(cli)) await printData(cli, registry);
+  if (isMachineOutput(cli)) await printData(cli, registry);
   cli.note(`Removed the credentials for ${host}.`);
   const rest = registryText(registry);
   if (rest !== '') cli.note(`Hosts still use ${rest}. To change that: skep registry set --help`);

@@ -1,15 +1,15 @@
 /** `skep image watched`. */
 
 import type { WatchedImage } from '../../api/images/image-list-routes.ts';
-import { hoursText, withoutNewsText } from '../../api/images/watch-text.ts';
 import { spanOf } from '../../base/core/words.ts';
-import { type Cli, printListing, runCli } from '../cli.ts';
-import { Command } from '../command.ts';
+import { hoursText, withoutNewsText } from '../../wording/images/watch-text.ts';
 import { exitCodes } from '../core/exit-codes.ts';
-import { withGlobals } from '../flags.ts';
-import type { Host } from '../io.ts';
+import { Command } from '../parsing/command.ts';
+import { withGlobals } from '../parsing/flags.ts';
+import { type Cli, printListing, runCli } from '../session/cli.ts';
+import type { CliProcess } from '../terminal/io.ts';
 
-export function watchedCommand(host: Host): Command {
+export function watchedCommand(host: CliProcess): Command {
   const command = new Command('watched')
     .summary('list watched images and available updates')
     .description('Lists services that use --watch-image, with the result of the latest registry check.')

@@ -1,14 +1,14 @@
 /** `skep sink add`: stores a sink, and has each cell test it. */
 
-import { linesText } from '../../api/log-sinks/sink-text.ts';
 import { parseSinkUrl } from '../../api/log-sinks/sink-url.ts';
-import { readCa } from '../ca-flag.ts';
-import { type Cli, isData, printData, runCli } from '../cli.ts';
-import { Command } from '../command.ts';
-import { withGlobals } from '../flags.ts';
-import type { Host } from '../io.ts';
-import { readSecretUrl } from '../secret-url.ts';
-import { collect, inFlags } from '../workloads/spec-flags.ts';
+import { linesText } from '../../wording/log-sinks/sink-text.ts';
+import { readCa } from '../auth/ca-flag.ts';
+import { Command } from '../parsing/command.ts';
+import { collect, withGlobals } from '../parsing/flags.ts';
+import { type Cli, isMachineOutput, printData, runCli } from '../session/cli.ts';
+import { readSecretUrl } from '../session/secret-url.ts';
+import type { CliProcess } from '../terminal/io.ts';
+import { inFlags } from '../workload-flags/spec-flags.ts';
 import { hasPassed, sendTest } from './send-test.ts';
 
 const manual = `
@@ -38,7 +38,7 @@ interface Flags {
   readonly test: boolean;
 }
 
-export function addCommand(host: Host): Command {
+export function addCommand(host: CliProcess): Command {
   const command = new Command('add')
     .alias('create')
     .summary('add a log sink and test it')
@@ -74,7 +74,7 @@ async function add(cli: Cli, args: readonly string[], flags: Flags): Promise<num
     cli.note('If the connection drops, the last 30 s of logs are resent, which can produce duplicates.');
   }
   const test = flags.test ? await sendTest(cli, sink.name) : undefined;
-  if (isData(cli)) await printData(cli, { ...sink, test });
+  if (isMachineOutput(cli)) await printData(cli, { ...sink, test });
   if (test === undefined || hasPassed(test)) return 0;
   cli.warn(
     `The log sink was saved, and hosts will keep trying to send logs to it. To test it again: skep sink test ${sink.name}`,

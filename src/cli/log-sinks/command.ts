@@ -1,10 +1,10 @@
 /** `skep sink`: manages log forwarding. */
 
-import { type Cli, isData, printData, runCli } from '../cli.ts';
-import { Command } from '../command.ts';
-import { withGlobals } from '../flags.ts';
-import type { Host } from '../io.ts';
-import { confirm } from '../prompt.ts';
+import { Command } from '../parsing/command.ts';
+import { withGlobals } from '../parsing/flags.ts';
+import { type Cli, isMachineOutput, printData, runCli } from '../session/cli.ts';
+import { confirm } from '../session/prompt.ts';
+import type { CliProcess } from '../terminal/io.ts';
 import { addCommand } from './add.ts';
 import { listCommand } from './list.ts';
 import { testCommand } from './send-test.ts';
@@ -19,7 +19,7 @@ Examples:
   $ skep sink add https://loki.example.com --app shop
   $ skep sink ls`;
 
-export function sinkCommand(host: Host): Command {
+export function sinkCommand(host: CliProcess): Command {
   return new Command('sink')
     .description("Forwards logs from some or all applications to syslog or Loki's HTTP API.")
     .usage('COMMAND [OPTIONS]')
@@ -30,7 +30,7 @@ export function sinkCommand(host: Host): Command {
     .details(manual);
 }
 
-function removeCommand(host: Host): Command {
+function removeCommand(host: CliProcess): Command {
   const command = new Command('rm')
     .aliases(['remove', 'delete'])
     .summary('remove a log sink')
@@ -54,6 +54,6 @@ async function remove(cli: Cli, name: string): Promise<undefined> {
   // For an unknown name, skip the prompt and let the server reject it.
   if (sink !== undefined) await confirm(cli, `Remove sink ${name} (${sink.shown})${waiting}?`);
   const { revision } = await client.call('removeSink', { params: { name } }, { signal });
-  if (isData(cli)) await printData(cli, { name, revision });
+  if (isMachineOutput(cli)) await printData(cli, { name, revision });
   cli.note(`Removed sink ${name}.`);
 }

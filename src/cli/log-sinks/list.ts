@@ -1,21 +1,21 @@
 /** `skep sink ls`: lists sinks with their health and each cell's lag. */
 
 import type { SinkCell, SinkView } from '../../api/log-sinks/sink-routes.ts';
-import { cellsText, linesText, lossesOf } from '../../api/log-sinks/sink-text.ts';
 import { someOf } from '../../base/core/text.ts';
 import { calmSpan } from '../../base/core/words.ts';
-import { type Cli, isData, printData, printListing, runCli } from '../cli.ts';
-import { Command } from '../command.ts';
+import { cellsText, linesText, lossesOf } from '../../wording/log-sinks/sink-text.ts';
 import { formatAge, formatDuration } from '../core/format.ts';
 import type { Column } from '../core/table.ts';
-import { withGlobals } from '../flags.ts';
-import type { Host } from '../io.ts';
+import { Command } from '../parsing/command.ts';
+import { withGlobals } from '../parsing/flags.ts';
+import { type Cli, isMachineOutput, printData, printListing, runCli } from '../session/cli.ts';
+import type { CliProcess } from '../terminal/io.ts';
 
 const manual = `
 CELLS is the number of hosts that are up to date. BEHIND is the age of the oldest queued
 line, shown once it reaches 10 seconds. Errors and lost lines are reported below the table.`;
 
-export function listCommand(host: Host): Command {
+export function listCommand(host: CliProcess): Command {
   const command = new Command('ls')
     .alias('list')
     .summary('list log sinks and their delivery status')
@@ -70,7 +70,7 @@ function notesOf({ name, cells }: SinkView, now: number): string[] {
 
 async function list(cli: Cli): Promise<undefined> {
   const answer = await cli.client.call('listSinks', {}, { signal: cli.signal });
-  if (isData(cli)) {
+  if (isMachineOutput(cli)) {
     await printData(cli, answer);
     return;
   }

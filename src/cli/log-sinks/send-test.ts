@@ -1,16 +1,16 @@
 /** `skep sink test`: sends a test message from each cell and reports the results. */
 
 import type { RouteOutput } from '../../api/endpoints.ts';
-import { cellsText } from '../../api/log-sinks/sink-text.ts';
 import { SkepError } from '../../base/core/errors.ts';
-import { type Cli, isData, printData, runCli } from '../cli.ts';
-import { Command } from '../command.ts';
-import { withGlobals } from '../flags.ts';
-import type { Host } from '../io.ts';
+import { cellsText } from '../../wording/log-sinks/sink-text.ts';
+import { Command } from '../parsing/command.ts';
+import { withGlobals } from '../parsing/flags.ts';
+import { type Cli, isMachineOutput, printData, runCli } from '../session/cli.ts';
+import type { CliProcess } from '../terminal/io.ts';
 
 type TestResult = RouteOutput<'testSink'>;
 
-export function testCommand(host: Host): Command {
+export function testCommand(host: CliProcess): Command {
   const command = new Command('test')
     .summary('send a test log message from each host')
     .description('Sends a test log message from each host. Exits with status 1 if any delivery fails.')
@@ -26,7 +26,7 @@ async function testAll(cli: Cli, given: readonly string[]): Promise<number> {
     throw new SkepError('ResourceNotFound', 'no log sinks are configured', { hint: 'skep sink add URL' });
   // Test in parallel, so an unresponsive sink does not delay the others.
   const results = await Promise.all(names.map((name) => sendTest(cli, name)));
-  if (isData(cli)) await printData(cli, results);
+  if (isMachineOutput(cli)) await printData(cli, results);
   return results.every(hasPassed) ? 0 : 1;
 }
 

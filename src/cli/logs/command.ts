@@ -1,6 +1,5 @@
 /** `skep logs`: prints instance output in chronological order. */
 
-import { lastCrashText } from '../../api/workloads/crash-text.ts';
 import { messageOf, SkepError } from '../../base/core/errors.ts';
 import { awayText } from '../../client/lrp-logs.ts';
 import { type ContainerChoice, sidecarNames } from '../../client/sidecar-names.ts';
@@ -9,15 +8,16 @@ import { neverRan } from '../../model/crash-cause.ts';
 import { instanceName } from '../../model/instance-name.ts';
 import { lastCrash } from '../../model/old-reason.ts';
 import { withSidecarName } from '../../model/sidecar-use.ts';
-import { applicationHere } from '../applications/here.ts';
-import { type Cli, runCli } from '../cli.ts';
-import { Command } from '../command.ts';
+import { lastCrashText } from '../../wording/workloads/crash-text.ts';
 import { exitCodeOf, exitCodes } from '../core/exit-codes.ts';
 import { parseWhole } from '../core/quantity.ts';
 import type { Target } from '../core/target.ts';
-import { withGlobals } from '../flags.ts';
-import type { Host } from '../io.ts';
-import { listLrps } from '../lookup.ts';
+import { applicationHere } from '../names/application-here.ts';
+import { listLrps } from '../names/lookup.ts';
+import { Command } from '../parsing/command.ts';
+import { withGlobals } from '../parsing/flags.ts';
+import { type Cli, runCli } from '../session/cli.ts';
+import type { CliProcess } from '../terminal/io.ts';
 import { endNote } from './end-note.ts';
 import { followNewServices, printLrpLogs } from './follow-lrp-logs.ts';
 import {
@@ -69,7 +69,7 @@ Examples:
   $ skep logs --host host-b --since 10m
   $ skep logs -f hello -o jsonl`;
 
-export function logsCommand(host: Host): Command {
+export function logsCommand(host: CliProcess): Command {
   const command = new Command('logs')
     .description('Prints the standard output and standard error of instances.')
     .argument('[name...]', 'service, task, application or NAME/INDEX; append :SIDECAR to select a sidecar')

@@ -1,8 +1,8 @@
 /** The note at the end of a log: how its container ended, and when the instance is started again. */
 import { describeEnd, type LogEnd } from '../../api/cells/log-end.ts';
 import type { ActualLrp } from '../../model/actual-lrp.ts';
-import type { Cli } from '../cli.ts';
 import { formatTime } from '../core/format.ts';
+import type { Cli } from '../session/cli.ts';
 import type { LogOrigin } from './log-printer.ts';
 
 /** @param record the instance's record; omitted for tasks */

@@ -5,10 +5,10 @@ import { messageOf } from '../../base/core/errors.ts';
 import { rangeAfter } from '../../client/log-source.ts';
 import { followLrpLogs, type LrpLogs } from '../../client/lrp-logs.ts';
 import { withSidecarName } from '../../model/sidecar-use.ts';
-import type { Cli } from '../cli.ts';
 import type { Target } from '../core/target.ts';
-import { retryOf } from '../feeds.ts';
-import { listLrps } from '../lookup.ts';
+import { listLrps } from '../names/lookup.ts';
+import type { Cli } from '../session/cli.ts';
+import { retryOptionsOf } from '../session/feeds.ts';
 import { endNote } from './end-note.ts';
 import type { LogPrinter } from './log-printer.ts';
 import type { StoredLogs } from './stored-logs.ts';
@@ -28,7 +28,7 @@ export const printLrpLogs = (
   { range, stored, isAsked, sidecar }: Following,
 ): Promise<void> =>
   followLrpLogs(
-    { ...retryOf(cli), hasAnswered: true },
+    { ...retryOptionsOf(cli), hasAnswered: true },
     {
       guid,
       range,

@@ -1,6 +1,6 @@
 /** Tests which patterns `--grep` accepts and that none can hang the CLI. */
 import { expect, test } from 'vitest';
-import type { Cli } from '../cli.ts';
+import type { Cli } from '../session/cli.ts';
 import { printerOptionsOf, sinceOf } from './log-flags.ts';
 
 const cli = {

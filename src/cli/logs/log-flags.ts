@@ -7,11 +7,11 @@ import { expressionOf } from '../../base/core/expression.ts';
 import { plainText } from '../../base/core/log-text.ts';
 import { loadLinear } from '../../base/linear-expression.ts';
 import type { LogQuery, LogReader } from '../../client/log-source.ts';
-import type { Cli } from '../cli.ts';
-import { type Command, Option } from '../command.ts';
 import { formatTime } from '../core/format.ts';
 import { type Period, parsePeriod, parseTime } from '../core/period.ts';
 import { parseOneOf, parseWhole } from '../core/quantity.ts';
+import { type Command, Option } from '../parsing/command.ts';
+import type { Cli } from '../session/cli.ts';
 import type { PrinterOptions } from './log-printer.ts';
 
 export const logReader = ({ client, signal, io }: Cli): LogReader => ({

@@ -7,10 +7,10 @@ import type { FoundLine } from '../../api/logs/log-search.ts';
 import type { Timer } from '../../base/clock.ts';
 import { LogMerge, type MergedLine } from '../../client/core/log-merge.ts';
 import type { LogListener } from '../../client/log-source.ts';
-import type { Cli } from '../cli.ts';
 import { escapeData, verbatim } from '../core/escape.ts';
 import { formatTime } from '../core/format.ts';
 import { displayWidth } from '../core/table.ts';
+import type { Cli } from '../session/cli.ts';
 import { formatLogLine, type LogLineOptions } from './log-line.ts';
 
 /** The instance or task that a log comes from. */

@@ -2,18 +2,24 @@
 
 import type { LogSearch } from '../../api/logs/log-search.ts';
 import { nameAmong } from '../../api/names.ts';
-import { requireSidecar } from '../../api/workloads/sidecar-text.ts';
 import { SkepError } from '../../base/core/errors.ts';
 import { allPages } from '../../client/pages.ts';
 import type { ActualLrp } from '../../model/actual-lrp.ts';
 import { lrpNameOf } from '../../model/application-names.ts';
 import type { CellId } from '../../model/ids.ts';
 import { instanceName } from '../../model/instance-name.ts';
-import { orApplication, requireApplicationHere, wholeApplication } from '../applications/here.ts';
-import type { Cli } from '../cli.ts';
+import { requireSidecar } from '../../wording/workloads/sidecar-text.ts';
 import { parseTarget, splitSidecar, type Target } from '../core/target.ts';
-import { type FoundContainer, findContainer, listInstances, listLrps, noSuchInstance } from '../lookup.ts';
-import { namedIfAny } from '../named.ts';
+import { orApplication, requireApplicationHere, wholeApplication } from '../names/application-here.ts';
+import {
+  type FoundContainer,
+  findContainer,
+  listInstances,
+  listLrps,
+  noSuchInstance,
+} from '../names/lookup.ts';
+import { namedIfAny } from '../names/named.ts';
+import type { Cli } from '../session/cli.ts';
 import { hasStored } from './stored-logs.ts';
 
 export interface TargetFlags {

@@ -4,7 +4,7 @@
  */
 import type { LogEnd } from '../../api/cells/log-end.ts';
 import { type LogQuery, rangeAfter, readLog } from '../../client/log-source.ts';
-import type { Cli } from '../cli.ts';
+import type { Cli } from '../session/cli.ts';
 import { engineRange, type LogRange, logReader } from './log-flags.ts';
 import type { LogOrigin, LogPrinter } from './log-printer.ts';
 import type { Printed, StoredLogs } from './stored-logs.ts';

@@ -5,8 +5,8 @@ import type { FoundLog, LogMessage, LogSearch, MissingLogs, PresentLog } from '.
 import { plural } from '../../base/core/text.ts';
 import { searchLogs } from '../../client/log-search.ts';
 import { withSidecarName } from '../../model/sidecar-use.ts';
-import type { Cli } from '../cli.ts';
 import { exitCodes } from '../core/exit-codes.ts';
+import type { Cli } from '../session/cli.ts';
 import { type LogRange, noteDefaultLimit } from './log-flags.ts';
 import { type LogOrigin, type LogPrinter, secondOf } from './log-printer.ts';
 

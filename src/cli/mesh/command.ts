@@ -1,7 +1,7 @@
 /** `skep mesh`: the encrypted network between the hosts. */
 
-import { Command } from '../command.ts';
-import type { Host } from '../io.ts';
+import { Command } from '../parsing/command.ts';
+import type { CliProcess } from '../terminal/io.ts';
 import { meshPathsCommand } from './paths.ts';
 import { rekeyCommand } from './rekey.ts';
 
@@ -12,7 +12,7 @@ Examples:
   $ skep mesh paths
   $ skep mesh rekey office-1`;
 
-export function meshCommand(host: Host): Command {
+export function meshCommand(host: CliProcess): Command {
   return new Command('mesh')
     .description('Manages the WireGuard network between hosts.')
     .usage('COMMAND [OPTIONS]')

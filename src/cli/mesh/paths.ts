@@ -2,6 +2,8 @@
 
 import type { CellView } from '../../api/endpoints.ts';
 import type { MeshPath } from '../../api/mesh/path-routes.ts';
+import { type Check, check } from '../../api/status/doctor-shapes.ts';
+import { SkepError } from '../../base/core/errors.ts';
 import {
   fewPaths,
   handshakeText,
@@ -9,18 +11,16 @@ import {
   noMeshText,
   pathName,
   pathSeverity,
+  pathStateText,
   pathText,
   roundTripText,
-  wayText,
-} from '../../api/mesh/path-text.ts';
-import { type Check, check } from '../../api/status/doctor-shapes.ts';
-import { SkepError } from '../../base/core/errors.ts';
-import { type Cli, isData, printData, printListing, runCli } from '../cli.ts';
-import { Command } from '../command.ts';
+} from '../../wording/mesh/path-text.ts';
 import { escapeText, painted } from '../core/escape.ts';
 import type { Column } from '../core/table.ts';
-import { withGlobals } from '../flags.ts';
-import type { Host } from '../io.ts';
+import { Command } from '../parsing/command.ts';
+import { withGlobals } from '../parsing/flags.ts';
+import { type Cli, isMachineOutput, printData, printListing, runCli } from '../session/cli.ts';
+import type { CliProcess } from '../terminal/io.ts';
 
 const manual = `
 Hosts connect directly where possible, and otherwise relay through a host with a reachable
@@ -36,7 +36,7 @@ Examples:
 
 const columns: readonly Column<MeshPath>[] = [
   { title: 'PATH', cell: pathName },
-  { title: 'WAY', cell: wayText },
+  { title: 'WAY', cell: pathStateText },
   { title: 'ROUND TRIP', align: 'right', cell: roundTripText },
   { title: 'HANDSHAKE', align: 'right', cell: handshakeText },
   { title: 'MTU', align: 'right', cell: ({ largestPacket }) => String(largestPacket ?? '') },
@@ -48,7 +48,7 @@ export const isMesh = (cells: readonly CellView[]): boolean =>
 
 const askPaths = ({ client, signal }: Cli) => client.call('listPaths', {}, { signal });
 
-export function meshPathsCommand(host: Host): Command {
+export function meshPathsCommand(host: CliProcess): Command {
   const command = new Command('paths')
     .summary('show connectivity between each pair of hosts')
     .description('Shows the hosts in the mesh and the path between each pair.')
@@ -67,7 +67,7 @@ async function list(cli: Cli, name: string | undefined): Promise<number> {
     throw new SkepError('ResourceNotFound', `host ${name} not found in the mesh`, { hint });
   }
   const rows = all.rows.filter((path) => name === undefined || path.hosts.includes(name));
-  if (isData(cli)) await printData(cli, { hosts, rows });
+  if (isMachineOutput(cli)) await printData(cli, { hosts, rows });
   else if (hosts.length === 0) cli.note(noMeshText);
   else {
     if (isForPeople(cli)) {

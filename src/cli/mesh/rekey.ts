@@ -2,12 +2,12 @@
 
 import { SkepError } from '../../base/core/errors.ts';
 import type { CellId } from '../../model/ids.ts';
-import { type Cli, isData, printData, runCli } from '../cli.ts';
-import { Command, Option } from '../command.ts';
 import { formatDuration } from '../core/format.ts';
 import { parseDurationMs } from '../core/quantity.ts';
-import { withGlobals } from '../flags.ts';
-import type { Host } from '../io.ts';
+import { Command, Option } from '../parsing/command.ts';
+import { withGlobals } from '../parsing/flags.ts';
+import { type Cli, isMachineOutput, printData, runCli } from '../session/cli.ts';
+import type { CliProcess } from '../terminal/io.ts';
 
 const manual = `
 The key is generated on the host, and the private key never leaves it. Existing connections
@@ -19,7 +19,7 @@ Examples:
 
 const lookEveryMs = 250;
 
-export function rekeyCommand(host: Host): Command {
+export function rekeyCommand(host: CliProcess): Command {
   const command = new Command('rekey')
     .summary("rotate a host's WireGuard key")
     .description(
@@ -48,7 +48,7 @@ async function rekey(cli: Cli, name: CellId, timeoutMs: number): Promise<undefin
     const host = rows.find((one) => one.name === name);
     if (host === undefined) throw new SkepError('ResourceNotFound', `${name} is no longer in the mesh`);
     if (host.needsNewKey !== true) {
-      if (isData(cli)) await printData(cli, host);
+      if (isMachineOutput(cli)) await printData(cli, host);
       cli.note(`${name} has a new key: ${host.publicKey}`);
       return;
     }

@@ -2,12 +2,12 @@
 
 import { SkepError } from '../../base/core/errors.ts';
 import type { Rehearsal } from '../../model/rehearsal.ts';
-import { type Cli, isData, printData, printListing, runCli } from '../cli.ts';
-import { Command } from '../command.ts';
 import { formatAge } from '../core/format.ts';
-import { withGlobals } from '../flags.ts';
-import type { Host } from '../io.ts';
-import { confirm } from '../prompt.ts';
+import { Command } from '../parsing/command.ts';
+import { withGlobals } from '../parsing/flags.ts';
+import { type Cli, isMachineOutput, printData, printListing, runCli } from '../session/cli.ts';
+import { confirm } from '../session/prompt.ts';
+import type { CliProcess } from '../terminal/io.ts';
 import { printReport, watch } from './rehearse.ts';
 
 const manual = `
@@ -22,7 +22,7 @@ Examples:
 
 const nameArgument = ['<name>', "rehearsal name from 'skep rehearsal ls', or an application name"] as const;
 
-export function rehearsalCommand(host: Host): Command {
+export function rehearsalCommand(host: CliProcess): Command {
   const ls: Command = new Command('ls')
     .alias('list')
     .summary('list rehearsals and restore drills')
@@ -99,7 +99,7 @@ async function remove(cli: Cli, typed: string): Promise<undefined> {
   if (phase !== 'over') await confirm(cli, `Stop ${id} and delete its copy of the data?`);
   const ending = await cli.client.call('endRehearsal', { params: { name, id } }, { signal: cli.signal });
   const ended = await watch(cli, ending);
-  if (isData(cli)) await printData(cli, ended);
+  if (isMachineOutput(cli)) await printData(cli, ended);
   for (const note of ended.notes.slice(ending.notes.length)) cli.warn(`Warning: ${note}.`);
   cli.note(`Test copy ${id} ${phase === 'over' ? 'was already removed' : 'was removed'}.`);
   const left = rows.filter((one) => hasCopy(one) && one.application === typed && one.name !== id);

@@ -1,16 +1,16 @@
 /** Shows the plan for a rehearsal or drill, prompts for confirmation and watches the cluster run it. */
 
 import type { RehearsalPlan } from '../../api/rehearsals/rehearsal-routes.ts';
-import { rehearsalLabel } from '../../api/rehearsals/rehearsal-text.ts';
 import type { CallLimits } from '../../client/client.ts';
 import type { Rehearsal } from '../../model/rehearsal.ts';
+import { rehearsalLabel } from '../../wording/rehearsals/rehearsal-text.ts';
 import type { ApplyRequest } from '../applications/apply.ts';
-import { type Cli, isData, printData } from '../cli.ts';
 import { exitCodes } from '../core/exit-codes.ts';
-import { whileAnswering } from '../feeds.ts';
-import { follow } from '../follow.ts';
-import { confirm } from '../prompt.ts';
-import { timeText } from '../volumes/new-data.ts';
+import { follow } from '../progress/follow.ts';
+import { type Cli, isMachineOutput, printData } from '../session/cli.ts';
+import { whileServerResponds } from '../session/feeds.ts';
+import { timeText } from '../session/local-times.ts';
+import { confirm } from '../session/prompt.ts';
 import { planLines, progressLines, reportLines } from './report.ts';
 
 /** Allows time for the server to query registries and for cells to measure volumes. */
@@ -48,20 +48,22 @@ export function rehearseRequest(
 
 /** Plans and runs a rehearsal. Returns the exit status. */
 export async function rehearse(cli: Cli, flags: RehearseFlags, calls: Calls): Promise<number> {
-  const plan = await whileAnswering(cli, 'Calculating volume sizes', ({ signal }) =>
+  const plan = await whileServerResponds(cli, 'Calculating volume sizes', ({ signal }) =>
     calls.plan({ signal, deadlineMs }),
   );
   const lines = planLines(plan);
   if (flags.plan === true) {
-    if (isData(cli)) await printData(cli, plan);
+    if (isMachineOutput(cli)) await printData(cli, plan);
     else for (const line of lines) cli.print(line);
     return exitCodes.done;
   }
   for (const line of lines) cli.note(line);
   await confirm(cli, 'Begin?');
-  const begun = await whileAnswering(cli, 'Beginning', ({ signal }) => calls.start({ signal, deadlineMs }));
+  const begun = await whileServerResponds(cli, 'Beginning', ({ signal }) =>
+    calls.start({ signal, deadlineMs }),
+  );
   if (flags.detach === true) {
-    if (isData(cli)) await printData(cli, begun);
+    if (isMachineOutput(cli)) await printData(cli, begun);
     else cli.print(begun.name);
     cli.note(`Continuing in the background. To check progress: skep rehearsal show ${begun.name}`);
     return exitCodes.done;
@@ -96,7 +98,7 @@ export function watch(cli: Cli, rehearsal: Rehearsal, timeoutMs?: number): Promi
 
 export async function printReport(cli: Cli, rehearsal: Rehearsal): Promise<void> {
   const { name, phase, since, keepMs = 0, services } = rehearsal;
-  if (isData(cli)) await printData(cli, rehearsal);
+  if (isMachineOutput(cli)) await printData(cli, rehearsal);
   else if (cli.format === 'name') cli.print(name);
   else for (const line of reportLines(rehearsal)) cli.print(line);
   if (phase === 'over') cli.note('Removed the test copy. The live services and their data were not changed.');

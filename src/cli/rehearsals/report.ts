@@ -1,9 +1,9 @@
 /** Formats a rehearsal's plan and report as unescaped lines. */
 
 import type { RehearsalPlan } from '../../api/rehearsals/rehearsal-routes.ts';
-import { outcomeWords, rehearsalLabel } from '../../api/rehearsals/rehearsal-text.ts';
-import { sizeText } from '../../api/volumes/volume-text.ts';
 import type { CopiedVolume, Rehearsal, RehearsedService } from '../../model/rehearsal.ts';
+import { outcomeWords, rehearsalLabel } from '../../wording/rehearsals/rehearsal-text.ts';
+import { sizeText } from '../../wording/volumes/volume-text.ts';
 import { formatDuration } from '../core/format.ts';
 
 const tookText = (ms: number): string => (ms < 60_000 ? `${(ms / 1_000).toFixed(1)}s` : formatDuration(ms));

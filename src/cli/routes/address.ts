@@ -3,14 +3,14 @@
 import type { AddressView } from '../../api/routes/address-routes.ts';
 import { SkepError } from '../../base/core/errors.ts';
 import { interfaceSchema, publicIpSchema } from '../../model/public-address.ts';
-import { type Cli, isData, printData, printListing, runCli } from '../cli.ts';
-import { Command, Option } from '../command.ts';
 import { formatAge } from '../core/format.ts';
-import { withGlobals } from '../flags.ts';
-import { follow } from '../follow.ts';
-import { settle, tellLacks } from '../in-force.ts';
-import type { Host } from '../io.ts';
-import { confirm } from '../prompt.ts';
+import { Command, Option } from '../parsing/command.ts';
+import { withGlobals } from '../parsing/flags.ts';
+import { follow } from '../progress/follow.ts';
+import { pollUntilInForce, reportNotInForce } from '../progress/in-force.ts';
+import { type Cli, isMachineOutput, printData, printListing, runCli } from '../session/cli.ts';
+import { confirm } from '../session/prompt.ts';
+import type { CliProcess } from '../terminal/io.ts';
 
 const waitMs = 20_000;
 const pollMs = 500;
@@ -41,7 +41,7 @@ const checked =
     throw new SkepError('InvalidRequest', `${JSON.stringify(text)} ${issue.message}`);
   };
 
-export function addressCommand(host: Host): Command {
+export function addressCommand(host: CliProcess): Command {
   const adding: Command = new Command('add')
     .alias('create')
     .summary('add a floating IP')
@@ -95,7 +95,7 @@ async function add(cli: Cli, address: string, flags: AddFlags): Promise<number> 
   );
   cli.note(`Added ${address}. Waiting for it to be assigned to a host.`);
   const view = await settled(cli, address);
-  if (isData(cli)) await printData(cli, view);
+  if (isMachineOutput(cli)) await printData(cli, view);
   for (const problem of view.problems) cli.warn(problem);
   const [holder, second] = view.holders;
   if (holder === undefined || second !== undefined) return 1;
@@ -142,8 +142,8 @@ async function remove(cli: Cli, address: string): Promise<number> {
   if (view !== undefined)
     await confirm(cli, `Clients will no longer be able to connect to ${address}. Remove it?`);
   const answer = await cli.client.call('removeAddress', { params: { address } }, { signal: cli.signal });
-  if (isData(cli)) await printData(cli, answer);
-  const { lacks } = await settle(cli, 'skep hosts', async () => {
+  if (isMachineOutput(cli)) await printData(cli, answer);
+  const { lacks } = await pollUntilInForce(cli, 'skep hosts', async () => {
     const { removed = [] } = await cli.client.call('listAddresses', {}, { signal: cli.signal });
     const holders = removed.filter((one) => one.address === address);
     return {
@@ -155,5 +155,5 @@ async function remove(cli: Cli, address: string): Promise<number> {
     isUnderWay: false,
   }));
   cli.note(`Removed ${address}.`);
-  return tellLacks(cli, [...lacks, ...away], 'skep hosts');
+  return reportNotInForce(cli, [...lacks, ...away], 'skep hosts');
 }

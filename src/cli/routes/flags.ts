@@ -1,15 +1,14 @@
 /** The options of `skep route add` and `skep route set`. */
 
-import { parseRouteTarget } from '../../api/routes/route-text.ts';
 import { phrase } from '../../api/validation.ts';
 import { SkepError } from '../../base/core/errors.ts';
 import { ipRangeSchema, networkRange } from '../../model/ip.ts';
 import { type Rewrite, rewriteSchema } from '../../model/route-rewrite.ts';
-import type { Cli } from '../cli.ts';
-import { type Command, Option } from '../command.ts';
+import { parseRouteTarget } from '../../wording/routes/route-text.ts';
 import { parseDurationMs, parseWhole, sizeWithUnit, wrongValue } from '../core/quantity.ts';
-import { choiceOption } from '../flags.ts';
-import { collect } from '../workloads/spec-flags.ts';
+import { type Command, Option } from '../parsing/command.ts';
+import { choiceOption, collect } from '../parsing/flags.ts';
+import type { Cli } from '../session/cli.ts';
 import { type PasswordFlags, usersOf } from './passwords.ts';
 
 type Login = { guid: string; port?: number; path: string };

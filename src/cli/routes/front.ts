@@ -1,14 +1,14 @@
 /** `skep route front`: puts HAProxy in front of an existing proxy while its sites migrate to Skep. */
 
 import type { EdgeView } from '../../api/routes/edge-routes.ts';
-import { hostsText } from '../../api/routes/route-text.ts';
 import { SkepError } from '../../base/core/errors.ts';
-import { type Cli, isData, printData, runCli } from '../cli.ts';
-import { Command } from '../command.ts';
-import { withGlobals } from '../flags.ts';
-import { settleEdge } from '../in-force.ts';
-import type { Host } from '../io.ts';
-import { confirm } from '../prompt.ts';
+import { hostsText } from '../../wording/routes/route-text.ts';
+import { Command } from '../parsing/command.ts';
+import { withGlobals } from '../parsing/flags.ts';
+import { settleEdge } from '../progress/in-force.ts';
+import { type Cli, isMachineOutput, printData, runCli } from '../session/cli.ts';
+import { confirm } from '../session/prompt.ts';
+import type { CliProcess } from '../terminal/io.ts';
 import { tellEdge, warnAll } from './outcome.ts';
 
 interface FrontFlags {
@@ -26,7 +26,7 @@ Examples:
   $ skep route front
   $ skep route front --off`;
 
-export function frontCommand(host: Host): Command {
+export function frontCommand(host: CliProcess): Command {
   const command = new Command('front')
     .summary('share ports 80 and 443 with an existing proxy')
     .description(
@@ -63,7 +63,7 @@ async function changeFront(cli: Cli, { off = false, proxyProtocol = false }: Fro
   const settled = await settleEdge(cli, (routes) =>
     off ? { revokes: before.front !== undefined } : { routes },
   );
-  if (isData(cli)) await printData(cli, settled.edge);
+  if (isMachineOutput(cli)) await printData(cli, settled.edge);
   if (settled.lacks.length === 0) cli.note(outcome(settled.edge));
   return tellEdge(cli, settled);
 }

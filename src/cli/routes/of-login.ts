@@ -1,7 +1,7 @@
 /** Warns that routes deny all requests once their forward auth service stops. */
 
-import { lostLoginTexts } from '../../api/routes/route-text.ts';
-import type { Cli } from '../cli.ts';
+import { lostLoginTexts } from '../../wording/routes/route-text.ts';
+import type { Cli } from '../session/cli.ts';
 import { warnAll } from './outcome.ts';
 
 /**

@@ -1,12 +1,13 @@
 /** `--route` of `skep run` and `skep update`. */
 
 import { SkepError } from '../../base/core/errors.ts';
-import type { Cli } from '../cli.ts';
-import { type Command } from '../command.ts';
 import { exitCodes } from '../core/exit-codes.ts';
 import { parseWhole } from '../core/quantity.ts';
-import { servicesInForce } from '../in-force.ts';
-import { collect, inFlags } from '../workloads/spec-flags.ts';
+import { type Command } from '../parsing/command.ts';
+import { collect } from '../parsing/flags.ts';
+import { servicesInForce } from '../progress/in-force.ts';
+import type { Cli } from '../session/cli.ts';
+import { inFlags } from '../workload-flags/spec-flags.ts';
 import { tellRoute, warnAll } from './outcome.ts';
 
 export interface RouteOption {

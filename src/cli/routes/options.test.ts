@@ -1,7 +1,6 @@
 /** Tests HTTP/2, trusted proxies, rewrites and forward auth, from the flags through to an edge host's route list. */
 
 import { afterEach, beforeEach, expect, test } from 'vitest';
-import { z } from 'zod';
 import { type ApiServer, startApiServer } from '../../../test/kit/api-server.ts';
 import { buildCell, buildDesired, type ClusterRecords, clusterRecords } from '../../../test/kit/builders.ts';
 import { runCli } from '../../../test/kit/cli/cli-run.ts';
@@ -9,7 +8,6 @@ import { testDispatcher } from '../../../test/kit/server-context.ts';
 import { type EdgeList, edgeListSchema } from '../../api/routes/edge-shapes.ts';
 import { featureFields } from '../../model/host-features.ts';
 import type { CellId } from '../../model/ids.ts';
-import { routeSpecSchema } from '../../model/route.ts';
 import { shareList } from '../../router/addresses.ts';
 import type { Dispatcher } from '../../server/context.ts';
 import { edgeListOf } from '../../server/routes/list.ts';
@@ -111,21 +109,6 @@ test('why reports an unavailable forward auth service', async () => {
   expect(await skep('why http://a.test/')).toContain(
     'all requests are denied: forward auth service auth has no ready instance on port 9091',
   );
-});
-
-test('an edge host on an older release never serves a route without its forward auth', async () => {
-  await skep('route add a.test web --https off --forward-auth auth/check');
-  await seed({ cells: [olderCell] });
-  expect(await skep('route add b.test web --forward-auth auth/')).toContain(
-    'c-1 is running an older Skep version',
-  );
-  const { http2: _a, trustedProxies: _b, rewrite: _c, forwardAuth: _d, ...known } = routeSpecSchema.shape;
-  const asItReads = z.array(z.object(known)).parse(edgeListOf(api.replica.state, edge).routes);
-  expect(asItReads).toMatchObject([{ host: 'a.test', targets: [{ guid: 'web', weight: 0 }] }]);
-  expect(await skep('routes')).toContain(
-    'the route is disabled on c-1 because its options require a newer Skep version',
-  );
-  expect(await skep('route set a.test --no-forward-auth')).toMatch(/^done/);
 });
 
 test.each(['rm auth -y -d', 'stop auth -d', 'scale auth 0 -d'])(

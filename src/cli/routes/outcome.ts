@@ -2,10 +2,16 @@
 
 import { certificateText } from '../../api/routes/certificate-view.ts';
 import type { RouteList } from '../../api/routes/edge-routes.ts';
-import { edgeProblems, hostsText, settingsOf, targetsText, typedName } from '../../api/routes/route-text.ts';
-import type { Cli } from '../cli.ts';
+import {
+  edgeProblems,
+  hostsText,
+  settingsOf,
+  targetsText,
+  typedName,
+} from '../../wording/routes/route-text.ts';
 import { exitCodes } from '../core/exit-codes.ts';
-import { type SettledEdge, settleEdge, tellLacks } from '../in-force.ts';
+import { reportNotInForce, type SettledEdge, settleEdge } from '../progress/in-force.ts';
+import type { Cli } from '../session/cli.ts';
 
 export function warnAll(cli: Cli, lines: readonly string[]): void {
   for (const line of lines) cli.warn(line);
@@ -14,7 +20,7 @@ export function warnAll(cli: Cli, lines: readonly string[]): void {
 /** Reports problems unrelated to the change as warnings. Returns the exit status. */
 export function tellEdge(cli: Cli, { edge, lacks }: SettledEdge): number {
   if (lacks.length === 0) warnAll(cli, edgeProblems(edge));
-  return tellLacks(cli, lacks, 'skep routes');
+  return reportNotInForce(cli, lacks, 'skep routes');
 }
 
 /** @param revokes the route already existed, so the change may revoke access */

@@ -2,10 +2,10 @@
 import { createHash, randomBytes } from 'node:crypto';
 import { refuseHash } from '../../api/routes/route-change.ts';
 import { SkepError } from '../../base/core/errors.ts';
-import type { Cli } from '../cli.ts';
 import { wrongValue } from '../core/quantity.ts';
-import { readPassword } from '../prompt.ts';
-import { readFile } from '../workloads/spec-flags.ts';
+import type { Cli } from '../session/cli.ts';
+import { readPassword } from '../session/prompt.ts';
+import { readFile } from '../session/read-flag-file.ts';
 
 export interface PasswordFlags {
   readonly user?: readonly string[];

@@ -1,19 +1,19 @@
 /** `skep route`: adds, changes and removes routes, and chooses the edge hosts. */
 
 import type { RouteOutput } from '../../api/endpoints.ts';
-import { edgeLines, parseRouteTarget, targetsText } from '../../api/routes/route-text.ts';
 import { guardsOthers } from '../../api/status/in-force.ts';
 import { SkepError } from '../../base/core/errors.ts';
 import { isGuarded } from '../../model/route.ts';
-import { type Cli, isData, printData, runCli } from '../cli.ts';
-import { Command } from '../command.ts';
+import { edgeLines, parseRouteTarget, targetsText } from '../../wording/routes/route-text.ts';
 import { wrongValue } from '../core/quantity.ts';
-import { withGlobals } from '../flags.ts';
-import { edgeInForce, type SettledEdge, settleEdge } from '../in-force.ts';
-import type { Host } from '../io.ts';
-import { confirm } from '../prompt.ts';
-import { asShow } from '../usage.ts';
-import { inFlags } from '../workloads/spec-flags.ts';
+import { Command } from '../parsing/command.ts';
+import { withGlobals } from '../parsing/flags.ts';
+import { asShowCommand } from '../parsing/usage.ts';
+import { edgeInForce, type SettledEdge, settleEdge } from '../progress/in-force.ts';
+import { type Cli, isMachineOutput, printData, runCli } from '../session/cli.ts';
+import { confirm } from '../session/prompt.ts';
+import type { CliProcess } from '../terminal/io.ts';
+import { inFlags } from '../workload-flags/spec-flags.ts';
 import { collectRanges, type RouteFlags, routeFieldsOf, withRouteFlags, withRouteResets } from './flags.ts';
 import { frontCommand } from './front.ts';
 import { tellEdge, tellRoute, warnAll } from './outcome.ts';
@@ -46,7 +46,7 @@ Examples:
   $ skep route set shop.example.com green
   $ skep route set shop.example.com --user ann --no-allow-from`;
 
-export function routeCommand(host: Host): Command {
+export function routeCommand(host: CliProcess): Command {
   return new Command('route')
     .description('Routes traffic from a hostname or port to services.')
     .usage('COMMAND [OPTIONS]')
@@ -54,7 +54,7 @@ export function routeCommand(host: Host): Command {
     .addCommand(setCommand(host))
     .addCommand(routesCommand(host).name('ls').alias('list'))
     .addCommand(
-      asShow(routesCommand(host), 'a route with its options and metrics').example('shop.example.com'),
+      asShowCommand(routesCommand(host), 'a route with its options and metrics').example('shop.example.com'),
     )
     .addCommand(removeCommand(host))
     .addCommand(edgeCommand(host))
@@ -73,7 +73,7 @@ const targetsOf = (texts: readonly string[]) =>
     );
   });
 
-function addCommand(host: Host): Command {
+function addCommand(host: CliProcess): Command {
   const command = new Command('add')
     .alias('create')
     .summary('add a route')
@@ -90,7 +90,7 @@ function addCommand(host: Host): Command {
   return withGlobals(withRouteFlags(command));
 }
 
-function setCommand(host: Host): Command {
+function setCommand(host: CliProcess): Command {
   const command = new Command('set')
     .summary("change a route's services, weights or options")
     .description("Changes a route's services, weights or options. Settings you omit are unchanged.")
@@ -125,11 +125,11 @@ async function tell(cli: Cli, saving: Promise<RouteOutput<'addRoute'>>, revokes:
     !revokes && isGuarded(route) ? (await cli.client.call('listRoutes', { query: {} }, cli)).rows : [];
   const now = await tellRoute(cli, route.name, revokes || guardsOthers(route, all));
   if (cli.format === 'name') cli.print(route.name);
-  if (isData(cli)) await printData(cli, now.route);
+  if (isMachineOutput(cli)) await printData(cli, now.route);
   return now.code;
 }
 
-function removeCommand(host: Host): Command {
+function removeCommand(host: CliProcess): Command {
   const command = new Command('rm')
     .aliases(['remove', 'delete'])
     .summary('remove routes')
@@ -163,7 +163,7 @@ interface EdgeFlags {
   readonly proxyFrom?: string[] | false;
 }
 
-function edgeCommand(host: Host): Command {
+function edgeCommand(host: CliProcess): Command {
   const command = new Command('edge')
     .summary('show or set the hosts that accept incoming traffic')
     .description(
@@ -202,7 +202,7 @@ async function chooseEdge(cli: Cli, named: string[], { servers, proxyFrom }: Edg
   }
   const { edge } = settled;
   const lines = cli.format === 'name' ? edge.hosts.map(({ cellId }) => cellId) : edgeLines(edge);
-  if (isData(cli)) await printData(cli, edge);
+  if (isMachineOutput(cli)) await printData(cli, edge);
   else for (const line of lines) cli.print(line);
   if (edge.areServers && edge.hosts.length > 0)
     cli.note('The current servers automatically act as edge hosts. To choose others: skep route edge HOST…');

@@ -5,21 +5,21 @@ import {
   certificateCell,
   edgeLines,
   edgeProblems,
-  type Part,
   partColumns,
-  partsOf,
   readyText,
   routeProblemText,
   settingsOf,
+  type TrafficRow,
   targetsText,
   trafficColumns,
-} from '../../api/routes/route-text.ts';
-import { membersOf } from '../applications/members.ts';
-import { type Cli, printListing, runCli } from '../cli.ts';
-import { Command } from '../command.ts';
+  trafficRows,
+} from '../../wording/routes/route-text.ts';
 import type { Column } from '../core/table.ts';
-import { withGlobals } from '../flags.ts';
-import type { Host } from '../io.ts';
+import { membersOf } from '../names/application-members.ts';
+import { Command } from '../parsing/command.ts';
+import { withGlobals } from '../parsing/flags.ts';
+import { type Cli, printListing, runCli } from '../session/cli.ts';
+import type { CliProcess } from '../terminal/io.ts';
 import { warnAll } from './outcome.ts';
 
 interface Flags {
@@ -46,7 +46,7 @@ const columns: readonly Column<RouteView>[] = [
   { title: 'OPTIONS', wideOnly: true, cell: (route) => settingsOf(route).join('; ') },
 ];
 
-export function routesCommand(host: Host): Command {
+export function routesCommand(host: CliProcess): Command {
   const command = new Command('routes')
     .summary('list routes with their traffic, errors and certificates')
     .description('Lists routes, the edge hosts, and the proxy addresses that applications must trust.')
@@ -75,9 +75,9 @@ async function list(cli: Cli, name: string | undefined, { lrp: guid, app }: Flag
   if (first === undefined || (cli.format !== 'table' && cli.format !== 'wide')) return;
   if (name !== undefined) {
     cli.print('');
-    await printListing<Part>(cli, {
+    await printListing<TrafficRow>(cli, {
       columns: partColumns,
-      rows: partsOf(first),
+      rows: trafficRows(first),
       nameOf: (part) => part.name,
       none,
     });

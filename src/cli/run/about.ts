@@ -1,12 +1,13 @@
 /** Prints help, the man page and shell completions. */
-import { type Command } from '../command.ts';
+
 import { firstWords, laterWords } from '../completion/candidates.ts';
 import { filesAnswer } from '../completion/scripts.ts';
-import { valuedGlobals } from '../flags.ts';
 import { manPage } from '../help/man.ts';
 import { longHelp, shortHelp } from '../help/text.ts';
-import type { Host, Io, OutStream } from '../io.ts';
-import { subcommandOf } from '../usage.ts';
+import { type Command } from '../parsing/command.ts';
+import { valuedGlobals } from '../parsing/flags.ts';
+import { subcommandOf } from '../parsing/usage.ts';
+import type { CliProcess, Io, OutStream } from '../terminal/io.ts';
 import { verbs } from './all-verbs.ts';
 import { buildProgram, checkVerb, sortWords } from './program.ts';
 
@@ -15,7 +16,7 @@ export function printHelp(command: Command, stream: OutStream, isShort: boolean)
 }
 
 /** `skep help volume move`, and `skep help --man`. */
-export async function help(host: Host, typed: readonly string[]): Promise<void> {
+export async function help(host: CliProcess, typed: readonly string[]): Promise<void> {
   if (typed[0] === '--man') {
     host.io.stdout.write(
       manPage(

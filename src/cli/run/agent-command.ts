@@ -1,10 +1,10 @@
 /** `skep agent`: the daemon on each host. This file only reads its flags. */
 import { InvalidArgumentError } from 'commander';
 import type { ConfigOverrides } from '../../daemon/agent-config-file.ts';
-import { Command } from '../command.ts';
 import { parseOneOf } from '../core/quantity.ts';
-import { choiceOption } from '../flags.ts';
-import type { Host } from '../io.ts';
+import { Command } from '../parsing/command.ts';
+import { choiceOption } from '../parsing/flags.ts';
+import type { CliProcess } from '../terminal/io.ts';
 
 interface AgentFlags {
   readonly config?: string;
@@ -57,7 +57,7 @@ Examples:
     $ skep agent --name host-c --address 10.0.0.3 --server=auto \\
         --join 10.0.0.1:7400 --token-file /root/token`;
 
-export function agentCommand(host: Host): Command {
+export function agentCommand(host: CliProcess): Command {
   return new Command('agent')
     .description("Runs the Skep daemon, which manages this host's containers and can also act as a server.")
     .option('--config <file>', 'read settings from FILE (default: /etc/skep/agent.yaml if it exists)')

@@ -1,5 +1,5 @@
 /** All `skep` commands: cluster commands, maintenance commands and programs. */
-import { clusterVerbs, type Verb } from '../verbs.ts';
+import { clusterVerbs, type Verb } from '../command-list/verbs.ts';
 
 const programs = 'Programs:';
 const care = 'Maintenance:';

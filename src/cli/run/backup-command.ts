@@ -16,15 +16,15 @@ import { namesText } from '../../daemon/core/sealed-values.ts';
 import { verifyBackup, writeBackupFile } from '../../store/backup-file.ts';
 import { nowCommand, offCommand, showCommand } from '../backups/commands.ts';
 import { restoreDirectoryCommand } from '../backups/restore-directory.ts';
-import { type Cli, printData, printListing, runCli } from '../cli.ts';
-import { Command, Option } from '../command.ts';
 import { formatAge } from '../core/format.ts';
 import { type Column } from '../core/table.ts';
-import { whileAnswering } from '../feeds.ts';
-import { withGlobals } from '../flags.ts';
-import type { Host } from '../io.ts';
-import { type PassphraseFlags, readPassphrase } from '../passphrase.ts';
-import { confirm } from '../prompt.ts';
+import { Command, Option } from '../parsing/command.ts';
+import { withGlobals } from '../parsing/flags.ts';
+import { type Cli, printData, printListing, runCli } from '../session/cli.ts';
+import { whileServerResponds } from '../session/feeds.ts';
+import { type PassphraseFlags, readPassphrase } from '../session/passphrase.ts';
+import { confirm } from '../session/prompt.ts';
+import type { CliProcess } from '../terminal/io.ts';
 import { passphraseCommand } from './backup-passphrase.ts';
 import { backupTexts } from './backup-texts.ts';
 import { toCommand } from './backup-to.ts';
@@ -40,7 +40,7 @@ const noPassphrase =
 const clusterBackups = 'Commands for cluster backups (state, volumes and images):';
 const stateFiles = 'Commands for state files (no volumes or images):';
 
-export function backupCommand(host: Host): Command {
+export function backupCommand(host: CliProcess): Command {
   return new Command('backup')
     .description('Backs up the whole cluster, or saves, verifies and restores the cluster state.')
     .usage('COMMAND [OPTIONS]')
@@ -59,7 +59,7 @@ export function backupCommand(host: Host): Command {
     .details(backupTexts.manual);
 }
 
-function saveCommand(host: Host): Command {
+function saveCommand(host: CliProcess): Command {
   const command = new Command('save')
     .summary('save the cluster state to a file')
     .description('Saves the cluster state to a file. The file is read back to verify it.')
@@ -72,7 +72,7 @@ function saveCommand(host: Host): Command {
 }
 
 async function saveThere(cli: Cli): Promise<number> {
-  const saved = await whileAnswering(cli, saving, ({ signal }) =>
+  const saved = await whileServerResponds(cli, saving, ({ signal }) =>
     cli.client.call('saveBackup', {}, { signal, deadlineMs: saveDeadlineMs }),
   );
   if (cli.format === 'table') {
@@ -90,7 +90,7 @@ async function saveHere(cli: Cli, file: string): Promise<number> {
       hint: 'specify a different file name',
     });
   }
-  await whileAnswering(cli, saving, ({ signal }) =>
+  await whileServerResponds(cli, saving, ({ signal }) =>
     writeBackupFile(path, cli.client.download(backupPath, { signal }), signal),
   ).catch((error: unknown) => {
     if (error instanceof SkepError) throw error;
@@ -118,7 +118,7 @@ function warnOfSecrets(cli: Cli, secrets: BackupSecrets | undefined): void {
   else cli.warn(`skep: the passphrase cannot decrypt ${namesText(closed)}. To see why: skep doctor`);
 }
 
-function listCommand(host: Host): Command {
+function listCommand(host: CliProcess): Command {
   const command = new Command('ls')
     .alias('list')
     .summary('list the state files stored on a server')
@@ -154,7 +154,7 @@ function columns(now: number): Column<BackupView>[] {
   ];
 }
 
-function verifyCommand(host: Host): Command {
+function verifyCommand(host: CliProcess): Command {
   const command = new Command('verify')
     .summary('verify a state file and show its contents')
     .description('Verifies a state file and shows its contents.')
@@ -214,7 +214,7 @@ interface RestoreFlags extends PassphraseFlags {
   readonly skipCorrupt?: boolean;
 }
 
-function restoreCommand(host: Host): Command {
+function restoreCommand(host: CliProcess): Command {
   const command = new Command('restore')
     .summary('restore the cluster state from a file')
     .description('Restores the cluster state on this host. Stop the agent first.')
@@ -263,7 +263,7 @@ async function runRestore(cli: Cli, file: string, flags: RestoreFlags): Promise<
   return 0;
 }
 
-function removeCommand(host: Host): Command {
+function removeCommand(host: CliProcess): Command {
   const command = new Command('rm')
     .aliases(['remove', 'delete'])
     .summary('remove a state file stored on a server')

@@ -4,18 +4,18 @@ import { passphraseMinChars } from '../../api/backups/cluster-backup-routes.ts';
 import { SkepError } from '../../base/core/errors.ts';
 import { lockOf } from '../../base/node/sealing.ts';
 import { backUpNow } from '../backups/commands.ts';
-import { type Cli, runCli } from '../cli.ts';
-import { Command, Option } from '../command.ts';
-import { whileAnswering } from '../feeds.ts';
-import { withGlobals } from '../flags.ts';
-import type { Host } from '../io.ts';
-import { type PassphraseFlags, readPassphrase } from '../passphrase.ts';
-import { confirm } from '../prompt.ts';
+import { Command, Option } from '../parsing/command.ts';
+import { withGlobals } from '../parsing/flags.ts';
+import { type Cli, runCli } from '../session/cli.ts';
+import { whileServerResponds } from '../session/feeds.ts';
+import { type PassphraseFlags, readPassphrase } from '../session/passphrase.ts';
+import { confirm } from '../session/prompt.ts';
+import type { CliProcess } from '../terminal/io.ts';
 import { backupTexts } from './backup-texts.ts';
 
 const keyDeadlineMs = 5 * 60_000;
 
-export function passphraseCommand(host: Host): Command {
+export function passphraseCommand(host: CliProcess): Command {
   const command = new Command('passphrase')
     .summary('set the passphrase for secrets in new backups')
     .description("Sets a passphrase that lets you decrypt a backup's secrets on any host.")
@@ -34,7 +34,7 @@ async function set(cli: Cli, flags: PassphraseFlags): Promise<number | undefined
   const target = await targetIfAny(cli);
   // Only restic on a server needs the passphrase itself.
   const body = { lock: lockOf(passphrase), ...(target !== undefined && { passphrase }) };
-  await whileAnswering(cli, 'Setting the passphrase', ({ signal }) =>
+  await whileServerResponds(cli, 'Setting the passphrase', ({ signal }) =>
     client.call('setBackupPassphrase', { body }, { signal, deadlineMs: keyDeadlineMs }),
   );
   cli.note('The passphrase is set. Skep does not store it, so keep it outside the cluster.');

@@ -13,14 +13,14 @@ import { parseTarget, targetKey } from '../../model/backup-target.ts';
 import type { BindMountSettings } from '../../model/cluster-backup.ts';
 import { backUpNow, nextText } from '../backups/commands.ts';
 import { planLines, recoverySheet } from '../backups/texts.ts';
-import { type Cli, isData, printData, runCli } from '../cli.ts';
-import { Command } from '../command.ts';
-import { whileAnswering } from '../feeds.ts';
-import { withGlobals } from '../flags.ts';
-import { checkRequest } from '../grammar/check-request.ts';
-import type { Host } from '../io.ts';
-import { type PassphraseFlags, readPassphrase } from '../passphrase.ts';
-import { confirm } from '../prompt.ts';
+import { Command } from '../parsing/command.ts';
+import { withGlobals } from '../parsing/flags.ts';
+import { checkRequest } from '../session/check-request.ts';
+import { type Cli, isMachineOutput, printData, runCli } from '../session/cli.ts';
+import { whileServerResponds } from '../session/feeds.ts';
+import { type PassphraseFlags, readPassphrase } from '../session/passphrase.ts';
+import { confirm } from '../session/prompt.ts';
+import type { CliProcess } from '../terminal/io.ts';
 import {
   checkedTarget,
   type KeyFlags,
@@ -44,7 +44,7 @@ interface Flags extends KeyFlags, RoutineFlags, PassphraseFlags {
   readonly detach?: boolean;
 }
 
-export function toCommand(host: Host): Command {
+export function toCommand(host: CliProcess): Command {
   const command: Command = withRoutineFlags(
     withKeyFlags(
       new Command('to')
@@ -80,7 +80,7 @@ async function setTarget(cli: Cli, text: string, flags: Flags): Promise<number |
   const { keep, pauseLimitMs } = limitsOf(flags);
   // Keep text off stdout when it carries structured output.
   const tell = (lines: readonly string[]): void => {
-    for (const line of lines) (isData(cli) ? cli.warn : cli.print)(line);
+    for (const line of lines) (isMachineOutput(cli) ? cli.warn : cli.print)(line);
   };
   tell(planLines(target, plan, takeOver === true));
   if (flags.plan) {
@@ -90,7 +90,7 @@ async function setTarget(cli: Cli, text: string, flags: Flags): Promise<number |
       plan,
       flags,
     );
-    return isData(cli) ? await printData(cli, plan).then(() => undefined) : undefined;
+    return isMachineOutput(cli) ? await printData(cli, plan).then(() => undefined) : undefined;
   }
   await confirm(cli, `Back up the cluster to ${target}?`);
   const passphrase = entered ?? (await passphraseFor(cli, plan, flags));
@@ -99,7 +99,7 @@ async function setTarget(cli: Cli, text: string, flags: Flags): Promise<number |
     (old || plan.timeZone ? undefined : new Intl.DateTimeFormat().resolvedOptions().timeZone);
   const bindMounts = plan.bindMounts && { exclude: plan.bindMounts.exclude };
   const body = { ...place, schedule, timeZone, keep, pauseLimitMs, bindMounts, takeOver, passphrase };
-  const view = await whileAnswering(cli, 'Preparing the target', ({ signal }) =>
+  const view = await whileServerResponds(cli, 'Preparing the target', ({ signal }) =>
     client.call('setClusterBackup', { body }, { signal, deadlineMs }),
   );
   tell(['', ...recoverySheet(target, files), '']);
@@ -109,7 +109,7 @@ async function setTarget(cli: Cli, text: string, flags: Flags): Promise<number |
     ({ path }) => !last?.bindMounts?.saved.includes(path),
   );
   if (last === undefined || hasNewDirectories) return await backUpNow(cli, flags);
-  if (isData(cli)) await printData(cli, view);
+  if (isMachineOutput(cli)) await printData(cli, view);
   return undefined;
 }
 
@@ -138,7 +138,7 @@ function validateSchedule(
 /** Plans in two steps: the first shows whether the target needs the passphrase, and whether the server can plan retention. */
 async function requestPlan(cli: Cli, place: RouteInput<'planClusterBackup'>['body'], flags: Flags) {
   const request = (body: typeof place) =>
-    whileAnswering(cli, 'Testing the target', ({ signal }) =>
+    whileServerResponds(cli, 'Testing the target', ({ signal }) =>
       cli.client.call('planClusterBackup', { body }, { signal, deadlineMs }),
     );
   const plan = await request(place);

@@ -15,8 +15,8 @@ import { writeDurably } from '../../base/durable.ts';
 import { runShortProgram } from '../../base/short-program.ts';
 import { defaultConfigPath } from '../../daemon/agent-config-file.ts';
 import { defaultEtcd } from '../../daemon/script-path.ts';
-import type { Cli } from '../cli.ts';
 import { redact } from '../core/bundle.ts';
+import type { Cli } from '../session/cli.ts';
 import type { Examination } from './examine.ts';
 
 /** How much of the end of each log to include. */

@@ -8,7 +8,7 @@ import { homedir } from 'node:os';
 import { join } from 'node:path';
 import { writeDurablySync } from '../../base/durable.ts';
 import { readSmallFile } from '../../base/small-file.ts';
-import type { ContextFiles } from '../io.ts';
+import type { ContextFiles } from '../terminal/io.ts';
 
 const ending = '.json';
 

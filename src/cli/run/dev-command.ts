@@ -1,7 +1,8 @@
 /** `skep dev`: runs a test cluster on this machine in the foreground. */
-import { Command } from '../command.ts';
+
 import { parseWhole } from '../core/quantity.ts';
-import type { Host } from '../io.ts';
+import { Command } from '../parsing/command.ts';
+import type { CliProcess } from '../terminal/io.ts';
 
 const manual = `
 Starts local agents on 127.0.0.1, 127.0.0.2 and so on, all using the same ports. Their data
@@ -16,7 +17,7 @@ Example:
   $ export SKEP_SERVER=127.0.0.1:7400
   $ skep hosts`;
 
-export function devCommand(host: Host): Command {
+export function devCommand(host: CliProcess): Command {
   return new Command('dev')
     .description('Runs a test cluster on this machine, in the foreground.')
     .option(

@@ -6,12 +6,12 @@
 import { resolve } from 'node:path';
 import type { Check, CheckLevel } from '../../api/status/doctor-shapes.ts';
 import { plural } from '../../base/core/text.ts';
-import { type Cli, printData, runCli } from '../cli.ts';
-import { Command, Option } from '../command.ts';
 import { escapeText, painted } from '../core/escape.ts';
 import type { Colour } from '../core/format.ts';
-import { withGlobals } from '../flags.ts';
-import type { Host } from '../io.ts';
+import { Command, Option } from '../parsing/command.ts';
+import { withGlobals } from '../parsing/flags.ts';
+import { type Cli, printData, runCli } from '../session/cli.ts';
+import type { CliProcess } from '../terminal/io.ts';
 import { writeBundle } from './bundle.ts';
 import { type Examination, examine } from './examine.ts';
 
@@ -41,7 +41,7 @@ interface Flags {
   readonly bundle?: string;
 }
 
-export function doctorCommand(host: Host): Command {
+export function doctorCommand(host: CliProcess): Command {
   const command = new Command('doctor')
     .description('Runs diagnostics on this host and the rest of the cluster.')
     .option('--config <file>', 'agent configuration file (default: /etc/skep/agent.yaml if it exists)')

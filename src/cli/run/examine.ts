@@ -26,8 +26,8 @@ import { addressProblems } from '../../daemon/own-address.ts';
 import { networkDoctor } from '../../daemon/router.ts';
 import { memberChecks, probeThisHost } from '../../daemon/server-doctor.ts';
 import { alertChecks } from '../alerts/doctor.ts';
-import { type Address, anotherServer, type Cli, defaultSocket } from '../cli.ts';
 import { isMesh, pathChecks } from '../mesh/paths.ts';
+import { type Address, anotherServer, type Cli, defaultSocket } from '../session/cli.ts';
 
 export interface CheckGroup {
   /** The group's title, such as `this host`, `server host-b` or `cluster`. */

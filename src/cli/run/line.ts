@@ -1,13 +1,13 @@
 /** Runs one command line. */
 
 import { SkepError } from '../../base/core/errors.ts';
-import { mayHaveApplication } from '../applications/here.ts';
-import { type Command } from '../command.ts';
 import type { ProjectFlags } from '../core/compose-words.ts';
 import { namePlaces } from '../core/short-names.ts';
-import type { Exit, Host, Io } from '../io.ts';
-import { report } from '../report.ts';
-import { allCommands, wordsOf } from '../usage.ts';
+import { mayHaveApplication } from '../names/application-here.ts';
+import { type Command } from '../parsing/command.ts';
+import { allCommands, commandWords } from '../parsing/usage.ts';
+import { reportError } from '../session/report.ts';
+import type { CliProcess, Exit, Io } from '../terminal/io.ts';
 import { verbs } from './all-verbs.ts';
 import { buildProgram, checkVerb, sortWords } from './program.ts';
 
@@ -22,7 +22,7 @@ export async function runLine(
 ): Promise<number> {
   const { words, project = earlier?.project } = sortWords(verbs, argv);
   const result: { exit: Exit; command?: Command | undefined } = { exit: 0 };
-  const host: Host = {
+  const host: CliProcess = {
     io,
     project,
     setExit(exit) {
@@ -35,7 +35,7 @@ export async function runLine(
     else if (words[0] === 'help') await (await import('./about.ts')).help(host, words.slice(1));
     else result.command = await runCommand(host, withUi(words, io), earlier === undefined);
   } catch (error) {
-    return report(error, io);
+    return reportError(error, io);
   }
 
   const { exit, command } = result;
@@ -45,7 +45,11 @@ export async function runLine(
 }
 
 /** Returns the command that ran. */
-async function runCommand(host: Host, words: string[], mayGuess: boolean): Promise<Command | undefined> {
+async function runCommand(
+  host: CliProcess,
+  words: string[],
+  mayGuess: boolean,
+): Promise<Command | undefined> {
   checkVerb(verbs, words[0]);
   const program = await buildProgram(host, verbs, words.slice(0, 1));
   const commands = allCommands(program);
@@ -82,11 +86,11 @@ function withUi(args: string[], io: Io): string[] {
 /** Flags that work without a command. */
 const ownFlags: readonly string[] = ['-h', '--help', '-V', '--version'];
 
-async function completeShortNames(host: Host, command: Command): Promise<void> {
-  const places = namePlaces[wordsOf(command)];
+async function completeShortNames(host: CliProcess, command: Command): Promise<void> {
+  const places = namePlaces[commandWords(command)];
   const flags = command.opts();
   const hasName = command.args.length > 0 || places?.flags?.some((flag) => flags[flag] !== undefined);
   if (places === undefined || !hasName || flags['app'] !== undefined || !mayHaveApplication(host)) return;
-  const { completeNames } = await import('../short-names.ts');
+  const { completeNames } = await import('../names/short-names.ts');
   await completeNames(host, command, places);
 }

@@ -1,7 +1,7 @@
 /** Connects to the user's Docker, for `skep import` and `skep up --take-over`. */
 import { layerOf } from '../../agent/docker/container-layer.ts';
 import { engineStatus } from '../../agent/docker/docker-errors.ts';
-import type { LocalEngine } from '../local-engine.ts';
+import type { LocalEngine } from '../session/local-engine.ts';
 import { userEngine } from './user-engine.ts';
 
 /** Generous, since the engine kills a container after its own stop timeout. */

@@ -6,7 +6,7 @@ import { readNewLayers } from '../../agent/docker/image-reading.ts';
 import { errnoOf } from '../../base/core/errno.ts';
 import { messageOf, SkepError } from '../../base/core/errors.ts';
 import type { ImageArchive } from '../../model/image-content.ts';
-import type { Io } from '../io.ts';
+import type { Io } from '../terminal/io.ts';
 import { keepKnownLayers, readKnownLayers } from './known-layers.ts';
 import { userEngine } from './user-engine.ts';
 

@@ -6,8 +6,8 @@ import { howToSetAgain, namesText } from '../../daemon/core/sealed-values.ts';
 import type { Restoration } from '../../daemon/restore.ts';
 import { withPort } from '../../model/address.ts';
 import { serversRejoinMs } from '../../model/quorum.ts';
-import { type Cli, printData } from '../cli.ts';
 import { formatAge, formatDuration } from '../core/format.ts';
+import { type Cli, printData } from '../session/cli.ts';
 
 interface RejoinOptions {
   /** The configuration of the server that holds the restored state. */

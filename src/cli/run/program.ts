@@ -2,7 +2,7 @@
 
 import { SkepError } from '../../base/core/errors.ts';
 import { didYouMean } from '../../base/core/words.ts';
-import { Command } from '../command.ts';
+import { commandAliases, type Verb } from '../command-list/verbs.ts';
 import {
   isProjectFlag,
   type ProjectFlags,
@@ -10,22 +10,22 @@ import {
   wayForCommand,
   withProjectFlag,
 } from '../core/compose-words.ts';
-import { plainGlobals, valuedGlobals } from '../flags.ts';
-import type { Host } from '../io.ts';
-import { allCommands, wrongUse } from '../usage.ts';
-import { otherNames, type Verb } from '../verbs.ts';
+import { Command } from '../parsing/command.ts';
+import { plainGlobals, valuedGlobals } from '../parsing/flags.ts';
+import { allCommands, usageError } from '../parsing/usage.ts';
+import type { CliProcess } from '../terminal/io.ts';
 
 export function checkVerb(verbs: readonly Verb[], verb: string | undefined): void {
   const names = verbs.map(({ name }) => name);
   if (verb === undefined || verb.startsWith('-') || names.includes(verb)) return;
-  const meant = didYouMean(verb, [...names, 'help', ...otherNames(verbs).keys()]) ?? '';
+  const meant = didYouMean(verb, [...names, 'help', ...commandAliases(verbs).keys()]) ?? '';
   const hint = wayForCommand(verb) ?? `${meant} run 'skep --help' to list the commands`.trim();
   throw new SkepError('InvalidRequest', `unknown command "${verb}"`, { hint });
 }
 
 /** Builds `skep` with the `wanted` commands. They never exit the process and print only through `io`. */
 export async function buildProgram(
-  host: Host,
+  host: CliProcess,
   verbs: readonly Verb[],
   wanted: readonly string[],
 ): Promise<Command> {
@@ -45,7 +45,7 @@ export async function buildProgram(
   for (const command of allCommands(program)) {
     command
       .exitOverride((error) => {
-        throw wrongUse(command, error);
+        throw usageError(command, error);
       })
       // `main` prints usage errors like any other error.
       .configureOutput({ writeOut: (text) => void io.stdout.write(text), outputError: () => undefined });
@@ -91,6 +91,6 @@ function isNested(verbs: readonly Verb[], verb = '', next = '-'): boolean {
 /** Expands both `hosts` and `hosts ls` to `host ls`. */
 function expandAlias(verbs: readonly Verb[], typed: readonly string[]): readonly string[] {
   const [first = '', ...rest] = typed;
-  const own = otherNames(verbs).get(first)?.split(' ');
+  const own = commandAliases(verbs).get(first)?.split(' ');
   return own === undefined ? typed : [...own, ...rest.slice(rest[0] === own[1] ? 1 : 0)];
 }

@@ -5,12 +5,12 @@
 import { plural } from '../../base/core/text.ts';
 import { loadHostConfig } from '../../daemon/agent-config-file.ts';
 import { recover } from '../../daemon/recover.ts';
-import { type Cli, printData, runCli } from '../cli.ts';
-import { Command } from '../command.ts';
-import { withGlobals } from '../flags.ts';
-import type { Host } from '../io.ts';
-import { confirm } from '../prompt.ts';
+import { Command } from '../parsing/command.ts';
+import { withGlobals } from '../parsing/flags.ts';
 import { serverCommands } from '../server/command.ts';
+import { type Cli, printData, runCli } from '../session/cli.ts';
+import { confirm } from '../session/prompt.ts';
+import type { CliProcess } from '../terminal/io.ts';
 import { rejoinLines } from './print-restoration.ts';
 
 const manual = `
@@ -42,7 +42,7 @@ interface Flags {
   readonly dataDir?: string;
 }
 
-export function serverCommand(host: Host): Command {
+export function serverCommand(host: CliProcess): Command {
   const command = new Command('server')
     .description("Manages the cluster's servers.")
     .usage('COMMAND [OPTIONS]')
@@ -51,7 +51,7 @@ export function serverCommand(host: Host): Command {
   return command.addCommand(recoverCommand(host));
 }
 
-function recoverCommand(host: Host): Command {
+function recoverCommand(host: CliProcess): Command {
   const command = new Command('recover')
     .summary("recover from loss of quorum using this server's data")
     .description('Makes this host the only server after a permanent loss of quorum.')

@@ -6,8 +6,8 @@ import { shellWord } from '../../base/core/text.ts';
 import { readText } from '../../base/read-text.ts';
 import { runProgram } from '../../base/run-program.ts';
 import type { BackupTarget } from '../../model/backup-target.ts';
-import type { Cli } from '../cli.ts';
-import { askFor, mayAsk } from '../prompt.ts';
+import type { Cli } from '../session/cli.ts';
+import { askFor, mayAsk } from '../session/prompt.ts';
 import type { KeyFlags } from '../volumes/backup-flags.ts';
 
 type Sftp = Extract<BackupTarget, { kind: 'sftp' }>;

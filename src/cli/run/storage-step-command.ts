@@ -5,13 +5,13 @@ import { inspectHost } from '../../daemon/pool/inspect.ts';
 import { deleteOriginals, planDeletion } from '../../daemon/pool/originals.ts';
 import { PoolHost } from '../../daemon/pool/pool-host.ts';
 import { setUpPool } from '../../daemon/pool/set-up.ts';
-import { type Cli, runCli } from '../cli.ts';
-import { Command } from '../command.ts';
-import { withGlobals } from '../flags.ts';
 import { requestOf, type StorageFlags, withStorageFlags } from '../hosts/storage-flags.ts';
-import type { Host } from '../io.ts';
+import { Command } from '../parsing/command.ts';
+import { withGlobals } from '../parsing/flags.ts';
+import { type Cli, runCli } from '../session/cli.ts';
+import type { CliProcess } from '../terminal/io.ts';
 
-export function storageStepCommand(host: Host): Command {
+export function storageStepCommand(host: CliProcess): Command {
   const command: Command = withStorageFlags(new Command('storage-step'))
     .description("Runs the local part of 'skep host storage'. For internal use only.")
     .details('\nExample:\n  $ skep storage-step --size 100G --plan')

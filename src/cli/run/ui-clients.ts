@@ -6,10 +6,10 @@
 import type { Timer } from '../../base/clock.ts';
 import { type Client, createClient } from '../../client/client.ts';
 import type { Tunnel } from '../../client/options.ts';
-import type { Address } from '../cli.ts';
-import { type ContextRenewal, contextRenewal } from '../context-renewal.ts';
 import type { NamedContext } from '../core/context.ts';
-import type { Io } from '../io.ts';
+import type { Address } from '../session/cli.ts';
+import { type ContextRenewal, contextRenewal } from '../session/context-renewal.ts';
+import type { Io } from '../terminal/io.ts';
 
 /** The first check runs shortly after startup. Most checks only compare the time. */
 const firstMs = 5_000;

@@ -1,16 +1,16 @@
 /** `skep ui`, and `skep` alone: opens the terminal UI. */
 
 import { SkepError } from '../../base/core/errors.ts';
-import { actionIds } from '../../tui/core/actions.ts';
-import { keymapOf } from '../../tui/core/keymap.ts';
+import { actionIds } from '../../tui/core/actions/actions.ts';
+import { keymapOf } from '../../tui/core/actions/keymap.ts';
 import { themeChoices } from '../../tui/core/screen/palettes.ts';
 import { operatorFiles } from '../../tui/operator-files.ts';
-import { type Cli, isData, runCli } from '../cli.ts';
-import { Command } from '../command.ts';
+import type { Verb } from '../command-list/verbs.ts';
 import { verbatim } from '../core/escape.ts';
-import { choiceOption, withGlobals } from '../flags.ts';
-import type { Host } from '../io.ts';
-import type { Verb } from '../verbs.ts';
+import { Command } from '../parsing/command.ts';
+import { choiceOption, withGlobals } from '../parsing/flags.ts';
+import { type Cli, isMachineOutput, runCli } from '../session/cli.ts';
+import type { CliProcess } from '../terminal/io.ts';
 
 interface Flags {
   readonly readOnly?: boolean;
@@ -36,7 +36,7 @@ Examples:
   $ skep ui --plain=cells --watch`;
 
 /** @param verbs all commands of `skep`, which the UI completes and runs */
-export function uiCommand(host: Host, verbs: readonly Verb[]): Command {
+export function uiCommand(host: CliProcess, verbs: readonly Verb[]): Command {
   const command = new Command('ui')
     .description('Opens the terminal UI.')
     .option('--read-only', 'start in read-only mode; toggle it with :ro')
@@ -64,7 +64,7 @@ async function open(cli: Cli, verbs: readonly Verb[], flags: Flags): Promise<num
       hint: 'the terminal UI always updates live',
     });
   const files = operatorFiles(io.env, () => io.clock.now());
-  const { parse, stringify } = await import('../yaml.ts');
+  const { parse, stringify } = await import('../session/yaml.ts');
   const { keys, problem } = await files.keys(parse);
   const keyed = keymapOf(keys);
   const problems = [problem, ...keyed.problems].filter((text) => text !== '');
@@ -88,11 +88,11 @@ async function open(cli: Cli, verbs: readonly Verb[], flags: Flags): Promise<num
 }
 
 async function plain(cli: Cli, { plain: view, watch }: Flags): Promise<number> {
-  if (isData(cli))
+  if (isMachineOutput(cli))
     cli.warn(
       `--plain does not support ${cli.format} output. Use a list command instead, such as: skep ps -o ${cli.format}`,
     );
-  const { parse, stringify } = await import('../yaml.ts');
+  const { parse, stringify } = await import('../session/yaml.ts');
   (await import('./ui-access.ts')).refuseLimited(cli.context);
   const { runPlain } = await import('./ui-plain.ts');
   return await runPlain({

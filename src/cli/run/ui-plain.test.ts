@@ -6,7 +6,7 @@ import { detailData } from '../../../test/kit/tui/tui-details-data.ts';
 import { answerView } from '../../../test/kit/tui/view-server.ts';
 import { virtualClock } from '../../../test/kit/virtual-clock.ts';
 import type { ViewQuery } from '../../api/views/view-shapes.ts';
-import type { Cli } from '../cli.ts';
+import type { Cli } from '../session/cli.ts';
 import { runPlain } from './ui-plain.ts';
 
 const settings = { v: 1, maxStarting: 40, maxStartingPerCell: 0, startingWeight: 0.25, binPackWeight: 0 };

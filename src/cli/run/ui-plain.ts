@@ -20,10 +20,10 @@ import { changeLines, rowLine, totalsLine, type ViewRows } from '../../tui/core/
 import type { Data, Effect, Page, PageContext, PageEvent, Want } from '../../tui/core/page.ts';
 import { createFeeds } from '../../tui/feeds.ts';
 import { findResources } from '../../tui/find-resources.ts';
-import { type Address, anotherServer, type Cli } from '../cli.ts';
+import { clusterVerbs } from '../command-list/verbs.ts';
 import { escapeText } from '../core/escape.ts';
 import { parseTime } from '../core/period.ts';
-import { clusterVerbs } from '../verbs.ts';
+import { type Address, anotherServer, type Cli } from '../session/cli.ts';
 
 export interface PlainOptions {
   readonly cli: Cli;

@@ -2,7 +2,7 @@
 
 import { expect, test } from 'vitest';
 import { isReading } from '../../tui/core/app/shell-language.ts';
-import type { Io } from '../io.ts';
+import type { Io } from '../terminal/io.ts';
 import { verbs } from './all-verbs.ts';
 import { sortWords } from './program.ts';
 import { shellLanguage } from './ui-shell.ts';

@@ -3,12 +3,12 @@
 import { silentLog } from '../../base/log.ts';
 import type { ShellLanguage } from '../../tui/core/app/shell-language.ts';
 import type { RunProgram } from '../../tui/program-link.ts';
-import type { Cli } from '../cli.ts';
-import { type Command } from '../command.ts';
+import { commandAliases, type Verb } from '../command-list/verbs.ts';
 import { parseTime } from '../core/period.ts';
-import type { Io } from '../io.ts';
-import { subcommandOf } from '../usage.ts';
-import { otherNames, type Verb } from '../verbs.ts';
+import { type Command } from '../parsing/command.ts';
+import { subcommandOf } from '../parsing/usage.ts';
+import type { Cli } from '../session/cli.ts';
+import type { Io } from '../terminal/io.ts';
 import { buildProgram, sortWords } from './program.ts';
 
 /** A command's flags are loaded lazily when the user types its name. */
@@ -35,7 +35,7 @@ export function shellLanguage(io: Io, verbs: readonly Verb[]): ShellLanguage {
 /** All top-level command names, including aliases. */
 const withOtherNames = (verbs: readonly Verb[]) => [
   ...verbs,
-  ...[...otherNames(verbs)].map(([name, words]) => ({
+  ...[...commandAliases(verbs)].map(([name, words]) => ({
     ...(words.endsWith(' ls') ? { reads: true as const } : verbs.find((verb) => verb.name === words)),
     name,
   })),

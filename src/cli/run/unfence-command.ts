@@ -1,11 +1,11 @@
 /** `skep unfence`, which runs on the fenced host itself and needs no cluster. */
 import { loadHostConfig } from '../../daemon/agent-config-file.ts';
 import { liftFence } from '../../daemon/fence.ts';
-import { type Cli, isData, printData, runCli } from '../cli.ts';
-import { Command } from '../command.ts';
-import { withGlobals } from '../flags.ts';
-import type { Host } from '../io.ts';
-import { confirm } from '../prompt.ts';
+import { Command } from '../parsing/command.ts';
+import { withGlobals } from '../parsing/flags.ts';
+import { type Cli, isMachineOutput, printData, runCli } from '../session/cli.ts';
+import { confirm } from '../session/prompt.ts';
+import type { CliProcess } from '../terminal/io.ts';
 
 const manual = `
 If a host can reach neither a quorum of servers nor a volume's standby host, it blocks all
@@ -24,7 +24,7 @@ interface Flags {
   readonly dataDir?: string;
 }
 
-export function unfenceCommand(host: Host): Command {
+export function unfenceCommand(host: CliProcess): Command {
   const command: Command = new Command('unfence')
     .description('Restores network access for the fenced services on this host.')
     .option('--config <file>', 'agent configuration file (default: /etc/skep/agent.yaml if it exists)')
@@ -41,7 +41,7 @@ async function unfence(cli: Cli, flags: Flags): Promise<undefined> {
     await confirm(cli, `Lift the fence for ${names}?`);
   });
 
-  if (isData(cli)) await printData(cli, { services: services === '' ? [] : services.split(', ') });
+  if (isMachineOutput(cli)) await printData(cli, { services: services === '' ? [] : services.split(', ') });
   else if (services === '') cli.print(`No services are fenced on ${name}.`);
   else cli.print(`Lifted the fence for ${services}. Fencing is enabled again once ${name} reconnects.`);
 }

@@ -1,18 +1,18 @@
 /** `skep schedule add` and `skep schedule set`. */
 
 import type { RouteInput } from '../../api/endpoints.ts';
-import { likeSidecar } from '../../api/workloads/sidecar-text.ts';
 import { SkepError } from '../../base/core/errors.ts';
 import { type Job, specOfSchedule } from '../../model/schedule.ts';
-import { type Cli, runCli } from '../cli.ts';
-import { Command } from '../command.ts';
+import { likeSidecar } from '../../wording/workloads/sidecar-text.ts';
 import { parseDurationMs } from '../core/quantity.ts';
 import { splitSidecar } from '../core/target.ts';
-import { withGlobals } from '../flags.ts';
-import type { Host } from '../io.ts';
+import { Command } from '../parsing/command.ts';
+import { withGlobals } from '../parsing/flags.ts';
+import { type Cli, runCli } from '../session/cli.ts';
+import type { CliProcess } from '../terminal/io.ts';
 import { confirmTaskMounts } from '../volumes/mirror-warning.ts';
+import { inFlags, type SpecFlags, specOf, withSpecFlags } from '../workload-flags/spec-flags.ts';
 import { type PlacementFlags, placementOf, withPlacementFlags } from '../workloads/placement-flags.ts';
-import { inFlags, type SpecFlags, specOf, withSpecFlags } from '../workloads/spec-flags.ts';
 import { getSchedule, printChanged } from './show.ts';
 
 type Body = RouteInput<'setSchedule'>['body'];
@@ -86,7 +86,7 @@ const timingOf = ({ timeZone, startWithin, timeLimit, overlap }: TimingFlags) =>
   ...(overlap !== undefined && { overlap }),
 });
 
-export function scheduleAddCommand(host: Host): Command {
+export function scheduleAddCommand(host: CliProcess): Command {
   const command = new Command('add')
     .alias('create')
     .summary('create a scheduled job')
@@ -162,7 +162,7 @@ function jobOf(cli: Cli, words: readonly string[], flags: AddFlags): Body['job']
   return { kind: 'image', task: { image, ...(app !== undefined && { domain: app }), ...fields(args) } };
 }
 
-export function scheduleSetCommand(host: Host): Command {
+export function scheduleSetCommand(host: CliProcess): Command {
   const command = new Command('set')
     .summary("change a schedule's timing, limits, image or command")
     .description("Changes a schedule's timing, limits, image or command.")

@@ -1,6 +1,6 @@
 /** `skep schedule`: runs jobs at set times. */
-import { Command } from '../command.ts';
-import type { Host } from '../io.ts';
+import { Command } from '../parsing/command.ts';
+import type { CliProcess } from '../terminal/io.ts';
 import { scheduleAddCommand, scheduleSetCommand } from './add.ts';
 import { scheduleListCommand, scheduleLogsCommand, scheduleShowCommand } from './show.ts';
 import {
@@ -19,7 +19,7 @@ Examples:
   $ skep schedule add dump 'daily 02:30' --in shop_db -- sh -c 'pg_dump -f /dumps/shop.sql'
   $ skep schedule ls`;
 
-export function scheduleCommand(host: Host): Command {
+export function scheduleCommand(host: CliProcess): Command {
   return new Command('schedule')
     .description('Runs jobs on a schedule, like a cluster-wide cron.')
     .usage('COMMAND [OPTIONS]')

@@ -1,8 +1,8 @@
 /** Warns about jobs running inside instances that a command is about to stop. */
 
-import { endedJobText } from '../../api/schedules/schedule-text.ts';
 import { allPages } from '../../client/pages.ts';
-import type { Cli } from '../cli.ts';
+import { endedJobText } from '../../wording/schedules/schedule-text.ts';
+import type { Cli } from '../session/cli.ts';
 
 /** @param isStopped gets the name of an instance, such as `db/0` */
 export async function warnOfJobsInside(

@@ -1,6 +1,6 @@
 /** Reports how `skep down` affects schedules. */
 import { serviceOf } from '../../model/schedule.ts';
-import type { Cli } from '../cli.ts';
+import type { Cli } from '../session/cli.ts';
 
 export async function tellLostSchedules(
   cli: Cli,

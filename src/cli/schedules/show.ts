@@ -1,6 +1,8 @@
 /** `skep schedule ls`, `show` and `logs`. */
 
 import type { RunView, ScheduleView } from '../../api/schedules/schedule-routes.ts';
+import { SkepError } from '../../base/core/errors.ts';
+import { describeSchedule } from '../../wording/descriptions/schedule.ts';
 import {
   jobText,
   newestLog,
@@ -10,19 +12,17 @@ import {
   scheduleProblemText,
   slotsText,
   timeIn,
-} from '../../api/schedules/schedule-text.ts';
-import { SkepError } from '../../base/core/errors.ts';
-import { describeSchedule } from '../../wording/descriptions/schedule.ts';
-import { membersOf } from '../applications/members.ts';
-import { type Cli, isData, printData, printListing, runCli } from '../cli.ts';
-import { Command } from '../command.ts';
+} from '../../wording/schedules/schedule-text.ts';
 import { formatDuration } from '../core/format.ts';
 import { type Column, renderTable } from '../core/table.ts';
-import { withGlobals } from '../flags.ts';
-import type { Host } from '../io.ts';
 import { type LogFlags, withLogFlags } from '../logs/log-flags.ts';
-import { printDescription } from '../print-description.ts';
+import { membersOf } from '../names/application-members.ts';
+import { Command } from '../parsing/command.ts';
+import { withGlobals } from '../parsing/flags.ts';
+import { type Cli, isMachineOutput, printData, printListing, runCli } from '../session/cli.ts';
+import { printDescription } from '../session/print-description.ts';
 import { printStoredTasks, printTaskLog } from '../tasks/logs.ts';
+import type { CliProcess } from '../terminal/io.ts';
 
 export const getSchedule = ({ client, signal }: Cli, name: string): Promise<ScheduleView> =>
   client.call('getSchedule', { params: { name } }, { signal });
@@ -30,7 +30,7 @@ export const getSchedule = ({ client, signal }: Cli, name: string): Promise<Sche
 /** @param done describes the result, such as `is paused` */
 export async function printChanged(cli: Cli, schedule: ScheduleView, done: string): Promise<void> {
   const { name, next, timeZone, obstacle } = schedule;
-  if (isData(cli)) await printData(cli, schedule);
+  if (isMachineOutput(cli)) await printData(cli, schedule);
   if (cli.format === 'name') cli.print(name);
   const times = next.map((at) => timeIn(timeZone, at)).join(', ');
   const rest =
@@ -53,7 +53,7 @@ const listColumns: readonly Column<ScheduleView>[] = [
   { title: 'JOB', cell: (one) => [placeText(one.job), scheduleProblemText(one) ?? []].flat().join(': ') },
 ];
 
-export function scheduleListCommand(host: Host): Command {
+export function scheduleListCommand(host: CliProcess): Command {
   const command = new Command('ls')
     .alias('list')
     .summary('list schedules, with their last and next runs')
@@ -80,7 +80,7 @@ export function scheduleListCommand(host: Host): Command {
   return withGlobals(command);
 }
 
-export function scheduleShowCommand(host: Host): Command {
+export function scheduleShowCommand(host: CliProcess): Command {
   const command = new Command('show')
     .aliases(['inspect', 'describe'])
     .summary('show a schedule and its runs')
@@ -90,7 +90,7 @@ export function scheduleShowCommand(host: Host): Command {
     .action((name: string) =>
       runCli(host, command, async (cli) => {
         const schedule = await getSchedule(cli, name);
-        if (isData(cli)) await printData(cli, schedule);
+        if (isMachineOutput(cli)) await printData(cli, schedule);
         else if (cli.format === 'name') cli.print(name);
         else {
           printDescription(cli, 'schedule', schedule.name, describeSchedule(schedule));
@@ -127,7 +127,7 @@ Examples:
   $ skep schedule logs report
   $ skep schedule logs report --since 3d --grep error`;
 
-export function scheduleLogsCommand(host: Host): Command {
+export function scheduleLogsCommand(host: CliProcess): Command {
   const command = new Command('logs')
     .summary("show the logs from a schedule's latest run")
     .description("Shows the logs from a schedule's latest run.")

@@ -1,12 +1,12 @@
 /** `skep schedule run`, `pause`, `resume` and `rm`. */
 
-import { type Cli, isData, printData, runCli } from '../cli.ts';
-import { Command } from '../command.ts';
-import { type WaitFlags, withGlobals, withWaitFlags } from '../flags.ts';
-import type { Host } from '../io.ts';
-import { confirm } from '../prompt.ts';
+import { Command } from '../parsing/command.ts';
+import { type WaitFlags, withGlobals, withWaitFlags } from '../parsing/flags.ts';
+import { type Cli, isMachineOutput, printData, runCli } from '../session/cli.ts';
+import { confirm } from '../session/prompt.ts';
 import { TaskOutput } from '../tasks/output.ts';
 import { awaitTask } from '../tasks/run.ts';
+import type { CliProcess } from '../terminal/io.ts';
 import { getSchedule, printChanged } from './show.ts';
 
 const named = (verb: string, summary: string, description: string): Command =>
@@ -16,7 +16,7 @@ const named = (verb: string, summary: string, description: string): Command =>
     .argument('<name>', 'schedule name')
     .details(`\nExample:\n  $ skep schedule ${verb} report`);
 
-export function scheduleRunCommand(host: Host): Command {
+export function scheduleRunCommand(host: CliProcess): Command {
   const command = named(
     'run',
     'run a scheduled job now',
@@ -36,13 +36,13 @@ async function run(cli: Cli, name: string, flags: WaitFlags): Promise<number | u
     const options = { endsUnplaced: true, waitsForHolds: true, waitsForEnd: true, output };
     return await awaitTask(cli, task, flags.timeout, options);
   }
-  if (isData(cli)) await printData(cli, { task });
+  if (isMachineOutput(cli)) await printData(cli, { task });
   else cli.note(`Submitted ${task}. To wait for it: skep task wait ${task}`);
   return undefined;
 }
 
 function steering(
-  host: Host,
+  host: CliProcess,
   command: Command,
   route: 'pauseSchedule' | 'resumeSchedule',
   done: string,
@@ -57,12 +57,12 @@ function steering(
   return withGlobals(command);
 }
 
-export function schedulePauseCommand(host: Host): Command {
+export function schedulePauseCommand(host: CliProcess): Command {
   const description = 'Suspends future runs until you resume the schedule. A run in progress continues.';
   return steering(host, named('pause', 'pause a schedule', description), 'pauseSchedule', 'is paused');
 }
 
-export function scheduleResumeCommand(host: Host): Command {
+export function scheduleResumeCommand(host: CliProcess): Command {
   const description = 'Resumes a paused schedule. Runs that were due while it was paused are skipped.';
   return steering(
     host,
@@ -72,7 +72,7 @@ export function scheduleResumeCommand(host: Host): Command {
   );
 }
 
-export function scheduleRmCommand(host: Host): Command {
+export function scheduleRmCommand(host: CliProcess): Command {
   const description = 'Removes a schedule and its run history. A run in progress continues.';
   const command = named('rm', 'remove a schedule', description)
     .plannable()
@@ -86,7 +86,7 @@ export function scheduleRmCommand(host: Host): Command {
           { params: { name } },
           { signal: cli.signal },
         );
-        if (isData(cli)) await printData(cli, { name, running });
+        if (isMachineOutput(cli)) await printData(cli, { name, running });
         cli.note(`Removed ${name}.`);
         for (const task of running)
           cli.warn(`A run is still in progress. To cancel it: skep task cancel ${task}`);

@@ -1,18 +1,24 @@
 /** `skep secret` and `skep file`: versioned content that the cluster stores and provides to containers. */
 
-import { behindLines, inUse, usersOfVersion, userText, versionText } from '../../api/secrets/secret-text.ts';
 import { SkepError } from '../../base/core/errors.ts';
 import { plural } from '../../base/core/text.ts';
 import { type SecretKind, secretNameSchema } from '../../model/secret.ts';
 import { type SecretId, secretText } from '../../model/secret-use.ts';
-import { type Cli, isData, printData, printListing, runCli } from '../cli.ts';
-import { Command } from '../command.ts';
+import {
+  outdatedUserLines,
+  secretInUseError,
+  usersOfVersion,
+  userText,
+  versionText,
+} from '../../wording/secrets/secret-text.ts';
 import { escapeText } from '../core/escape.ts';
 import { formatAge } from '../core/format.ts';
 import { parseWhole } from '../core/quantity.ts';
-import { withGlobals } from '../flags.ts';
-import type { Host } from '../io.ts';
-import { confirm } from '../prompt.ts';
+import { Command } from '../parsing/command.ts';
+import { withGlobals } from '../parsing/flags.ts';
+import { type Cli, isMachineOutput, printData, printListing, runCli } from '../session/cli.ts';
+import { confirm } from '../session/prompt.ts';
+import type { CliProcess } from '../terminal/io.ts';
 import { howToSet, readValue } from './input.ts';
 import { findSecret, requestFor, type StoreFlags, store } from './store.ts';
 
@@ -53,10 +59,11 @@ new version updates every service that uses it.
 
 Examples:${texts[kind].examples}`;
 
-export const secretCommand = (host: Host): Command => commandFor(host, 'secret');
-export const fileCommand = (host: Host): Command => commandFor(host, 'file').addCommand(catCommand(host));
+export const secretCommand = (host: CliProcess): Command => commandFor(host, 'secret');
+export const fileCommand = (host: CliProcess): Command =>
+  commandFor(host, 'file').addCommand(catCommand(host));
 
-function commandFor(host: Host, kind: SecretKind): Command {
+function commandFor(host: CliProcess, kind: SecretKind): Command {
   const command = new Command(kind)
     .summary(texts[kind].summary)
     .description(texts[kind].description)
@@ -80,7 +87,7 @@ interface SetFlags extends StoreFlags {
   readonly fromFile?: string;
 }
 
-function setCommand(host: Host, kind: SecretKind): Command {
+function setCommand(host: CliProcess, kind: SecretKind): Command {
   const command: Command = withStoreFlags(new Command('set'))
     .summary('store a new version from standard input')
     .description(
@@ -128,7 +135,7 @@ async function set(cli: Cli, id: SecretId, flags: SetFlags): Promise<number> {
   return await store(cli, id, { base64: value.toString('base64') }, flags);
 }
 
-function rollbackCommand(host: Host, kind: SecretKind): Command {
+function rollbackCommand(host: CliProcess, kind: SecretKind): Command {
   const command: Command = withStoreFlags(new Command('rollback'))
     .summary('roll back to an earlier version')
     .description(`Stores an earlier value as a new version and updates the services that use the ${kind}.`)
@@ -150,7 +157,7 @@ function rollbackCommand(host: Host, kind: SecretKind): Command {
   return command;
 }
 
-function listCommand(host: Host, kind: SecretKind): Command {
+function listCommand(host: CliProcess, kind: SecretKind): Command {
   const command: Command = new Command('ls')
     .alias('list')
     .summary(`list ${kind}s and where they are used`)
@@ -177,7 +184,7 @@ function listCommand(host: Host, kind: SecretKind): Command {
   return command;
 }
 
-function historyCommand(host: Host, kind: SecretKind): Command {
+function historyCommand(host: CliProcess, kind: SecretKind): Command {
   const command: Command = new Command('history')
     .summary('show the version history')
     .description(`Lists the versions of a ${kind}. Skep keeps the latest 20, plus any that are in use.`)
@@ -212,10 +219,10 @@ async function history(cli: Cli, id: SecretId): Promise<undefined> {
     none: 'No versions.',
   });
   const behind = secret.users.filter(({ state }) => state === 'behind');
-  for (const line of behind.flatMap((user) => behindLines(id, user))) cli.note(line);
+  for (const line of behind.flatMap((user) => outdatedUserLines(id, user))) cli.note(line);
 }
 
-function removeCommand(host: Host, kind: SecretKind): Command {
+function removeCommand(host: CliProcess, kind: SecretKind): Command {
   const command: Command = new Command('rm')
     .aliases(['remove', 'delete'])
     .summary(`remove an unused ${kind}`)
@@ -226,7 +233,7 @@ function removeCommand(host: Host, kind: SecretKind): Command {
     .action((name: string) =>
       runCli(host, command, async (cli) => {
         const secret = await findSecret(cli, { kind, name });
-        const refusal = inUse(secret);
+        const refusal = secretInUseError(secret);
         if (refusal !== undefined) throw refusal;
         const versions = plural(secret.versions.length, 'version');
         await confirm(
@@ -241,7 +248,7 @@ function removeCommand(host: Host, kind: SecretKind): Command {
   return command;
 }
 
-function catCommand(host: Host): Command {
+function catCommand(host: CliProcess): Command {
   const command: Command = new Command('cat')
     .summary('print a file')
     .description('Prints a file verbatim. Control characters are escaped in a terminal.')
@@ -256,7 +263,7 @@ function catCommand(host: Host): Command {
         );
         const content = Buffer.from(file.base64, 'base64');
         const { stdout } = cli.io;
-        if (isData(cli)) await printData(cli, file);
+        if (isMachineOutput(cli)) await printData(cli, file);
         else
           stdout.write(
             stdout.isTTY === true

@@ -3,8 +3,8 @@ import { createReadStream } from 'node:fs';
 import { buffer } from 'node:stream/consumers';
 import { messageOf, SkepError } from '../../base/core/errors.ts';
 import { type SecretId, secretMaxBytes, secretText } from '../../model/secret-use.ts';
-import type { Cli } from '../cli.ts';
-import { mayAsk } from '../prompt.ts';
+import type { Cli } from '../session/cli.ts';
+import { mayAsk } from '../session/prompt.ts';
 
 export const howToSet = ({ kind, name }: SecretId): string => `skep ${kind} set ${name} < FILE`;
 

@@ -1,11 +1,11 @@
 /** Stores a new version of a secret or file and follows its rollout to the LRPs that use it. */
 import type { SecretUserView, SecretView } from '../../api/secrets/secret-routes.ts';
-import { behindLines } from '../../api/secrets/secret-text.ts';
 import type { ProcessGuid } from '../../model/ids.ts';
 import { type SecretId, secretText } from '../../model/secret-use.ts';
-import { type Cli, isData, printData } from '../cli.ts';
+import { outdatedUserLines } from '../../wording/secrets/secret-text.ts';
 import { exitCodes } from '../core/exit-codes.ts';
-import { follow } from '../follow.ts';
+import { follow } from '../progress/follow.ts';
+import { type Cli, isMachineOutput, printData } from '../session/cli.ts';
 import { watchUpdate } from '../updates/watch.ts';
 
 export interface StoreFlags {
@@ -31,7 +31,7 @@ export async function store(
 ): Promise<number> {
   const request = { ...requestFor(id), body: { ...value, update } };
   const { version, isNew } = await cli.client.call('setSecret', request, { signal: cli.signal });
-  if (isData(cli)) await printData(cli, { ...id, version, isNew });
+  if (isMachineOutput(cli)) await printData(cli, { ...id, version, isNew });
   else if (cli.format === 'name') cli.print(id.name);
   else if (isNew) cli.print(`${secretText(id)}: stored version ${version}`);
   else cli.print(`${secretText(id)}: version ${version} already has this value, so nothing was changed`);
@@ -75,7 +75,7 @@ async function reach(cli: Cli, id: SecretId, guid: string): Promise<number> {
 function tell(cli: Cli, id: SecretId, user: SecretUserView): number {
   const { guid, state } = user;
   if (state === 'behind') {
-    for (const line of behindLines(id, user)) cli.warn(line);
+    for (const line of outdatedUserLines(id, user)) cli.warn(line);
     return exitCodes.failed;
   }
   const watch = `To follow the update: skep update --watch ${guid}`;

@@ -4,23 +4,23 @@
  */
 
 import type { ServerRow, Servers } from '../../api/auth/server-shapes.ts';
-import { lastChangeLine, quorumLine } from '../../api/status/status-text.ts';
 import { SkepError } from '../../base/core/errors.ts';
 import { formatBytes } from '../../base/core/text.ts';
 import { didYouMean } from '../../base/core/words.ts';
 import { uncheckedText } from '../../model/quorum.ts';
-import { type Cli, isData, printData, printListing, runCli } from '../cli.ts';
-import { Command, Option } from '../command.ts';
+import { lastChangeLine, quorumLine } from '../../wording/status/status-text.ts';
 import { formatAge, formatDuration } from '../core/format.ts';
 import { parseDurationMs, parseOneOf } from '../core/quantity.ts';
 import type { Column } from '../core/table.ts';
-import { withGlobals } from '../flags.ts';
-import type { Host } from '../io.ts';
-import { confirm } from '../prompt.ts';
+import { Command, Option } from '../parsing/command.ts';
+import { withGlobals } from '../parsing/flags.ts';
+import { type Cli, isMachineOutput, printData, printListing, runCli } from '../session/cli.ts';
+import { confirm } from '../session/prompt.ts';
+import type { CliProcess } from '../terminal/io.ts';
 import { defragCommand } from './defrag.ts';
 import { followChange } from './follow-change.ts';
 
-export const serverCommands = (host: Host): Command[] => [
+export const serverCommands = (host: CliProcess): Command[] => [
   listCommand(host),
   addCommand(host),
   removeCommand(host),
@@ -40,7 +40,7 @@ explains why any are ineligible.
 Example:
   $ skep server ls`;
 
-function listCommand(host: Host): Command {
+function listCommand(host: CliProcess): Command {
   const command = new Command('ls')
     .alias('list')
     .summary('list servers and show fault tolerance')
@@ -54,7 +54,7 @@ function listCommand(host: Host): Command {
 async function list(cli: Cli): Promise<undefined> {
   const { client, signal } = cli;
   const servers = await client.call('listServers', {}, { signal });
-  if (isData(cli)) {
+  if (isMachineOutput(cli)) {
     await printData(cli, servers);
     return;
   }
@@ -134,7 +134,7 @@ failures than the odd number below it.
 Example:
   $ skep server add host-d`;
 
-function addCommand(host: Host): Command {
+function addCommand(host: CliProcess): Command {
   const command = new Command('add')
     .alias('create')
     .summary('promote a host to a server')
@@ -166,7 +166,7 @@ Examples:
   $ skep server rm host-b
   $ skep server rm host-b --anyway --yes`;
 
-function removeCommand(host: Host): Command {
+function removeCommand(host: CliProcess): Command {
   const command = new Command('rm')
     .aliases(['remove', 'delete'])
     .summary('demote a server to a regular host, or remove a dead server')
@@ -222,7 +222,7 @@ Examples:
   $ skep server auto 5
   $ skep server auto on --replace-after 30m`;
 
-function autoCommand(host: Host): Command {
+function autoCommand(host: CliProcess): Command {
   const command = new Command('auto')
     .summary('configure automatic server promotion and replacement')
     .description('Controls whether the cluster automatically maintains 1, 3 or 5 servers.')
@@ -257,6 +257,6 @@ async function setAuto(cli: Cli, what: string, replaceAfterMs: number | undefine
     ...(replaceAfterMs === undefined ? {} : { replaceAfterMs }),
   };
   const done = await cli.client.call('setAutoServers', { body }, { signal: cli.signal });
-  if (isData(cli)) await printData(cli, done);
+  if (isMachineOutput(cli)) await printData(cli, done);
   else cli.print(`Automatic server management is ${autoText(done.auto)}.`);
 }

@@ -3,10 +3,10 @@
 import type { Defragmented } from '../../api/auth/server-shapes.ts';
 import { formatBytes } from '../../base/core/text.ts';
 import { defaults } from '../../model/defaults.ts';
-import { type Cli, isData, printData, runCli } from '../cli.ts';
-import { Command } from '../command.ts';
-import { withGlobals } from '../flags.ts';
-import type { Host } from '../io.ts';
+import { Command } from '../parsing/command.ts';
+import { withGlobals } from '../parsing/flags.ts';
+import { type Cli, isMachineOutput, printData, runCli } from '../session/cli.ts';
+import type { CliProcess } from '../terminal/io.ts';
 
 const manual = `
 Deleted records leave unused space in the etcd database (DB in 'skep server ls'). etcd
@@ -24,7 +24,7 @@ Examples:
   $ skep server defrag
   $ skep server defrag host-b`;
 
-export function defragCommand(host: Host): Command {
+export function defragCommand(host: CliProcess): Command {
   const command = new Command('defrag')
     .summary('reclaim unused disk space from etcd')
     .description('Defragments the etcd database on all servers, or on those you specify.')
@@ -43,9 +43,9 @@ async function defragment(cli: Cli, names: readonly string[]): Promise<undefined
     const limits = { signal, deadlineMs: defaults.defragmentMs + 30_000 };
     const one = await client.call('defragServer', { params: { server } }, limits);
     done.push(one);
-    if (!isData(cli)) cli.print(lineOf(one));
+    if (!isMachineOutput(cli)) cli.print(lineOf(one));
   }
-  if (isData(cli)) await printData(cli, done);
+  if (isMachineOutput(cli)) await printData(cli, done);
 }
 
 /** Followers come first, so leadership changes only once. */

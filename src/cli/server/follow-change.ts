@@ -3,9 +3,9 @@
 import { messageOf, SkepError } from '../../base/core/errors.ts';
 import { defaults } from '../../model/defaults.ts';
 import type { QuorumChange } from '../../model/quorum.ts';
-import { type Cli, isData, printData } from '../cli.ts';
 import { exitCodes } from '../core/exit-codes.ts';
-import { follow, whenChanged } from '../follow.ts';
+import { follow, whenChanged } from '../progress/follow.ts';
+import { type Cli, isMachineOutput, printData } from '../session/cli.ts';
 import { deadAfterMs, dueRestarts, silentBefore } from './restarts.ts';
 
 const lookEveryMs = 500;
@@ -76,7 +76,7 @@ async function answers({ client, signal }: Cli): Promise<boolean> {
 }
 
 async function ended(cli: Cli, last: Result): Promise<number> {
-  if (isData(cli)) await printData(cli, last);
+  if (isMachineOutput(cli)) await printData(cli, last);
   const { kind, server, isDone, outcome } = last;
   if (!isDone) {
     const what = kind === 'add' ? 'was not promoted to server' : 'is still a server';

@@ -16,15 +16,15 @@ import { type Scenarios, startScenario } from '../../../test/kit/problems/scenar
 import { lostHome, volumeScenarios } from '../../../test/kit/problems/volume-scenarios.ts';
 import { workScenarios } from '../../../test/kit/problems/work-scenarios.ts';
 import { until } from '../../../test/kit/wait.ts';
-import { fixCost } from '../../api/status/fix-costs.ts';
 import type { FoundProblem } from '../../api/status/problem.ts';
 import { problemKinds } from '../../api/status/problem-codes.ts';
-import { problemGroups } from '../../api/status/problem-groups.ts';
 import { commandText } from '../../base/core/advice.ts';
 import type { CellId } from '../../model/ids.ts';
 import { incidentsOf } from '../../server/incidents/incidents.ts';
 import { serverHealth } from '../../server/quorum/server-health.ts';
 import { findProblems } from '../../server/status/problems.ts';
+import { fixCost } from '../../wording/status/fix-costs.ts';
+import { problemGroups } from '../../wording/status/problem-groups.ts';
 
 vi.setConfig({ testTimeout: 120_000 });
 

@@ -2,15 +2,15 @@
 
 import type { EventRow } from '../../client/feeds.ts';
 import { retried } from '../../client/retry.ts';
-import { type Cli, isData, printData, runCli } from '../cli.ts';
-import { Command } from '../command.ts';
 import { type Line, verbatim } from '../core/escape.ts';
 import { eventLine } from '../core/prose.ts';
 import { parseWhole } from '../core/quantity.ts';
-import { retryOf } from '../feeds.ts';
-import { withGlobals } from '../flags.ts';
-import type { Host } from '../io.ts';
 import { sinceOf } from '../logs/log-flags.ts';
+import { Command } from '../parsing/command.ts';
+import { withGlobals } from '../parsing/flags.ts';
+import { type Cli, isMachineOutput, printData, runCli } from '../session/cli.ts';
+import { retryOptionsOf } from '../session/feeds.ts';
+import type { CliProcess } from '../terminal/io.ts';
 
 interface Flags {
   readonly follow?: boolean;
@@ -30,7 +30,7 @@ Examples:
   $ skep audit --since 24h
   $ skep audit -f --who alice`;
 
-export function auditCommand(host: Host): Command {
+export function auditCommand(host: CliProcess): Command {
   const command = new Command('audit')
     .description('Shows the audit log of requests made by users and hosts.')
     .option('-f, --follow', 'keep running and show new events')
@@ -59,7 +59,7 @@ async function audit(cli: Cli, flags: Flags): Promise<undefined> {
   const { rows } = await client.call('listEvents', { query: { limit: flags.limit } }, { signal });
   const ordered = [...rows].sort((a, b) => (a.id < b.id ? -1 : 1));
   const meant = ordered.filter(isMeant);
-  if (isData(cli) && cli.format !== 'jsonl') {
+  if (isMachineOutput(cli) && cli.format !== 'jsonl') {
     await printData(cli, meant);
     return undefined;
   }
@@ -70,7 +70,9 @@ async function audit(cli: Cli, flags: Flags): Promise<undefined> {
   if (flags.follow !== true) return undefined;
   let since = ordered.at(-1)?.id;
   const query = () => (since === undefined ? {} : { since });
-  for await (const event of retried(retryOf(cli), () => client.events(query(), { signal: cli.signal }))) {
+  for await (const event of retried(retryOptionsOf(cli), () =>
+    client.events(query(), { signal: cli.signal }),
+  )) {
     since = event.id;
     if (isMeant(event)) show(event);
   }

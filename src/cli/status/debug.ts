@@ -3,11 +3,11 @@
 import { errnoOf } from '../../base/core/errno.ts';
 import { messageOf, SkepError } from '../../base/core/errors.ts';
 import { writeDurably } from '../../base/durable.ts';
-import { type Cli, runCli } from '../cli.ts';
-import { Command } from '../command.ts';
-import { whileAnswering } from '../feeds.ts';
-import { withGlobals } from '../flags.ts';
-import type { Host } from '../io.ts';
+import { Command } from '../parsing/command.ts';
+import { withGlobals } from '../parsing/flags.ts';
+import { type Cli, runCli } from '../session/cli.ts';
+import { whileServerResponds } from '../session/feeds.ts';
+import type { CliProcess } from '../terminal/io.ts';
 import { debugNewerCommand } from '../upgrade/newer-records.ts';
 
 const stateManual = `
@@ -26,7 +26,7 @@ Examples:
 
 const pageDeadlineMs = 60_000;
 
-export function debugStateCommand(host: Host): Command {
+export function debugStateCommand(host: CliProcess): Command {
   const command = new Command('state')
     .summary("dump a server's view of the cluster state")
     .description("Dumps a server's view of the cluster state.")
@@ -48,7 +48,7 @@ async function state(cli: Cli, path: string | undefined): Promise<undefined> {
     );
   }
   const read = { records: 0, revision: 0 };
-  await whileAnswering(cli, 'Reading the cluster state', async ({ signal }) => {
+  await whileServerResponds(cli, 'Reading the cluster state', async ({ signal }) => {
     const lines = pages(cli, read, signal);
     if (path !== undefined) return await writeNewFile(path, lines);
     for await (const line of lines) if (!io.stdout.write(line)) await drained(io, signal);
@@ -104,7 +104,7 @@ const manual = `
 Example:
   $ skep debug state cluster.jsonl`;
 
-export function debugCommand(host: Host): Command {
+export function debugCommand(host: CliProcess): Command {
   return new Command('debug')
     .description('Collects diagnostic information for a bug report.')
     .usage('COMMAND [OPTIONS]')

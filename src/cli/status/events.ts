@@ -4,17 +4,17 @@ import { SkepError } from '../../base/core/errors.ts';
 import { retried } from '../../client/retry.ts';
 import type { ClusterEvent } from '../../model/event.ts';
 import { sourceOf } from '../../model/event-facts.ts';
-import { membersOf } from '../applications/members.ts';
-import { type Cli, printData, runCli } from '../cli.ts';
-import { Command } from '../command.ts';
 import { type Line, verbatim } from '../core/escape.ts';
 import { formatTime } from '../core/format.ts';
 import { parsePeriod } from '../core/period.ts';
 import { eventLine } from '../core/prose.ts';
 import { parseWhole } from '../core/quantity.ts';
-import { retryOf } from '../feeds.ts';
-import { withGlobals } from '../flags.ts';
-import type { Host } from '../io.ts';
+import { membersOf } from '../names/application-members.ts';
+import { Command } from '../parsing/command.ts';
+import { withGlobals } from '../parsing/flags.ts';
+import { type Cli, printData, runCli } from '../session/cli.ts';
+import { retryOptionsOf } from '../session/feeds.ts';
+import type { CliProcess } from '../terminal/io.ts';
 
 interface Flags {
   readonly follow?: boolean;
@@ -44,7 +44,7 @@ Examples:
   $ skep events --since 03:00 --until 03:30
   $ skep events -f -o jsonl`;
 
-export function eventsCommand(host: Host): Command {
+export function eventsCommand(host: CliProcess): Command {
   const command = new Command('events')
     .description('Shows cluster events, oldest first, including who caused them and why.')
     .argument('[name]', 'filter by service, instance, task or host')
@@ -164,7 +164,7 @@ async function followEvents(
     ...(since === undefined ? {} : { since }),
     ...(subject === undefined ? {} : { subject }),
   });
-  const feed = retried(retryOf(cli), () => cli.client.events(query(), { signal: cli.signal }));
+  const feed = retried(retryOptionsOf(cli), () => cli.client.events(query(), { signal: cli.signal }));
   for await (const event of feed) {
     since = event.id;
     show(event);

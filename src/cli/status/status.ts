@@ -1,11 +1,11 @@
 /** `skep status`: shows cluster health, problems first. */
 
-import { isData, printData, runCli } from '../cli.ts';
-import { Command } from '../command.ts';
 import { painted } from '../core/escape.ts';
 import { statusLines } from '../core/prose.ts';
-import { withGlobals } from '../flags.ts';
-import type { Host } from '../io.ts';
+import { Command } from '../parsing/command.ts';
+import { withGlobals } from '../parsing/flags.ts';
+import { isMachineOutput, printData, runCli } from '../session/cli.ts';
+import type { CliProcess } from '../terminal/io.ts';
 
 const manual = `
 Problems are listed first, such as a missing leader, unresponsive container engines,
@@ -14,7 +14,7 @@ unschedulable instances and unreadable records.
 Example:
   $ skep status`;
 
-export function statusCommand(host: Host): Command {
+export function statusCommand(host: CliProcess): Command {
   const command = new Command('status')
     .description('Shows cluster health: any problems, followed by servers, hosts and totals.')
     .details(manual)
@@ -22,7 +22,7 @@ export function statusCommand(host: Host): Command {
     .action(() =>
       runCli(host, command, async (cli) => {
         const status = await cli.client.call('status', {}, { signal: cli.signal });
-        if (isData(cli)) await printData(cli, status);
+        if (isMachineOutput(cli)) await printData(cli, status);
         else for (const line of statusLines(status, cli.io.clock.now(), cli.paint)) cli.print(painted(line));
         return undefined;
       }),

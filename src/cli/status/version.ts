@@ -1,9 +1,9 @@
 /** `skep version`: shows the version of this program and of the server. */
 
-import { isData, printData, runCli } from '../cli.ts';
-import { Command } from '../command.ts';
-import { withGlobals } from '../flags.ts';
-import type { Host } from '../io.ts';
+import { Command } from '../parsing/command.ts';
+import { withGlobals } from '../parsing/flags.ts';
+import { isMachineOutput, printData, runCli } from '../session/cli.ts';
+import type { CliProcess } from '../terminal/io.ts';
 
 const manual = `
 If no server responds, the command prints only the client version and exits with status 7.
@@ -11,16 +11,16 @@ If no server responds, the command prints only the client version and exits with
 Example:
   $ skep version`;
 
-export function versionCommand(host: Host): Command {
+export function versionCommand(host: CliProcess): Command {
   const command = new Command('version')
     .description('Shows the client and server versions.')
     .details(manual)
     .action(() =>
       runCli(host, command, async (cli) => {
         const own = cli.io.version;
-        if (!isData(cli)) cli.print(`skep    ${own}`);
+        if (!isMachineOutput(cli)) cli.print(`skep    ${own}`);
         const server = await cli.client.call('version', {}, { signal: cli.signal });
-        if (isData(cli)) await printData(cli, { version: own, server });
+        if (isMachineOutput(cli)) await printData(cli, { version: own, server });
         else cli.print(`server  ${server.version} (${server.server}, API ${server.api})`);
         if (server.version !== own)
           cli.note('The client and server versions differ. Upgrade whichever is older.');

@@ -1,6 +1,6 @@
 /** `skep task`: runs one-off tasks, each at most once. */
-import { Command } from '../command.ts';
-import type { Host } from '../io.ts';
+import { Command } from '../parsing/command.ts';
+import type { CliProcess } from '../terminal/io.ts';
 import { taskLogsCommand } from './logs.ts';
 import { taskRunCommand, taskWaitCommand } from './run.ts';
 import { taskCancelCommand, taskListCommand, taskRmCommand, taskShowCommand } from './show.ts';
@@ -13,7 +13,7 @@ Example:
   $ skep task run backup registry.local/backup:3 -- backup --full
   $ skep task ls`;
 
-export function taskCommand(host: Host): Command {
+export function taskCommand(host: CliProcess): Command {
   return new Command('task')
     .description('Runs and manages one-off tasks.')
     .usage('COMMAND [OPTIONS]')

@@ -2,12 +2,12 @@
 import { SkepError } from '../../base/core/errors.ts';
 import type { Task } from '../../model/task.ts';
 import { taskReason } from '../../wording/descriptions/task-status.ts';
-import type { Cli } from '../cli.ts';
-import { openOrFail } from '../console/pick-instance.ts';
 import { ScreenFollower } from '../console/screen-follower.ts';
 import { tidyTerminal } from '../console/session.ts';
 import { joinConsole } from '../console/terminal.ts';
 import { exitCodes } from '../core/exit-codes.ts';
+import { openOrFail } from '../names/pick-instance.ts';
+import type { Cli } from '../session/cli.ts';
 import { type End, watchTask } from './watch.ts';
 
 const cancelDeadlineMs = 3_000;

@@ -1,10 +1,6 @@
 /** `skep task logs`: prints a task's output. */
 
 import { SkepError } from '../../base/core/errors.ts';
-import { type Cli, runCli } from '../cli.ts';
-import { Command } from '../command.ts';
-import { withGlobals } from '../flags.ts';
-import type { Host } from '../io.ts';
 import { endNote } from '../logs/end-note.ts';
 import {
   asSearch,
@@ -17,7 +13,11 @@ import {
 import { LogPrinter } from '../logs/log-printer.ts';
 import { readRest } from '../logs/read-rest.ts';
 import { hasStored, nothingStored, openStored } from '../logs/stored-logs.ts';
-import { findTask } from '../lookup.ts';
+import { findTask } from '../names/lookup.ts';
+import { Command } from '../parsing/command.ts';
+import { withGlobals } from '../parsing/flags.ts';
+import { type Cli, runCli } from '../session/cli.ts';
+import type { CliProcess } from '../terminal/io.ts';
 
 const manual = `
 With -f, the command exits when the task finishes. Logs remain on the host after a task is
@@ -27,7 +27,7 @@ same name.
 Example:
   $ skep task logs -f night`;
 
-export function taskLogsCommand(host: Host): Command {
+export function taskLogsCommand(host: CliProcess): Command {
   const command = new Command('logs')
     .summary("show a task's logs")
     .description("Prints a task's standard output and standard error.")

@@ -5,10 +5,10 @@ import { withDeadline } from '../../base/clock.ts';
 import { messageOf, SkepError } from '../../base/core/errors.ts';
 import { type LogListener, readLog } from '../../client/log-source.ts';
 import { defaults } from '../../model/defaults.ts';
-import type { Cli } from '../cli.ts';
 import { escapeLines, escapeLogLine } from '../core/escape.ts';
-import type { OutStream } from '../io.ts';
 import { logReader } from '../logs/log-flags.ts';
+import type { Cli } from '../session/cli.ts';
+import type { OutStream } from '../terminal/io.ts';
 
 /** How long to wait for the log to end after the task does. A lost cell never reports the end. */
 const drainMs = 5_000;

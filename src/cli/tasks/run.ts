@@ -1,27 +1,27 @@
 /** `skep task run` starts a task, and `skep task wait` waits for it to finish. */
 
 import type { RouteOutput } from '../../api/endpoints.ts';
-import { likeSidecar } from '../../api/workloads/sidecar-text.ts';
 import { SkepError } from '../../base/core/errors.ts';
 import { neverRan } from '../../model/crash-cause.ts';
 import { lastCrash } from '../../model/old-reason.ts';
 import type { Task } from '../../model/task.ts';
 import { taskReason } from '../../wording/descriptions/task-status.ts';
-import { type Cli, isData, printData, runCli } from '../cli.ts';
-import { Command } from '../command.ts';
+import { likeSidecar } from '../../wording/workloads/sidecar-text.ts';
 import { exitCodes } from '../core/exit-codes.ts';
 import { parseDurationMs } from '../core/quantity.ts';
 import { parseTarget, splitSidecar } from '../core/target.ts';
-import { type WaitFlags, withGlobals, withTimeoutFlag, withWaitFlags } from '../flags.ts';
-import { tellInterrupt, tellTimeout } from '../follow.ts';
-import type { Host } from '../io.ts';
-import { findTask } from '../lookup.ts';
-import { confirm } from '../prompt.ts';
+import { findTask } from '../names/lookup.ts';
+import { Command } from '../parsing/command.ts';
+import { type WaitFlags, withGlobals, withTimeoutFlag, withWaitFlags } from '../parsing/flags.ts';
+import { reportInterrupt, reportTimeout } from '../progress/follow.ts';
+import { type Cli, isMachineOutput, printData, runCli } from '../session/cli.ts';
+import { confirm } from '../session/prompt.ts';
+import type { CliProcess } from '../terminal/io.ts';
 import { confirmTaskMounts } from '../volumes/mirror-warning.ts';
+import { inFlags, type SpecFlags, specOf, withSpecFlags } from '../workload-flags/spec-flags.ts';
+import { uploadsOf, withUploadFlag } from '../workload-flags/step-flags.ts';
 import { type PlacementFlags, placementOf, withPlacementFlags } from '../workloads/placement-flags.ts';
 import { type ServiceFlags, serviceFieldsOf, withReachFlags } from '../workloads/service-flags.ts';
-import { inFlags, type SpecFlags, specOf, withSpecFlags } from '../workloads/spec-flags.ts';
-import { uploadsOf, withUploadFlag } from '../workloads/step-flags.ts';
 import { checkInteractive, joinTask } from './interactive.ts';
 import { passOn, TaskOutput } from './output.ts';
 import { prepareCopy, prepareTool, withProjectEnv } from './tool-service.ts';
@@ -85,7 +85,7 @@ Exits with the status of the task's command.
 Example:
   $ skep task wait night --timeout 2h`;
 
-export function taskRunCommand(host: Host): Command {
+export function taskRunCommand(host: CliProcess): Command {
   const command = new Command('run')
     .summary('run a one-off task')
     .description('Runs a one-off task from an image. The task runs at most once.')
@@ -119,7 +119,7 @@ export function taskRunCommand(host: Host): Command {
   return withGlobals(command);
 }
 
-export function taskWaitCommand(host: Host): Command {
+export function taskWaitCommand(host: CliProcess): Command {
   const command = new Command('wait')
     .summary('wait for a task to finish')
     .description('Waits for a task to finish.')
@@ -246,7 +246,7 @@ async function run(cli: Cli, input: Input): Promise<number> {
     );
     return exitCodes.partial;
   }
-  if (isData(cli)) await printData(cli, task);
+  if (isMachineOutput(cli)) await printData(cli, task);
   else if (flags.callback !== undefined)
     cli.note(`Submitted ${task.guid}. To follow its result and callback: skep events -f ${task.guid}`);
   else cli.note(`Submitted ${task.guid}. To wait for it to finish: skep task wait ${task.guid}`);
@@ -286,9 +286,9 @@ export async function awaitTask(
         `task ${guid} was removed, so its result is no longer available`,
       );
     case 'timeout':
-      return tellTimeout(cli, change, timeoutMs);
+      return reportTimeout(cli, change, timeoutMs);
     case 'stopped':
-      return tellInterrupt(cli, change);
+      return reportInterrupt(cli, change);
   }
 }
 
@@ -303,7 +303,7 @@ function printResult({ io: { stdout } }: Cli, result: string): void {
 
 /** Returns the exit status of the task's command; 1 when it failed without one. */
 async function tellEnd(cli: Cli, task: Task, outputWasShown: boolean): Promise<number> {
-  if (isData(cli)) await printData(cli, task);
+  if (isMachineOutput(cli)) await printData(cli, task);
   else if (!outputWasShown) printResult(cli, task.result ?? '');
   const where = outputWasShown || !hasRun(task) ? '' : `; to view its output: skep task logs ${task.guid}`;
   if (!task.failed) {

@@ -2,15 +2,15 @@
 
 import type { Task } from '../../model/task.ts';
 import { describeTask } from '../../wording/descriptions/task.ts';
-import { isData, printData, printListing, runCli } from '../cli.ts';
-import { Command } from '../command.ts';
 import { taskColumns } from '../core/rows.ts';
-import { withGlobals } from '../flags.ts';
-import type { Host } from '../io.ts';
-import { liveTable } from '../live-table.ts';
-import { findTask, listTasks, requireWholeName } from '../lookup.ts';
-import { printDescription, timeFormatOf } from '../print-description.ts';
-import { confirm } from '../prompt.ts';
+import { findTask, listTasks, requireWholeName } from '../names/lookup.ts';
+import { Command } from '../parsing/command.ts';
+import { withGlobals } from '../parsing/flags.ts';
+import { liveTable } from '../progress/live-table.ts';
+import { isMachineOutput, printData, printListing, runCli } from '../session/cli.ts';
+import { printDescription, timeFormatOf } from '../session/print-description.ts';
+import { confirm } from '../session/prompt.ts';
+import type { CliProcess } from '../terminal/io.ts';
 
 const cancelManual = `
 A pending task never starts, and a running task is stopped. Either way, it is marked as
@@ -26,7 +26,7 @@ command asks for confirmation, or requires --yes when there is no terminal.
 Example:
   $ skep task rm night --yes`;
 
-export function taskCancelCommand(host: Host): Command {
+export function taskCancelCommand(host: CliProcess): Command {
   const command = new Command('cancel')
     .alias('abort')
     .summary('cancel a task')
@@ -46,7 +46,7 @@ export function taskCancelCommand(host: Host): Command {
   return withGlobals(command);
 }
 
-export function taskRmCommand(host: Host): Command {
+export function taskRmCommand(host: CliProcess): Command {
   const command = new Command('rm')
     .aliases(['remove', 'delete'])
     .summary('remove a finished task and its result')
@@ -76,7 +76,7 @@ const showManual = `
 Example:
   $ skep task show night`;
 
-export function taskListCommand(host: Host): Command {
+export function taskListCommand(host: CliProcess): Command {
   const command = new Command('ls')
     .alias('list')
     .summary('list tasks')
@@ -107,7 +107,7 @@ export function taskListCommand(host: Host): Command {
   return withGlobals(command);
 }
 
-export function taskShowCommand(host: Host): Command {
+export function taskShowCommand(host: CliProcess): Command {
   const command = new Command('show')
     .aliases(['inspect', 'describe'])
     .summary("show a task's details and result")
@@ -117,7 +117,7 @@ export function taskShowCommand(host: Host): Command {
     .action((name: string) =>
       runCli(host, command, async (cli) => {
         const task = await findTask(cli, name);
-        if (isData(cli)) await printData(cli, task);
+        if (isMachineOutput(cli)) await printData(cli, task);
         else if (cli.format === 'name') cli.print(task.guid);
         else printDescription(cli, 'task', task.guid, describeTask(task, timeFormatOf(cli)));
         return undefined;

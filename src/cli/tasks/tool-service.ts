@@ -4,7 +4,6 @@
  */
 
 import type { ApplicationView } from '../../api/applications/application-shapes.ts';
-import { likeSidecar } from '../../api/workloads/sidecar-text.ts';
 import { messageOf, SkepError } from '../../base/core/errors.ts';
 import { someOf } from '../../base/core/text.ts';
 import { anonymousMounts } from '../../model/anonymous-volumes.ts';
@@ -14,17 +13,18 @@ import type { DesiredLrp } from '../../model/desired-lrp.ts';
 import type { ProcessGuid } from '../../model/ids.ts';
 import { networkRulesOf, withoutOwnNames } from '../../model/task-like.ts';
 import { isTool, taskCopyName, toolAnnotation } from '../../model/tool.ts';
+import { likeSidecar } from '../../wording/workloads/sidecar-text.ts';
 import type { UpFlags } from '../applications/bring-up.ts';
-import { applicationIfAny } from '../applications/find.ts';
 import { applyTimeoutMs } from '../applications/follow-flags.ts';
-import { applicationHere } from '../applications/here.ts';
 import type { Loaded } from '../applications/load.ts';
 import { stoppedNeeds } from '../applications/services-of.ts';
-import type { Cli } from '../cli.ts';
 import { exitCodes } from '../core/exit-codes.ts';
-import { follow } from '../follow.ts';
-import { listLrps } from '../lookup.ts';
-import { withoutUnset } from '../workloads/env-file.ts';
+import { applicationHere } from '../names/application-here.ts';
+import { applicationIfAny } from '../names/find-application.ts';
+import { listLrps } from '../names/lookup.ts';
+import { follow } from '../progress/follow.ts';
+import type { Cli } from '../session/cli.ts';
+import { withoutUnset } from '../workload-flags/env-file.ts';
 
 /** Deploys a profile service if needed and returns the name to use for `typed`. */
 export async function prepareTool(cli: Cli, typed: string): Promise<string> {

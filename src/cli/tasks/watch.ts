@@ -4,10 +4,10 @@ import type { Timer } from '../../base/clock.ts';
 import { watchRows } from '../../client/retry.ts';
 import type { Task } from '../../model/task.ts';
 import { taskReason, taskState } from '../../wording/descriptions/task-status.ts';
-import type { Cli } from '../cli.ts';
-import { followingRetry } from '../follow.ts';
-import { waitLimit } from '../wait-limit.ts';
-import { pullLine, settleMs } from '../workloads/progress.ts';
+import { pullLine, settleMs } from '../progress/change-reporter.ts';
+import { followingRetry } from '../progress/follow.ts';
+import type { Cli } from '../session/cli.ts';
+import { waitLimit } from '../session/wait-limit.ts';
 
 export type End =
   | { readonly kind: 'over' | 'unplaced'; readonly task: Task }

@@ -3,19 +3,19 @@
 import type { RouteInput } from '../../api/endpoints.ts';
 import type { Plan } from '../../api/status/plan-shapes.ts';
 import { savingText, startsWithoutText } from '../../api/volumes/kept-data.ts';
-import { refuseUncheckedData } from '../../api/volumes/unchecked-data.ts';
 import type { ProcessGuid } from '../../model/ids.ts';
-import { type Cli, isData, printData } from '../cli.ts';
+import { refuseUncheckedData } from '../../wording/volumes/unchecked-data.ts';
 import { painted } from '../core/escape.ts';
 import { exitCodes } from '../core/exit-codes.ts';
-import { findLrp } from '../lookup.ts';
-import { askPlan, confirm, confirmName, printPlan } from '../prompt.ts';
+import { findLrp } from '../names/lookup.ts';
+import { awaitEveryCell } from '../progress/await-every-cell.ts';
+import { awaitLrp } from '../progress/await-lrp.ts';
+import type { PolicyFlags } from '../progress/policy-flags.ts';
+import { skipsWatch } from '../progress/until-flag.ts';
+import { type Cli, isMachineOutput, printData } from '../session/cli.ts';
+import { askPlan, confirm, confirmName, printPlan } from '../session/prompt.ts';
 import { taskMirrorWarnings } from '../volumes/mirror-warning.ts';
-import { awaitEveryCell } from '../workloads/await-every-cell.ts';
-import { awaitLrp } from '../workloads/await-lrp.ts';
-import { inFlags } from '../workloads/spec-flags.ts';
-import type { PolicyFlags } from './policy-flags.ts';
-import { skipsWatch } from './until-flag.ts';
+import { inFlags } from '../workload-flags/spec-flags.ts';
 import { updatePlanLines } from './update-prose.ts';
 import { watchUpdate } from './watch.ts';
 
@@ -45,7 +45,7 @@ export async function carryOut(cli: Cli, guid: ProcessGuid, body: Body, flags: P
   if (cli.format === 'name') cli.print(guid);
   if (id !== undefined && flags.detach !== true)
     return await watchUpdate(cli, guid, { id, skipsWatch: skipsWatch(cli, flags) });
-  if (isData(cli)) await printData(cli, { guid, id, ...begun });
+  if (isMachineOutput(cli)) await printData(cli, { guid, id, ...begun });
   if (id !== undefined) {
     cli.note(
       `The update of ${guid} continues in the background. To follow its progress: skep update --watch ${guid}`,
@@ -62,7 +62,7 @@ async function leaveAsItIs(cli: Cli, guid: ProcessGuid, plan: Plan, flags: Polic
   const rollout = flags.detach === true ? undefined : (await findLrp(cli, guid)).rollout;
   if (rollout?.phase === 'watching')
     return await watchUpdate(cli, guid, { id: rollout.id, skipsWatch: skipsWatch(cli, flags), data });
-  if (isData(cli)) await printData(cli, { guid, ...data });
+  if (isMachineOutput(cli)) await printData(cli, { guid, ...data });
   return exitCodes.done;
 }
 

@@ -1,12 +1,12 @@
 /** Reads an LRP's definitions and looks them up by number. */
 
 import type { LrpView } from '../../api/endpoints.ts';
-import { definitionBefore } from '../../api/updates/definition-diff.ts';
 import type { DefinitionView } from '../../api/updates/rollout-routes.ts';
 import { SkepError } from '../../base/core/errors.ts';
-import type { Cli } from '../cli.ts';
+import { definitionBefore } from '../../wording/updates/definition-diff.ts';
 import { parseWhole } from '../core/quantity.ts';
-import { findLrp } from '../lookup.ts';
+import { findLrp } from '../names/lookup.ts';
+import type { Cli } from '../session/cli.ts';
 
 export interface History {
   readonly lrp: LrpView;

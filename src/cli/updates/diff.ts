@@ -1,10 +1,10 @@
 /** `skep diff`: shows what differs between two definitions of an LRP. */
 
-import { differencesOf, differenceText } from '../../api/updates/definition-diff.ts';
-import { type Cli, isData, printData, runCli } from '../cli.ts';
-import { Command } from '../command.ts';
-import { withGlobals } from '../flags.ts';
-import type { Host } from '../io.ts';
+import { differencesOf, differenceText } from '../../wording/updates/definition-diff.ts';
+import { Command } from '../parsing/command.ts';
+import { withGlobals } from '../parsing/flags.ts';
+import { type Cli, isMachineOutput, printData, runCli } from '../session/cli.ts';
+import type { CliProcess } from '../terminal/io.ts';
 import {
   definitionWith,
   earlierDefinition,
@@ -23,7 +23,7 @@ Examples:
   $ skep diff web 7
   $ skep diff web 4 7`;
 
-export function diffCommand(host: Host): Command {
+export function diffCommand(host: CliProcess): Command {
   const command = new Command('diff')
     .description('Compares two versions of a service.')
     .usage('[OPTIONS] NAME [NUMBER] [NUMBER]')
@@ -44,7 +44,7 @@ async function compare(cli: Cli, name: string, number?: number, other?: number):
   const two = other === undefined ? earlierDefinition(history, one.number) : definitionWith(history, other);
   const [before, after] = one.number < two.number ? [one, two] : [two, one];
   const differences = differencesOf(before, after);
-  if (isData(cli)) {
+  if (isMachineOutput(cli)) {
     await printData(cli, { guid, from: before.number, to: after.number, differences });
     return;
   }

@@ -3,9 +3,9 @@
 import type { LrpView } from '../../api/endpoints.ts';
 import type { RolloutView } from '../../api/updates/rollout-routes.ts';
 import { watchRows } from '../../client/retry.ts';
-import type { Cli } from '../cli.ts';
-import { type Change, follow } from '../follow.ts';
-import { pullNews } from '../workloads/progress.ts';
+import { pullProgressLine } from '../progress/change-reporter.ts';
+import { type Change, follow } from '../progress/follow.ts';
+import type { Cli } from '../session/cli.ts';
 
 interface Rollout extends Omit<Change, 'what'> {
   readonly kind: 'update' | 'restart';
@@ -29,7 +29,7 @@ export async function followRollout(cli: Cli, rollout: Rollout): Promise<Rollout
     isDone: (row) => (row?.rollout?.id === id ? rollout.isDone(row.rollout) : last !== undefined),
     news(row) {
       if (row?.rollout?.id !== id) return [];
-      const lines = [...rollout.news(last?.rollout, row.rollout), ...pullNews(last, row)];
+      const lines = [...rollout.news(last?.rollout, row.rollout), ...pullProgressLine(last, row)];
       last = row;
       return lines;
     },

@@ -3,16 +3,16 @@
 import type { LrpView } from '../../api/endpoints.ts';
 import type { DefinitionView } from '../../api/updates/rollout-routes.ts';
 import { containersOf } from '../../model/sidecar-use.ts';
-import { type KindFlags, withKindFlags } from '../applications/find.ts';
-import { meantHere } from '../applications/here.ts';
 import { printRevisions } from '../applications/revisions.ts';
-import { printListing, runCli } from '../cli.ts';
-import { Command } from '../command.ts';
 import { formatAge } from '../core/format.ts';
 import { updateWord } from '../core/rows.ts';
 import type { Column } from '../core/table.ts';
-import { withGlobals } from '../flags.ts';
-import type { Host } from '../io.ts';
+import { serviceOrApplicationHere } from '../names/application-here.ts';
+import { type KindFlags, withKindFlags } from '../names/find-application.ts';
+import { Command } from '../parsing/command.ts';
+import { withGlobals } from '../parsing/flags.ts';
+import { printListing, runCli } from '../session/cli.ts';
+import type { CliProcess } from '../terminal/io.ts';
 import { readHistory } from './definitions.ts';
 
 const manual = `
@@ -27,7 +27,7 @@ Examples:
   $ skep diff web 7
   $ skep rollback web 6`;
 
-export function historyCommand(host: Host): Command {
+export function historyCommand(host: CliProcess): Command {
   const command = new Command('history')
     .description('Lists the versions of a service or the revisions of an application, newest first.')
     .argument('[name]', 'service or application (default: the application in the current directory)');
@@ -35,7 +35,7 @@ export function historyCommand(host: Host): Command {
     .details(manual)
     .action((typed: string | undefined, flags: KindFlags) =>
       runCli(host, command, async (cli) => {
-        const name = await meantHere(cli, typed, flags);
+        const name = await serviceOrApplicationHere(cli, typed, flags);
         if (typeof name !== 'string') return await printRevisions(cli, name);
         const { lrp, definitions } = await readHistory(cli, name);
         await printListing(cli, {

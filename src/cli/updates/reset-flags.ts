@@ -1,5 +1,5 @@
 /** The `--no-…` flags of `skep update`, which reset `skep run` options to their defaults. */
-import { type Command, Option } from '../command.ts';
+import { type Command, Option } from '../parsing/command.ts';
 import { flagFields } from '../workloads/lrp-flags.ts';
 
 /** The command is not a `skep run` option, but it can be reset too. */

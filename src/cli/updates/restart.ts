@@ -5,18 +5,18 @@ import { SkepError } from '../../base/core/errors.ts';
 import { plural } from '../../base/core/text.ts';
 import type { ProcessGuid } from '../../model/ids.ts';
 import { instanceName } from '../../model/instance-name.ts';
-import { wholeApplication } from '../applications/here.ts';
 import { limitScope, type ScopeFlag, scopeOption } from '../applications/project-scope.ts';
 import { servicesOf, withRestartingDependants } from '../applications/services-of.ts';
-import { type Cli, isData, printData, runCli } from '../cli.ts';
-import { Command, Option } from '../command.ts';
 import { exitCodeOf, exitCodes } from '../core/exit-codes.ts';
 import { parseDurationMs, parseWhole } from '../core/quantity.ts';
 import { parseTarget } from '../core/target.ts';
-import { defaultTimeoutMs, withGlobals } from '../flags.ts';
-import type { Host } from '../io.ts';
-import { findLrp, requireWholeName } from '../lookup.ts';
+import { wholeApplication } from '../names/application-here.ts';
+import { findLrp, requireWholeName } from '../names/lookup.ts';
+import { Command, Option } from '../parsing/command.ts';
+import { defaultTimeoutMs, withGlobals } from '../parsing/flags.ts';
 import { warnOfJobsInside } from '../schedules/jobs-inside.ts';
+import { type Cli, isMachineOutput, printData, runCli } from '../session/cli.ts';
+import type { CliProcess } from '../terminal/io.ts';
 import { tellImageData } from '../volumes/image-data.ts';
 import { planEnd, printPlans, requireIndex } from '../workloads/plans.ts';
 import { followRollout } from './follow-rollout.ts';
@@ -49,7 +49,7 @@ interface Flags extends ScopeFlag {
   readonly recreate?: true;
 }
 
-export function restartCommand(host: Host): Command {
+export function restartCommand(host: CliProcess): Command {
   const command = new Command('restart')
     .description('Performs a rolling restart of services, waiting for each new instance to start.')
     .argument('[name...]', 'service, application or NAME/INDEX')
@@ -179,7 +179,8 @@ async function watchRestart(cli: Cli, guid: string, id: string, rest: readonly s
     });
     return end === undefined ? exitCodeOf('ResourceConflict') : await tellEnd(cli, guid, end);
   } catch (error) {
-    if (cli.signal.aborted && last !== undefined && isData(cli)) await printData(cli, resultOf(guid, last));
+    if (cli.signal.aborted && last !== undefined && isMachineOutput(cli))
+      await printData(cli, resultOf(guid, last));
     throw error;
   }
 }
@@ -205,11 +206,11 @@ const codes: Readonly<Record<string, number>> = { late: exitCodes.timedOut, 'no-
 
 async function tellEnd(cli: Cli, guid: string, ended: Rollout): Promise<number> {
   const { done, of, skipped, problem } = ended;
-  if (isData(cli)) await printData(cli, resultOf(guid, ended));
+  if (isMachineOutput(cli)) await printData(cli, resultOf(guid, ended));
   if (problem === undefined) {
     if (of === 0) cli.note(`${guid} has no instances to restart. If it is stopped: skep start ${guid}`);
     if (skipped > 0) cli.note(`${plural(skipped, 'instance')} of ${guid} had no container to restart`);
-    if (!isData(cli)) cli.print(`${guid}: ${done} of ${of} replaced`);
+    if (!isMachineOutput(cli)) cli.print(`${guid}: ${done} of ${of} replaced`);
     return exitCodes.done;
   }
   cli.warn(`${problem.text}: skep events ${guid}`);
@@ -219,7 +220,7 @@ async function tellEnd(cli: Cli, guid: string, ended: Rollout): Promise<number> 
 
 export async function cancelRestart(cli: Cli, guid: ProcessGuid): Promise<number> {
   const stopped = await cli.client.call('stopRestart', { params: { guid } }, { signal: cli.signal });
-  if (isData(cli)) await printData(cli, { guid, ...stopped });
+  if (isMachineOutput(cli)) await printData(cli, { guid, ...stopped });
   cli.note(`Cancelled the restart of ${guid}: ${stopped.done} of ${stopped.of} instances replaced.`);
   return exitCodes.done;
 }

@@ -1,22 +1,22 @@
 /** `skep rollback`: returns an LRP to an earlier definition, or an application to an earlier revision. */
 
 import { SkepError } from '../../base/core/errors.ts';
-import { type KindFlags, withKindFlags } from '../applications/find.ts';
-import { meantHere } from '../applications/here.ts';
 import { rollBackApplication } from '../applications/revisions.ts';
-import { type Cli, runCli } from '../cli.ts';
-import { Command } from '../command.ts';
 import { formatAge } from '../core/format.ts';
-import { withGlobals } from '../flags.ts';
-import type { Host } from '../io.ts';
-import { requireWholeName } from '../lookup.ts';
-import { confirm } from '../prompt.ts';
+import { serviceOrApplicationHere } from '../names/application-here.ts';
+import { type KindFlags, withKindFlags } from '../names/find-application.ts';
+import { requireWholeName } from '../names/lookup.ts';
+import { Command } from '../parsing/command.ts';
+import { withGlobals } from '../parsing/flags.ts';
+import { type PolicyFlags, policyOf, withPolicyFlags } from '../progress/policy-flags.ts';
+import { sentencesOf } from '../progress/update-progress.ts';
+import { type Cli, runCli } from '../session/cli.ts';
+import { confirm } from '../session/prompt.ts';
+import type { CliProcess } from '../terminal/io.ts';
 import { rollBackWithData } from '../volumes/undo.ts';
 import { carryOut } from './begin.ts';
 import { definitionWith, earlierDefinition, type History, parseNumber, readHistory } from './definitions.ts';
-import { type PolicyFlags, policyOf, withPolicyFlags } from './policy-flags.ts';
 import { steerUpdate } from './steer.ts';
-import { sentencesOf } from './update-progress.ts';
 
 type RollbackFlags = PolicyFlags & KindFlags & { readonly data?: boolean };
 
@@ -40,7 +40,7 @@ Examples:
   $ skep rollback web --plan
   $ skep rollback --app shop`;
 
-export function rollbackCommand(host: Host): Command {
+export function rollbackCommand(host: CliProcess): Command {
   const command = new Command('rollback')
     .description('Rolls back a service to an earlier version, or an application to an earlier revision.')
     .usage('[OPTIONS] [NAME [NUMBER]]')
@@ -70,7 +70,7 @@ async function rollBack(
     throw new SkepError('InvalidRequest', '--no-snapshot cannot be used with --data', {
       hint: 'remove --no-snapshot',
     });
-  const name = await meantHere(cli, typed, flags);
+  const name = await serviceOrApplicationHere(cli, typed, flags);
   if (typeof name !== 'string') return await rollBackApplication(cli, name, number, flags);
   const history = await readHistory(cli, name);
   const { desired, rollout } = history.lrp;

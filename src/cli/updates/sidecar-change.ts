@@ -1,10 +1,10 @@
 /** `skep update NAME:SIDECAR`: applies container options to a sidecar. */
 
 import { validate } from '../../api/validation.ts';
-import { requireSidecar } from '../../api/workloads/sidecar-text.ts';
 import { SkepError } from '../../base/core/errors.ts';
 import type { DesiredLrp, UpdatedFields } from '../../model/desired-lrp.ts';
 import { type Sidecar, sidecarShape, sidecarsSchema } from '../../model/sidecar.ts';
+import { requireSidecar } from '../../wording/workloads/sidecar-text.ts';
 
 /** Returns the named sidecar. If it does not exist and an image is given, returns a new one. */
 export function sidecarNamed(desired: DesiredLrp, name: string, image: string | undefined): Sidecar {

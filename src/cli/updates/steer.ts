@@ -4,11 +4,11 @@ import type { LrpView } from '../../api/endpoints.ts';
 import type { RolloutView } from '../../api/updates/rollout-routes.ts';
 import { SkepError } from '../../base/core/errors.ts';
 import type { ProcessGuid } from '../../model/ids.ts';
-import { type Cli, isData, printData } from '../cli.ts';
-import { type Command, Option } from '../command.ts';
 import { exitCodes } from '../core/exit-codes.ts';
-import { findLrp } from '../lookup.ts';
-import { skipsWatch, type UntilFlag } from './until-flag.ts';
+import { findLrp } from '../names/lookup.ts';
+import { type Command, Option } from '../parsing/command.ts';
+import { skipsWatch, type UntilFlag } from '../progress/until-flag.ts';
+import { type Cli, isMachineOutput, printData } from '../session/cli.ts';
 import { watchUpdate } from './watch.ts';
 
 type Order = 'pause' | 'continue' | 'abort';
@@ -42,7 +42,7 @@ export async function steerUpdate(
       skipsWatch: skipsWatch(cli, flags),
     });
   }
-  if (isData(cli)) await printData(cli, { guid, ...rollout });
+  if (isMachineOutput(cli)) await printData(cli, { guid, ...rollout });
   cli.note(steeredText(guid, order, rollout));
   return exitCodes.done;
 }
@@ -86,7 +86,7 @@ async function reportReadiness(cli: Cli, view: LrpView): Promise<number> {
   const { desired, counts, rollout } = view;
   const isRestarting = rollout !== undefined && rollout.endedAt === undefined;
   const activity = isRestarting ? 'a restart' : 'no update';
-  if (isData(cli)) await printData(cli, view);
+  if (isMachineOutput(cli)) await printData(cli, view);
   else
     cli.print(`${desired.guid}: ${counts.ready} of ${desired.instances} ready; ${activity} is in progress`);
   if (!isRestarting && counts.ready >= desired.instances) return exitCodes.done;

@@ -7,10 +7,10 @@ import type { SecretUse } from '../../model/secret.ts';
 import type { ServiceSettings } from '../../model/service.ts';
 import type { Step } from '../../model/step-tree.ts';
 import type { EnvVar } from '../../model/workload.ts';
-import { mergeMounts, namesOfMount } from '../workloads/mount-flag.ts';
-import { mergeUses } from '../workloads/secret-flag.ts';
+import { mergeMounts, namesOfMount } from '../workload-flags/mount-flag.ts';
+import { mergeUses } from '../workload-flags/secret-flag.ts';
+import { changedSetup } from '../workload-flags/step-flags.ts';
 import { mergeSidecars, type NamedSidecar } from '../workloads/sidecar-flag.ts';
-import { changedSetup } from '../workloads/step-flags.ts';
 
 export interface NamedFields {
   /** The given fields, in the format that `skep run` sends. */

@@ -1,11 +1,11 @@
 /** Formats an update plan: the differences, the instances to replace and any warnings. */
 
 import type { Difference, Plan } from '../../api/status/plan-shapes.ts';
-import { differenceText } from '../../api/updates/definition-diff.ts';
 import { someOf } from '../../base/core/text.ts';
 import { instanceName } from '../../model/instance-name.ts';
-import { type PlanTextOptions, planLines } from '../cells/plan-prose.ts';
+import { differenceText } from '../../wording/updates/definition-diff.ts';
 import { escapeLines, escapeText } from '../core/escape.ts';
+import { type PlanTextOptions, planLines } from '../session/plan-prose.ts';
 
 /** The maximum number of stop-first instances to list by name. */
 const stopsNamed = 5;

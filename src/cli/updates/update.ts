@@ -6,13 +6,12 @@ import type { DesiredLrp } from '../../model/desired-lrp.ts';
 import { maxInstances } from '../../model/instance-name.ts';
 import { hasPipeline, hidesFailures } from '../../model/pipeline.ts';
 import { lrpOfSidecar } from '../../model/sidecar-definition.ts';
-import { type Cli, runCli } from '../cli.ts';
-import { Command, Option } from '../command.ts';
 import { parseWhole, wrongValue } from '../core/quantity.ts';
 import { splitSidecar } from '../core/target.ts';
-import { withGlobals } from '../flags.ts';
-import type { Host } from '../io.ts';
-import { findContainer, requireWholeName } from '../lookup.ts';
+import { findContainer, requireWholeName } from '../names/lookup.ts';
+import { Command, Option } from '../parsing/command.ts';
+import { collect, withGlobals } from '../parsing/flags.ts';
+import { type PolicyFlags, policyOf, withPolicyFlags } from '../progress/policy-flags.ts';
 import {
   checkRoutes,
   type RouteOption,
@@ -20,6 +19,8 @@ import {
   thenAddRoutes,
   withRouteOption,
 } from '../routes/of-lrp.ts';
+import { type Cli, runCli } from '../session/cli.ts';
+import type { CliProcess } from '../terminal/io.ts';
 import { planStandby, standbyFlag, thenKeepStandby } from '../volumes/standby.ts';
 import {
   type AutoscaleFlags,
@@ -28,10 +29,8 @@ import {
   withAutoscaleResets,
 } from '../workloads/autoscale-flags.ts';
 import { type LrpFlags, lrpFieldsOf, withLrpFlags } from '../workloads/lrp-flags.ts';
-import { collect } from '../workloads/spec-flags.ts';
 import { type WatchFlags, watchImageOf, withWatchFlags, withWatchResets } from '../workloads/watch-flags.ts';
 import { carryOut } from './begin.ts';
-import { type PolicyFlags, policyOf, withPolicyFlags } from './policy-flags.ts';
 import { resetFields, withResetFlags } from './reset-flags.ts';
 import { beforeOfSidecar, refuseHidden, sidecarChange, sidecarNamed } from './sidecar-change.ts';
 import { joinUpdate, type SteerFlags, withSteerFlags } from './steer.ts';
@@ -93,7 +92,7 @@ Examples:
   $ skep update web --autoscale 0..10 --requests 50 --sleep-after 30m
   $ skep resume web`;
 
-export function updateCommand(host: Host): Command {
+export function updateCommand(host: CliProcess): Command {
   const command = new Command('update')
     .description("Changes a service's image, command or options, and replaces its instances.")
     .usage('[OPTIONS] NAME[:SIDECAR] [-- COMMAND ARGUMENTS…]')

@@ -2,11 +2,11 @@
 
 import type { RolloutView } from '../../api/updates/rollout-routes.ts';
 import type { ProcessGuid } from '../../model/ids.ts';
-import { type Cli, isData, printData } from '../cli.ts';
 import { exitCodeOf, exitCodes } from '../core/exit-codes.ts';
+import { reportWatchPeriod } from '../progress/until-flag.ts';
+import { type UpdateOutcome, updateOutcome, updateProgressLines } from '../progress/update-progress.ts';
+import { type Cli, isMachineOutput, printData } from '../session/cli.ts';
 import { followRollout } from './follow-rollout.ts';
-import { tellWatch } from './until-flag.ts';
-import { type UpdateOutcome, updateNews, updateOutcome } from './update-progress.ts';
 
 export interface Watched {
   /** The update's ID. */
@@ -33,7 +33,7 @@ export async function watchUpdate(cli: Cli, guid: ProcessGuid, watched: Watched)
     isDone: (now) => updateOutcome(guid, now, wasAborted, skipsWatch) !== undefined,
     news(last, now) {
       isReasonTold ||= now.phase === 'returning' && cli.flags.quiet !== true;
-      return updateNews(guid, last, now, cli.io.clock.now(), skipsWatch);
+      return updateProgressLines(guid, last, now, cli.io.clock.now(), skipsWatch);
     },
   });
   const verdict = end && updateOutcome(guid, end, wasAborted, skipsWatch);
@@ -41,7 +41,7 @@ export async function watchUpdate(cli: Cli, guid: ProcessGuid, watched: Watched)
   const code = await tell(cli, guid, { ...watched.data, ...end }, verdict);
   if (verdict.why !== undefined && !isReasonTold) cli.warn(`Reason: ${verdict.why}`);
   for (const line of verdict.advice) cli.warn(line);
-  if (end.until !== undefined) tellWatch(cli, end.until, howToWatch);
+  if (end.until !== undefined) reportWatchPeriod(cli, end.until, howToWatch);
   return code;
 }
 
@@ -51,7 +51,7 @@ async function tell(
   now: RolloutView,
   { exit, result }: UpdateOutcome,
 ): Promise<number> {
-  if (isData(cli)) await printData(cli, { guid, ...now });
+  if (isMachineOutput(cli)) await printData(cli, { guid, ...now });
   else if (exit === exitCodes.done) cli.print(result);
   else cli.warn(result);
   return exit;

@@ -1,11 +1,11 @@
 /** `skep upgrade`: installs another release on the hosts of the cluster, or on this host. */
 
 import { SkepError } from '../../base/core/errors.ts';
-import { type Cli, runCli } from '../cli.ts';
-import { Command, Option } from '../command.ts';
 import { parseWhole } from '../core/quantity.ts';
-import { withGlobals } from '../flags.ts';
-import type { Host } from '../io.ts';
+import { Command, Option } from '../parsing/command.ts';
+import { withGlobals } from '../parsing/flags.ts';
+import { type Cli, runCli } from '../session/cli.ts';
+import type { CliProcess } from '../terminal/io.ts';
 import { type EtcdUpgrade, upgradeCluster } from './cluster.ts';
 import { refuseNewerRecords } from './newer-records.ts';
 import type { HostAction } from './release-file.ts';
@@ -56,7 +56,7 @@ interface Flags {
   readonly via?: readonly string[];
 }
 
-export function upgradeCommand(host: Host): Command {
+export function upgradeCommand(host: CliProcess): Command {
   const command = new Command('upgrade')
     .description('Performs a rolling upgrade of Skep on all hosts. Containers keep running.')
     .argument('[files...]', "one release file per CPU architecture (default: this client's release)")

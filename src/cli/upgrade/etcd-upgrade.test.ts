@@ -1,8 +1,8 @@
 import { expect, test } from 'vitest';
 import type { ServerRow } from '../../api/auth/server-shapes.ts';
-import type { Cli } from '../cli.ts';
 import { parseFacts } from '../hosts/core/facts.ts';
 import type { Visited } from '../hosts/members.ts';
+import type { Cli } from '../session/cli.ts';
 import { backUpServers, pendingServers, refuseOverrides } from './etcd-upgrade.ts';
 
 const row = (server: string, change: Partial<ServerRow> = {}): ServerRow => ({

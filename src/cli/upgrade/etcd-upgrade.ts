@@ -3,9 +3,9 @@ import type { ServerRow } from '../../api/auth/server-shapes.ts';
 import { messageOf, SkepError } from '../../base/core/errors.ts';
 import { isTestedUpgrade, minorOf, testedUpgrades } from '../../model/etcd-version.ts';
 import { uncheckedText } from '../../model/quorum.ts';
-import type { Cli } from '../cli.ts';
 import { backupScript } from '../hosts/core/scripts.ts';
 import type { Visited } from '../hosts/members.ts';
+import type { Cli } from '../session/cli.ts';
 
 const backupTimeoutMs = 10 * 60_000;
 

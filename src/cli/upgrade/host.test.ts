@@ -5,7 +5,7 @@ import { virtualClock } from '../../../test/kit/virtual-clock.ts';
 import { sendData } from '../../agent/links/send.ts';
 import { SkepError } from '../../base/core/errors.ts';
 import type { CellId } from '../../model/ids.ts';
-import type { Cli } from '../cli.ts';
+import type { Cli } from '../session/cli.ts';
 import { upgradeHost } from './host.ts';
 
 /** The agent exits on the request and, by default, reports success after restarting. */

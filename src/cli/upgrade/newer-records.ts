@@ -4,10 +4,10 @@ import type { NewerRecords } from '../../api/auth/server-shapes.ts';
 import { SkepError } from '../../base/core/errors.ts';
 import { plural } from '../../base/core/text.ts';
 import { currentRelease, previousFormat } from '../../model/release.ts';
-import { type Cli, isData, printData, runCli } from '../cli.ts';
-import { Command } from '../command.ts';
-import { withGlobals } from '../flags.ts';
-import type { Host } from '../io.ts';
+import { Command } from '../parsing/command.ts';
+import { withGlobals } from '../parsing/flags.ts';
+import { type Cli, isMachineOutput, printData, runCli } from '../session/cli.ts';
+import type { CliProcess } from '../terminal/io.ts';
 
 const kinds: readonly (readonly [keyof NewerRecords, title: string, ...text: string[]])[] = [
   [
@@ -63,7 +63,7 @@ none. This command is read-only.
 Example:
   $ skep debug newer`;
 
-export function debugNewerCommand(host: Host): Command {
+export function debugNewerCommand(host: CliProcess): Command {
   const command = new Command('newer')
     .summary('list records that the previous release cannot read')
     .description('Lists the records in the cluster state that the previous release cannot read.')
@@ -71,7 +71,7 @@ export function debugNewerCommand(host: Host): Command {
     .action(() =>
       runCli(host, command, async (cli) => {
         const records = await fetchNewerRecords(cli);
-        if (isData(cli)) await printData(cli, records);
+        if (isMachineOutput(cli)) await printData(cli, records);
         else for (const line of linesOf(records)) cli.print(line);
         return 0;
       }),

@@ -4,11 +4,11 @@
  */
 import { SkepError } from '../../base/core/errors.ts';
 import type { CellPresence } from '../../model/cell.ts';
-import type { Cli } from '../cli.ts';
 import { install, upload } from '../hosts/install.ts';
 import { loginsOf } from '../hosts/logins.ts';
 import { fromAny, type Visited, type Visits } from '../hosts/members.ts';
 import { type Etcd, makeRelease, ownProgram, type Release } from '../hosts/release.ts';
+import type { Cli } from '../session/cli.ts';
 import type { DirectInstall } from './host.ts';
 
 /**

@@ -9,7 +9,6 @@ import { writeDurably } from '../../base/durable.ts';
 import { allPages } from '../../client/pages.ts';
 import type { CellPresence } from '../../model/cell.ts';
 import { compareVersions } from '../../model/etcd-version.ts';
-import type { Cli } from '../cli.ts';
 import { escapeText } from '../core/escape.ts';
 import type { Arch } from '../hosts/core/facts.ts';
 import { findEtcds, readEtcdRelease } from '../hosts/find-etcd.ts';
@@ -23,6 +22,7 @@ import {
   runInTempDirectory,
 } from '../hosts/release.ts';
 import { forHosts } from '../hosts/survey.ts';
+import type { Cli } from '../session/cli.ts';
 import type { EtcdUpgrade } from './cluster.ts';
 import { backUpServers, pendingServers, refuseOverrides } from './etcd-upgrade.ts';
 import { packagingNote, prepareSshInstall, visitRemaining } from './over-ssh.ts';

@@ -7,8 +7,8 @@ import { open } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import type { UpgradeAction } from '../../api/auth/server-shapes.ts';
 import { messageOf, SkepError } from '../../base/core/errors.ts';
-import type { Cli } from '../cli.ts';
 import { parseReleaseHeader, type ReleaseHeader } from '../core/bundle.ts';
+import type { Cli } from '../session/cli.ts';
 
 export type HostAction = Exclude<UpgradeAction, 'last'>;
 

@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { afterAll, expect, test } from 'vitest';
 import { parseFacts } from '../hosts/core/facts.ts';
 import type { Visited } from '../hosts/members.ts';
-import { pinOf } from './release-bytes.ts';
+import { pinOf } from '../hosts/release-bytes.ts';
 import { findSigningKey } from './signing-key.ts';
 
 const key = generateKeyPairSync('ed25519').privateKey;

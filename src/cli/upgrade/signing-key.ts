@@ -3,7 +3,7 @@ import { createPrivateKey, type KeyObject } from 'node:crypto';
 import { readFile } from 'node:fs/promises';
 import { messageOf, SkepError } from '../../base/core/errors.ts';
 import { pinnedKeyOn, type Visited } from '../hosts/members.ts';
-import { pinOf } from './release-bytes.ts';
+import { pinOf } from '../hosts/release-bytes.ts';
 
 /**
  * The key that a server stores, or else the one in `keyFile`. Undefined if there is neither.

@@ -2,7 +2,8 @@
 import type { ActualLrp } from '../../model/actual-lrp.ts';
 import { compareVersions } from '../../model/etcd-version.ts';
 import { instanceName } from '../../model/instance-name.ts';
-import { skippedRelease, skipRefusal } from '../../model/release.ts';
+import { skippedRelease } from '../../model/release.ts';
+import { skipRefusal } from '../../wording/release-text.ts';
 
 // Cell-only hosts are upgraded first, since a failure there puts no cluster state at risk. Servers follow one at a time
 // to keep quorum. The leader is last, so leadership changes only once.

@@ -5,8 +5,6 @@ import { json } from 'node:stream/consumers';
 import { packFrame } from '../../api/cells/stream-frames.ts';
 import { dataOf, silenceMaxMs } from '../../api/volumes/backup-asks.ts';
 import type { ExportQuery, ImportQuery } from '../../api/volumes/backup-routes.ts';
-import { oldCopyText } from '../../api/volumes/backup-text.ts';
-import { sizeText } from '../../api/volumes/volume-text.ts';
 import { untilAborted } from '../../base/clock.ts';
 import { errnoOf } from '../../base/core/errno.ts';
 import { messageOf, SkepError } from '../../base/core/errors.ts';
@@ -15,13 +13,15 @@ import { incoming } from '../../base/incoming.ts';
 import { runProgram } from '../../base/run-program.ts';
 import type { Socket } from '../../base/socket.ts';
 import { type VolumeId, volumeText } from '../../model/volume-use.ts';
-import { type Cli, runCli } from '../cli.ts';
-import { Command } from '../command.ts';
+import { oldCopyText } from '../../wording/volumes/backup-text.ts';
+import { sizeText } from '../../wording/volumes/volume-text.ts';
 import { exitCodes } from '../core/exit-codes.ts';
-import { withGlobals } from '../flags.ts';
-import type { Host } from '../io.ts';
-import { inputOf, written } from '../pipes.ts';
-import { confirm } from '../prompt.ts';
+import { Command } from '../parsing/command.ts';
+import { withGlobals } from '../parsing/flags.ts';
+import { type Cli, runCli } from '../session/cli.ts';
+import { inputOf, writeToStdout } from '../session/pipes.ts';
+import { confirm } from '../session/prompt.ts';
+import type { CliProcess } from '../terminal/io.ts';
 import { parsePauseLimit } from './backup-flags.ts';
 import { parseVolume, volumeArgument } from './find.ts';
 import { allowMissingOption, isDone, volumeIfAny, watchUsers } from './new-data.ts';
@@ -61,7 +61,7 @@ const fileError = (file: string, cause: unknown): unknown =>
         { cause },
       );
 
-export function volumeExportCommand(host: Host): Command {
+export function volumeExportCommand(host: CliProcess): Command {
   const command: Command = new Command('export')
     .summary('export a volume as a tar archive')
     .description(
@@ -110,7 +110,7 @@ async function exportTo(cli: Cli, query: ExportQuery, file: string): Promise<und
     }
   }
   if (file !== '-') await writeArchive(archive(), file);
-  else for await (const chunk of archive()) await written(cli, chunk);
+  else for await (const chunk of archive()) await writeToStdout(cli, chunk);
   cli.note(`Exported ${volumeText(query)}: ${sizeText(bytes)}.`);
 }
 
@@ -143,7 +143,7 @@ interface ImportFlags {
   readonly allowMissing?: boolean;
 }
 
-export function volumeImportCommand(host: Host): Command {
+export function volumeImportCommand(host: CliProcess): Command {
   const command: Command = new Command('import')
     .summary('import a tar archive into a volume')
     .description(

@@ -2,10 +2,10 @@
 
 import { SkepError } from '../../base/core/errors.ts';
 import { shellWord } from '../../base/core/text.ts';
-import { runCli } from '../cli.ts';
-import { Command } from '../command.ts';
-import { withGlobals } from '../flags.ts';
-import type { Host } from '../io.ts';
+import { Command } from '../parsing/command.ts';
+import { withGlobals } from '../parsing/flags.ts';
+import { runCli } from '../session/cli.ts';
+import type { CliProcess } from '../terminal/io.ts';
 import { type BackupFlags, runBackupCommand } from './backup.ts';
 import { targetHelp, withKeyFlags, withRoutineFlags } from './backup-flags.ts';
 import { drill } from './drill.ts';
@@ -60,7 +60,7 @@ function withSettingFlags(command: Command): Command {
     .option('--on', "include the volume in cluster backups ('skep backup to') again");
 }
 
-function withAction(host: Host, command: Command, run: typeof runBackupCommand): Command {
+function withAction(host: CliProcess, command: Command, run: typeof runBackupCommand): Command {
   command
     .argument(...volumeArgument)
     .option('-d, --detach', 'do not wait for it to finish')
@@ -69,7 +69,7 @@ function withAction(host: Host, command: Command, run: typeof runBackupCommand):
   return withGlobals(command);
 }
 
-export function volumeBackupCommand(host: Host): Command {
+export function volumeBackupCommand(host: CliProcess): Command {
   const command = new Command('backup')
     .summary('back up a volume now')
     .description('Creates an encrypted restic backup of a volume.')
@@ -78,7 +78,7 @@ export function volumeBackupCommand(host: Host): Command {
   return withAction(host, command, runBackupCommand);
 }
 
-export function volumeBackupConfigCommand(host: Host): Command {
+export function volumeBackupConfigCommand(host: CliProcess): Command {
   const command = withSettingFlags(new Command('backup-config'))
     .summary("change a volume's backup settings")
     .description("Sets a volume's backup target, schedule, retention, hooks and exclusions.")
@@ -93,7 +93,7 @@ export function volumeBackupConfigCommand(host: Host): Command {
   });
 }
 
-export function volumeDrillCommand(host: Host): Command {
+export function volumeDrillCommand(host: CliProcess): Command {
   const command = new Command('drill')
     .summary("test a restore of a volume's latest backup")
     .description("Tests a restore by running the volume's services on an isolated copy of its latest backup.")

@@ -4,10 +4,10 @@ import { messageOf, SkepError } from '../../base/core/errors.ts';
 import { readText } from '../../base/read-text.ts';
 import { backupTargetSchema, parseTarget } from '../../model/backup-target.ts';
 import type { BackupKeys, Repository, Retention } from '../../model/volume-backup.ts';
-import type { Cli } from '../cli.ts';
-import type { Command } from '../command.ts';
 import { parseDurationMs, parseWhole, wrongValue } from '../core/quantity.ts';
-import { readPassword } from '../prompt.ts';
+import type { Command } from '../parsing/command.ts';
+import type { Cli } from '../session/cli.ts';
+import { readPassword } from '../session/prompt.ts';
 
 /** Slightly longer than the server's one-minute timeout for the target. */
 export const repositoryDeadlineMs = 70_000;

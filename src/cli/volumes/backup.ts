@@ -1,23 +1,24 @@
 /** Creates, configures and lists a volume's backups. */
 
 import type { RouteInput, RouteOutput } from '../../api/endpoints.ts';
-import { keepText, proposalCommand } from '../../api/volumes/backup-text.ts';
 import type { VolumeView } from '../../api/volumes/volume-routes.ts';
-import { sizeText } from '../../api/volumes/volume-text.ts';
 import { SkepError } from '../../base/core/errors.ts';
 import { someOf } from '../../base/core/text.ts';
 import { isSamePolicy, keepSetting } from '../../model/backup-limits.ts';
 import { targetKey } from '../../model/backup-target.ts';
 import { isWithin } from '../../model/host-mounts.ts';
 import type { Backup, Retention } from '../../model/volume-backup.ts';
-import { type Cli, isData, printData, printListing, runCli } from '../cli.ts';
-import { Command } from '../command.ts';
+import { keepText, proposalCommand } from '../../wording/volumes/backup-text.ts';
+import { sizeText } from '../../wording/volumes/volume-text.ts';
 import { exitCodes } from '../core/exit-codes.ts';
 import { formatAge } from '../core/format.ts';
-import { whileAnswering } from '../feeds.ts';
-import { withGlobals } from '../flags.ts';
-import type { Host } from '../io.ts';
-import { confirm, readPassword } from '../prompt.ts';
+import { Command } from '../parsing/command.ts';
+import { withGlobals } from '../parsing/flags.ts';
+import { type Cli, isMachineOutput, printData, printListing, runCli } from '../session/cli.ts';
+import { whileServerResponds } from '../session/feeds.ts';
+import { timeText } from '../session/local-times.ts';
+import { confirm, readPassword } from '../session/prompt.ts';
+import type { CliProcess } from '../terminal/io.ts';
 import {
   checkedTarget,
   type KeyFlags,
@@ -30,7 +31,7 @@ import {
   withSourceFlags,
 } from './backup-flags.ts';
 import { findVolume, parseVolume, volumeArgument } from './find.ts';
-import { isDone, timeText } from './new-data.ts';
+import { isDone } from './new-data.ts';
 
 export interface BackupFlags extends KeyFlags, RoutineFlags {
   readonly to?: string | undefined;
@@ -87,7 +88,8 @@ export async function runBackupCommand(
     const last = (await findVolume(cli, text)).backup?.last;
     return last?.isPartial && last.id !== volume.backup?.last?.id ? exitCodes.partial : exitCodes.failed;
   }
-  if (isData(cli) && set === undefined) await printData(cli, (await findVolume(cli, text)).backup?.last);
+  if (isMachineOutput(cli) && set === undefined)
+    await printData(cli, (await findVolume(cli, text)).backup?.last);
   return undefined;
 }
 
@@ -182,7 +184,7 @@ export async function setUp(
     ...keysOf(cli, target ?? '', flags, isOther),
     password: flags.passwordStdin ? await readPassword(cli, 'Repository password') : undefined,
   };
-  const set = await whileAnswering(cli, 'Testing the target', ({ signal }) =>
+  const set = await whileServerResponds(cli, 'Testing the target', ({ signal }) =>
     cli.client.call(
       'setVolumeBackup',
       { params: { domain, name }, body },
@@ -209,7 +211,7 @@ async function tellSettings(
   const { backup, password, warnings, proposal } = set;
   const next = await describeNextBackup(cli, set);
   cli.note(`${text} will be backed up to ${backup.target}. ${next}.`);
-  if (isData(cli)) await printData(cli, set);
+  if (isMachineOutput(cli)) await printData(cli, set);
   else if (password !== undefined) cli.print(`Repository password: ${password}`);
   if (password !== undefined) {
     cli.warn(
@@ -224,7 +226,7 @@ async function tellSettings(
   cli.note(`  ${proposalCommand(text, proposal)}`);
 }
 
-export function volumeBackupsCommand(host: Host): Command {
+export function volumeBackupsCommand(host: CliProcess): Command {
   const command: Command = withSourceFlags(new Command('backups'))
     .summary("list a volume's backups")
     .description("Lists the backups in a volume's repository, newest first.")
@@ -236,7 +238,7 @@ export function volumeBackupsCommand(host: Host): Command {
 }
 
 export const listBackups = (cli: Cli, text: string, body: RouteInput<'listVolumeBackups'>['body']) =>
-  whileAnswering(cli, 'Reading the repository', ({ signal }) =>
+  whileServerResponds(cli, 'Reading the repository', ({ signal }) =>
     cli.client.call(
       'listVolumeBackups',
       { params: parseVolume(text), body },

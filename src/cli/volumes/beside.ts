@@ -3,7 +3,7 @@ import type { RouteOutput } from '../../api/endpoints.ts';
 import { besideText } from '../../api/volumes/kept-data.ts';
 import { SkepError } from '../../base/core/errors.ts';
 import type { VolumeId } from '../../model/volume-use.ts';
-import type { Cli } from '../cli.ts';
+import type { Cli } from '../session/cli.ts';
 
 type Beside = RouteOutput<'listDataBeside'>;
 

@@ -1,7 +1,7 @@
 /** `skep volume`: data that outlives containers. */
 
-import { Command } from '../command.ts';
-import type { Host } from '../io.ts';
+import { Command } from '../parsing/command.ts';
+import type { CliProcess } from '../terminal/io.ts';
 import { volumeExportCommand, volumeImportCommand } from './archive.ts';
 import { volumeBackupsCommand } from './backup.ts';
 import { volumeBackupCommand, volumeBackupConfigCommand, volumeDrillCommand } from './backup-commands.ts';
@@ -40,7 +40,7 @@ Examples:
   $ skep volume ls
   $ skep volume show data`;
 
-export function volumeCommand(host: Host): Command {
+export function volumeCommand(host: CliProcess): Command {
   return new Command('volume')
     .description('Manages volumes, which store data that outlives containers.')
     .usage('COMMAND [OPTIONS]')

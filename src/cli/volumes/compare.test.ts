@@ -1,9 +1,9 @@
 import { expect, test } from 'vitest';
 import { copyWorld } from '../../../test/kit/images/copy-world.ts';
 import { volumeCell } from '../../../test/kit/volumes/volume-play.ts';
-import { standbyCopyOf } from '../../api/volumes/standby.ts';
 import type { CellId } from '../../model/ids.ts';
 import type { FoundSet } from '../../model/volume-disk.ts';
+import { standbyCopyOf } from '../../rules/standby.ts';
 import { presenceKey, volumeKey } from '../../store/core/keys.ts';
 
 async function upgradedWorld() {

@@ -5,12 +5,12 @@ import { buildDrained, buildTask } from '../../../test/kit/builders.ts';
 import { copyWorld } from '../../../test/kit/images/copy-world.ts';
 import { buildVolume, mountOf, volumeCell } from '../../../test/kit/volumes/volume-play.ts';
 import { until } from '../../../test/kit/wait.ts';
-import { refreshAt, standbyCopyOf } from '../../api/volumes/standby.ts';
-import { jobEnded } from '../../api/volumes/volume-jobs.ts';
 import { SkepError } from '../../base/core/errors.ts';
 import type { CellId, TaskGuid } from '../../model/ids.ts';
 import { type DataSet, newVolume, type Volume } from '../../model/volume.ts';
 import type { Standby } from '../../model/volume-standby.ts';
+import { refreshAt, standbyCopyOf } from '../../rules/standby.ts';
+import { jobEnded } from '../../rules/volume-jobs.ts';
 import { Transfer } from '../../server/volumes/transfer.ts';
 import { cellSpecKey, presenceKey, rosterKey, taskKey, volumeKey } from '../../store/core/keys.ts';
 

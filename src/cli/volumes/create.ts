@@ -1,11 +1,11 @@
 /** `skep volume add`: creates a volume on a specific host or with a driver. Other volumes are created on first use. */
 
 import { SkepError } from '../../base/core/errors.ts';
-import { type Cli, isData, printData, runCli } from '../cli.ts';
-import { Command, Option } from '../command.ts';
-import { withGlobals } from '../flags.ts';
-import type { Host } from '../io.ts';
-import { collect, inFlags } from '../workloads/spec-flags.ts';
+import { Command, Option } from '../parsing/command.ts';
+import { collect, withGlobals } from '../parsing/flags.ts';
+import { type Cli, isMachineOutput, printData, runCli } from '../session/cli.ts';
+import type { CliProcess } from '../terminal/io.ts';
+import { inFlags } from '../workload-flags/spec-flags.ts';
 import { findVolume, parseVolume, volumeArgument } from './find.ts';
 
 interface Flags {
@@ -25,7 +25,7 @@ Examples:
   $ skep volume add data --host host-b
   $ skep volume add shop/media --opt type=nfs --opt o=addr=nas.example.com --opt device=:/media`;
 
-export function volumeCreateCommand(host: Host): Command {
+export function volumeCreateCommand(host: CliProcess): Command {
   const command: Command = new Command('add')
     .alias('create')
     .summary('create a volume on a specific host or with a driver')
@@ -68,7 +68,7 @@ async function create(
   const request = { params: parseVolume(text), body: { home: cell, driver, empty } };
   const { volume, isNew } = await inFlags(cli.client.call('createVolume', request, { signal: cli.signal }));
   if (standby === true) await cli.client.call('setStandby', { ...request, body: {} }, { signal: cli.signal });
-  if (isData(cli)) await printData(cli, standby === true ? await findVolume(cli, text) : volume);
+  if (isMachineOutput(cli)) await printData(cli, standby === true ? await findVolume(cli, text) : volume);
   else if (cli.format === 'name') cli.print(volume.text);
   const place = volume.home ? ` on ${volume.home}` : isPlain ? '. Its host is chosen on first use' : '';
   cli.note(

@@ -1,10 +1,10 @@
 /** `skep volume drill VOLUME`: tests the latest backup now, or schedules the test. */
 
 import { SkepError } from '../../base/core/errors.ts';
-import { type Cli, isData, printData } from '../cli.ts';
 import { rehearse } from '../rehearsals/rehearse.ts';
+import { type Cli, isMachineOutput, printData } from '../session/cli.ts';
+import { timeText } from '../session/local-times.ts';
 import { findVolume } from './find.ts';
-import { timeText } from './new-data.ts';
 
 interface DrillFlags {
   readonly schedule?: string | undefined;
@@ -27,7 +27,7 @@ export async function drill(cli: Cli, text: string, flags: DrillFlags) {
     });
 
   const set = await client.call('setDrill', { params, body: { schedule, timeZone } }, { signal });
-  if (isData(cli)) await printData(cli, set);
+  if (isMachineOutput(cli)) await printData(cli, set);
   cli.note(
     set.nextAt === undefined
       ? `No restore drills are scheduled for ${volume.text}.`

@@ -1,17 +1,17 @@
 /** `skep volume failover`. */
 
-import { mirrorRemovalText } from '../../api/mirror/text.ts';
-import { protectionText } from '../../api/volumes/volume-copy-text.ts';
 import { SkepError } from '../../base/core/errors.ts';
 import { withShortUnits } from '../../base/core/words.ts';
 import { type FailoverSetting, failoverSettingSchema } from '../../model/volume-failover.ts';
 import { type VolumeId, volumeText } from '../../model/volume-use.ts';
-import { type Cli, isData, printData, runCli } from '../cli.ts';
-import { Command } from '../command.ts';
+import { mirrorRemovalText } from '../../wording/mirror/text.ts';
+import { protectionText } from '../../wording/volumes/volume-copy-text.ts';
 import { parseDurationMs } from '../core/quantity.ts';
-import { withGlobals } from '../flags.ts';
-import type { Host } from '../io.ts';
-import { confirm, confirmSurprise } from '../prompt.ts';
+import { Command } from '../parsing/command.ts';
+import { withGlobals } from '../parsing/flags.ts';
+import { type Cli, isMachineOutput, printData, runCli } from '../session/cli.ts';
+import { confirm, confirmSideEffect } from '../session/prompt.ts';
+import type { CliProcess } from '../terminal/io.ts';
 import { findVolume, parseVolume, volumeArgument } from './find.ts';
 
 const manual = `
@@ -35,7 +35,7 @@ Examples:
   $ skep volume failover shop/db lossless
   $ skep volume failover shop/data off`;
 
-export function volumeFailoverCommand(host: Host): Command {
+export function volumeFailoverCommand(host: CliProcess): Command {
   const command: Command = new Command('failover')
     .summary('enable or disable automatic failover')
     .description(
@@ -80,7 +80,7 @@ async function enable(cli: Cli, params: VolumeId, body: FailoverSetting): Promis
 
   await cli.client.call('setFailover', { params, body }, cli);
   const volume = await findVolume(cli, name);
-  if (isData(cli)) return await printData(cli, volume);
+  if (isMachineOutput(cli)) return await printData(cli, volume);
 
   cli.print(`Failover for ${volumes.join(', ')}: ${protectionText(volume)}.`);
   if (volume.failsOverTo === undefined) cli.note(`To check its progress: skep volume show ${name}`);
@@ -90,10 +90,10 @@ async function disable(cli: Cli, params: VolumeId): Promise<undefined> {
   const name = volumeText(params);
   const { standby, mirror } = await findVolume(cli, name);
   if (mirror?.followers.length)
-    await confirmSurprise(cli, mirrorRemovalText(name), { plan: cli.endAtQuestion !== undefined });
+    await confirmSideEffect(cli, mirrorRemovalText(name), { plan: cli.endAtQuestion !== undefined });
 
   const result = await cli.client.call('removeFailover', { params }, cli);
-  if (isData(cli)) return await printData(cli, result);
+  if (isMachineOutput(cli)) return await printData(cli, result);
 
   cli.print(`Automatic failover is disabled for ${result.volumes.join(', ')}.`);
   const kept = mirror ? 'A periodic standby copy replaces the mirror' : 'The standby copy is still synced';

@@ -3,15 +3,15 @@
 import { notComparedText } from '../../api/volumes/copy-comparison.ts';
 import type { VolumeFile } from '../../api/volumes/restore-points.ts';
 import { formatBytes } from '../../base/core/text.ts';
-import type { Cli } from '../cli.ts';
-import { printListing, runCli } from '../cli.ts';
-import { Command } from '../command.ts';
 import { exitCodes } from '../core/exit-codes.ts';
-import { whileAnswering } from '../feeds.ts';
-import { withGlobals } from '../flags.ts';
-import type { Host } from '../io.ts';
+import { Command } from '../parsing/command.ts';
+import { withGlobals } from '../parsing/flags.ts';
+import type { Cli } from '../session/cli.ts';
+import { printListing, runCli } from '../session/cli.ts';
+import { whileServerResponds } from '../session/feeds.ts';
+import { timeText } from '../session/local-times.ts';
+import type { CliProcess } from '../terminal/io.ts';
 import { searchDeadlineMs } from './backup-flags.ts';
-import { timeText } from './new-data.ts';
 import { atOption, parsePoint, pointArgument, pointHelp, printPoint } from './point-flags.ts';
 
 interface Flags {
@@ -30,7 +30,7 @@ Examples:
   $ skep volume files shop/uploads --at 14:04
   $ skep volume files shop/uploads@2 --changed`;
 
-export function volumeFilesCommand(host: Host): Command {
+export function volumeFilesCommand(host: CliProcess): Command {
   const command: Command = new Command('files')
     .summary('list the files in a backup or copy')
     .description(
@@ -50,7 +50,7 @@ export function volumeFilesCommand(host: Host): Command {
 async function list(cli: Cli, text: string, path: string, { at, changed }: Flags): Promise<number> {
   const { params, choice } = parsePoint(cli, text, at);
   const body = { ...choice, path, changed };
-  const { point, rows, isTruncated, changedSince, comparisonError } = await whileAnswering(
+  const { point, rows, isTruncated, changedSince, comparisonError } = await whileServerResponds(
     cli,
     'Listing files',
     ({ signal }) =>

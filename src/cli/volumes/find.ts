@@ -4,7 +4,7 @@ import { SkepError } from '../../base/core/errors.ts';
 import { domainNameSchema } from '../../model/ids.ts';
 import { volumeNameSchema } from '../../model/volume.ts';
 import { type VolumeId, volumeIdOf } from '../../model/volume-use.ts';
-import type { Cli } from '../cli.ts';
+import type { Cli } from '../session/cli.ts';
 
 export const volumeArgument = ['<volume>', 'NAME, or APPLICATION/NAME'] as const;
 

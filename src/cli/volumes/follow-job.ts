@@ -1,15 +1,15 @@
 /** Watches a volume job until it ends. The leader runs the job, so it continues if this command exits. */
 
-import { progressText } from '../../api/volumes/volume-copy-text.ts';
 import { SkepError } from '../../base/core/errors.ts';
 import type { JobEnd } from '../../model/volume-job.ts';
 import { type VolumeId, volumeText } from '../../model/volume-use.ts';
-import { type Cli, isData, printData, runCli } from '../cli.ts';
-import { Command } from '../command.ts';
+import { progressText } from '../../wording/volumes/volume-copy-text.ts';
 import { exitCodes } from '../core/exit-codes.ts';
-import { withGlobals } from '../flags.ts';
-import { follow } from '../follow.ts';
-import type { Host } from '../io.ts';
+import { Command } from '../parsing/command.ts';
+import { withGlobals } from '../parsing/flags.ts';
+import { follow } from '../progress/follow.ts';
+import { type Cli, isMachineOutput, printData, runCli } from '../session/cli.ts';
+import type { CliProcess } from '../terminal/io.ts';
 import { parseVolume, volumeArgument } from './find.ts';
 
 const pollMs = 250;
@@ -62,7 +62,7 @@ export async function followJob(
   });
 }
 
-export function volumeCancelCommand(host: Host): Command {
+export function volumeCancelCommand(host: CliProcess): Command {
   const command: Command = new Command('cancel')
     .alias('abort')
     .summary('cancel a move, copy or other volume operation')
@@ -84,7 +84,7 @@ async function cancel(cli: Cli, params: VolumeId): Promise<number> {
   );
   const end = await followJob(cli, params, job);
   const subject = `The ${text} of ${volumeText(params)}`;
-  if (isData(cli)) await printData(cli, end);
+  if (isMachineOutput(cli)) await printData(cli, end);
   else if (beginsEmpty)
     cli.print(`Volume ${volumeText(params)} will start empty. Containers that mount it can now start.`);
   else if (end.outcome === 'cancelled') cli.print(`${subject} was cancelled.`);

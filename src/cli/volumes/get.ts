@@ -6,18 +6,18 @@ import type { ChangeSummary, DownloadHeader, RestorePoint } from '../../api/volu
 import { SkepError } from '../../base/core/errors.ts';
 import { formatBytes, plural } from '../../base/core/text.ts';
 import { incoming } from '../../base/incoming.ts';
-import type { Cli } from '../cli.ts';
-import { isData, printData, runCli } from '../cli.ts';
-import { Command } from '../command.ts';
-import { pickAnyContainer } from '../console/pick-instance.ts';
 import { meansContents, meansDirectory, parseRemote, placeCopy } from '../copy/core/paths.ts';
 import { Tally, withProgress } from '../copy/progress.ts';
 import { copyIn, localSide } from '../copy/transfer.ts';
 import { unpackEntries } from '../copy/unpack.ts';
 import { exitCodes } from '../core/exit-codes.ts';
-import { withGlobals } from '../flags.ts';
-import type { Host } from '../io.ts';
-import { written } from '../pipes.ts';
+import { pickAnyContainer } from '../names/pick-instance.ts';
+import { Command } from '../parsing/command.ts';
+import { withGlobals } from '../parsing/flags.ts';
+import type { Cli } from '../session/cli.ts';
+import { isMachineOutput, printData, runCli } from '../session/cli.ts';
+import { writeToStdout } from '../session/pipes.ts';
+import type { CliProcess } from '../terminal/io.ts';
 import { searchDeadlineMs } from './backup-flags.ts';
 import { warnAboutChanges } from './changed-warnings.ts';
 import { type Download, readContent, readEntries, repack } from './download.ts';
@@ -47,7 +47,7 @@ Examples:
   $ skep volume get shop/uploads@1 / recovered --changed
   $ skep volume get shop/data /dump.sql - | less`;
 
-export function volumeGetCommand(host: Host): Command {
+export function volumeGetCommand(host: CliProcess): Command {
   const command: Command = new Command('get')
     .summary('download files from a backup or copy')
     .description(
@@ -74,7 +74,7 @@ async function get(cli: Cli, text: string, paths: Paths, { at, changed }: Flags)
   const { client, io, signal } = cli;
   const { path, destination } = paths;
   const { params, choice } = parsePoint(cli, text, at);
-  if (destination === '-' && (io.stdout.isTTY === true || isData(cli)))
+  if (destination === '-' && (io.stdout.isTTY === true || isMachineOutput(cli)))
     throw new SkepError(
       'InvalidRequest',
       'cannot use "-" as the destination with --output, or when standard output is a terminal',
@@ -107,7 +107,7 @@ async function get(cli: Cli, text: string, paths: Paths, { at, changed }: Flags)
     if (to !== '-') cli.note(metadataNote(point, download));
 
     const { files, bytes, warnings } = tally;
-    if (isData(cli)) await printData(cli, { point, to, files, bytes, warnings });
+    if (isMachineOutput(cli)) await printData(cli, { point, to, files, bytes, warnings });
     else if (to !== '-') cli.note(`Copied ${plural(files, 'file')} (${formatBytes(bytes)}) to ${to}`);
     return tally.isPartial ? exitCodes.partial : exitCodes.done;
   } finally {
@@ -133,7 +133,7 @@ async function save(cli: Cli, download: Download, destination: string): Promise<
     throw new SkepError('InvalidRequest', `${path} is a directory`, {
       hint: 'specify a destination other than -',
     });
-  for await (const chunk of readContent(download)) await written(cli, chunk);
+  for await (const chunk of readContent(download)) await writeToStdout(cli, chunk);
   return destination;
 }
 

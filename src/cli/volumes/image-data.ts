@@ -1,6 +1,6 @@
 /** Warnings about data that instances store in their image's `VOLUME` paths. */
 import { directoriesAt, type ImageDirectories } from '../../model/image-data.ts';
-import type { Cli } from '../cli.ts';
+import type { Cli } from '../session/cli.ts';
 
 /** One page is enough: an LRP's instances share an image, and few cells run more than this. */
 const limit = 500;

@@ -1,15 +1,15 @@
 /** `skep volume kept`: lists data that containers left in anonymous volumes. */
 
 import type { KeptData } from '../../api/volumes/kept-data.ts';
-import { sizeText } from '../../api/volumes/volume-text.ts';
 import { SkepError } from '../../base/core/errors.ts';
 import { keptDays } from '../../model/image-data.ts';
-import { type Cli, printListing, runCli } from '../cli.ts';
-import { Command, Option } from '../command.ts';
+import { sizeText } from '../../wording/volumes/volume-text.ts';
 import { formatAge } from '../core/format.ts';
-import { withGlobals } from '../flags.ts';
-import type { Host } from '../io.ts';
-import { confirm } from '../prompt.ts';
+import { Command, Option } from '../parsing/command.ts';
+import { withGlobals } from '../parsing/flags.ts';
+import { type Cli, printListing, runCli } from '../session/cli.ts';
+import { confirm } from '../session/prompt.ts';
+import type { CliProcess } from '../terminal/io.ts';
 import { parseVolume } from './find.ts';
 
 interface Flags {
@@ -27,7 +27,7 @@ Examples:
   $ skep volume kept 3f2a9c01 --to pgdata
   $ skep update db -v pgdata:/var/lib/postgresql/data`;
 
-export function volumeKeptCommand(host: Host): Command {
+export function volumeKeptCommand(host: CliProcess): Command {
   const command: Command = new Command('kept')
     .summary('list or recover data left in anonymous volumes')
     .description(

@@ -1,16 +1,16 @@
 /** `skep volume ls` and `skep volume show`. */
 
 import type { VolumeView } from '../../api/volumes/volume-routes.ts';
-import { setName, setText, volumeFacts } from '../../api/volumes/volume-text.ts';
 import { volumeText } from '../../model/volume-use.ts';
 import { describeVolume } from '../../wording/descriptions/volume.ts';
-import { type Cli, isData, printData, printListing, runCli } from '../cli.ts';
-import { Command } from '../command.ts';
+import { setName, setText, volumeFacts } from '../../wording/volumes/volume-text.ts';
 import { escapeText, painted } from '../core/escape.ts';
 import { type Paint } from '../core/format.ts';
-import { withGlobals } from '../flags.ts';
-import type { Host } from '../io.ts';
-import { printDescription, timeFormatOf } from '../print-description.ts';
+import { Command } from '../parsing/command.ts';
+import { withGlobals } from '../parsing/flags.ts';
+import { type Cli, isMachineOutput, printData, printListing, runCli } from '../session/cli.ts';
+import { printDescription, timeFormatOf } from '../session/print-description.ts';
+import type { CliProcess } from '../terminal/io.ts';
 import { findVolume, volumeArgument } from './find.ts';
 
 interface ListFlags {
@@ -18,7 +18,7 @@ interface ListFlags {
   readonly host?: string;
 }
 
-export function volumeListCommand(host: Host, name = 'volumes'): Command {
+export function volumeListCommand(host: CliProcess, name = 'volumes'): Command {
   const command: Command = new Command(name)
     .summary('list volumes with their hosts, sizes, copies and services')
     .description('Lists volumes with their host, size, available disk space and the workloads that use them.')
@@ -63,7 +63,7 @@ async function list(cli: Cli, { app: domain, host: cell }: ListFlags): Promise<u
     );
 }
 
-export function volumeShowCommand(host: Host): Command {
+export function volumeShowCommand(host: CliProcess): Command {
   const command: Command = new Command('show')
     .aliases(['inspect', 'describe'])
     .summary('show details of a volume')
@@ -75,7 +75,7 @@ export function volumeShowCommand(host: Host): Command {
 
 export async function showVolume(cli: Cli, text: string): Promise<undefined> {
   const volume = await findVolume(cli, text);
-  if (isData(cli)) await printData(cli, volume);
+  if (isMachineOutput(cli)) await printData(cli, volume);
   else if (cli.format === 'name') cli.print(volume.text);
   else {
     if (volume.outage !== undefined) cli.print(volume.outage);

@@ -1,15 +1,15 @@
 /** Warns before a command gives anything other than PostgreSQL write access to a mirrored volume. */
 
 import { posix } from 'node:path';
-import { rebuildWarnings } from '../../api/mirror/text.ts';
 import type { VolumeView } from '../../api/volumes/volume-routes.ts';
 import { SkepError } from '../../base/core/errors.ts';
 import { shellWord } from '../../base/core/text.ts';
 import { isWithin } from '../../model/host-mounts.ts';
 import type { Mount } from '../../model/mount.ts';
-import type { Cli } from '../cli.ts';
-import { findLrp } from '../lookup.ts';
-import { confirmSurprise } from '../prompt.ts';
+import { rebuildWarnings } from '../../wording/mirror/text.ts';
+import { findLrp } from '../names/lookup.ts';
+import type { Cli } from '../session/cli.ts';
+import { confirmSideEffect } from '../session/prompt.ts';
 
 interface TaskMounts {
   /** The service whose application and mounts the task inherits. */
@@ -66,7 +66,7 @@ export async function confirmTaskMounts(
     const { path = 'PATH' } = given ?? volume.users.find(({ readOnly }) => !readOnly) ?? {};
     const advice = `To keep it, use ${instead}, or mount the volume read-only with -v ${shellWord(`${volume.name}:${path}:ro`)}`;
     for (const warning of rebuildWarnings(volume, cause))
-      await confirmSurprise(cli, `${warning}. ${advice}`, { plan: cli.endAtQuestion !== undefined });
+      await confirmSideEffect(cli, `${warning}. ${advice}`, { plan: cli.endAtQuestion !== undefined });
   }
 }
 
@@ -76,7 +76,7 @@ export async function confirmCopyInto(cli: Cli, service: string, destination: st
     writablePaths(volume, service).some((path) => isWithin(target, posix.resolve(path))),
   );
   for (const warning of rebuildWarnings(volume, 'this copy'))
-    await confirmSurprise(cli, `${warning}. To keep it, copy to a path outside the volume, such as /tmp.`, {
+    await confirmSideEffect(cli, `${warning}. To keep it, copy to a path outside the volume, such as /tmp.`, {
       plan: cli.endAtQuestion !== undefined,
     });
 }

@@ -1,13 +1,13 @@
 /** `skep volume move`. */
 
-import { rebuildWarnings } from '../../api/mirror/text.ts';
 import { type VolumeId, volumeIdOf, volumeText } from '../../model/volume-use.ts';
-import { type Cli, isData, printData, runCli } from '../cli.ts';
-import { Command } from '../command.ts';
+import { rebuildWarnings } from '../../wording/mirror/text.ts';
 import { exitCodes } from '../core/exit-codes.ts';
-import { withGlobals } from '../flags.ts';
-import type { Host } from '../io.ts';
-import { confirm, confirmName, confirmSurprise, mayAsk } from '../prompt.ts';
+import { Command } from '../parsing/command.ts';
+import { withGlobals } from '../parsing/flags.ts';
+import { type Cli, isMachineOutput, printData, runCli } from '../session/cli.ts';
+import { confirm, confirmName, confirmSideEffect, mayAsk } from '../session/prompt.ts';
+import type { CliProcess } from '../terminal/io.ts';
 import { warnOfDataBeside } from './beside.ts';
 import { findVolume, parseVolume, volumeArgument } from './find.ts';
 import { followJob } from './follow-job.ts';
@@ -34,7 +34,7 @@ interface Flags {
   readonly alone?: boolean;
 }
 
-export function volumeMoveCommand(host: Host): Command {
+export function volumeMoveCommand(host: CliProcess): Command {
   const command: Command = new Command('move')
     .summary('move a volume and its instances to another host')
     .description(
@@ -65,7 +65,7 @@ async function askAboutMirror(cli: Cli, name: string): Promise<void> {
   if (!volume.mirror?.notMirrored?.length) return;
 
   for (const warning of rebuildWarnings(volume, 'the move'))
-    await confirmSurprise(cli, warning, { plan: cli.endAtQuestion !== undefined });
+    await confirmSideEffect(cli, warning, { plan: cli.endAtQuestion !== undefined });
 }
 
 export async function confirmLeftData(
@@ -115,7 +115,7 @@ export async function followMove(
   const { subject, job, from, to, volumes } = move;
   const [first = subject] = volumes;
   if (isDetached) {
-    if (isData(cli)) await printData(cli, begun);
+    if (isMachineOutput(cli)) await printData(cli, begun);
     cli.note(`To check progress: skep volume show ${first}`);
     return exitCodes.done;
   }
@@ -123,7 +123,7 @@ export async function followMove(
   const end = await followJob(cli, volumeIdOf(first), job, { label: subject });
   const after = await Promise.all(volumes.map((name) => findVolume(cli, name)));
   const hasMoved = after[0]?.home === to;
-  if (isData(cli)) await printData(cli, { ...begun, ...end, home: after[0]?.home });
+  if (isMachineOutput(cli)) await printData(cli, { ...begun, ...end, home: after[0]?.home });
   else if (end.outcome === 'done') cli.print(`${subject}: ${end.text}.`);
   if (end.outcome !== 'done') {
     cli.warn(`skep: ${hasMoved ? subject : `the move of ${subject} was aborted`}: ${end.text}`);

@@ -1,9 +1,9 @@
 import { expect, test } from 'vitest';
 import { buildActual } from '../../../test/kit/builders.ts';
 import { virtualClock } from '../../../test/kit/virtual-clock.ts';
-import type { Cli } from '../cli.ts';
 import { type Line, shownText } from '../core/escape.ts';
 import { painter } from '../core/format.ts';
+import type { Cli } from '../session/cli.ts';
 import { watchUsers } from './new-data.ts';
 
 const data = { domain: 'shop', name: 'data' };

@@ -1,16 +1,15 @@
 /** Follows a backup, restore or import to completion, then watches the services start on the new data. */
 
-import { withTimes } from '../../api/moments.ts';
 import type { Why } from '../../api/status/why-shapes.ts';
 import { SkepError } from '../../base/core/errors.ts';
 import { hasCrashedSince } from '../../model/crash-time.ts';
 import { isSameVolume, type VolumeId, volumeText } from '../../model/volume-use.ts';
-import type { Cli } from '../cli.ts';
 import { painted } from '../core/escape.ts';
 import { exitCodes } from '../core/exit-codes.ts';
-import { formatTime } from '../core/format.ts';
 import { whyLines } from '../core/prose.ts';
-import { follow } from '../follow.ts';
+import { follow } from '../progress/follow.ts';
+import type { Cli } from '../session/cli.ts';
+import { withLocalTimes } from '../session/local-times.ts';
 import { findVolume } from './find.ts';
 import { followJob } from './follow-job.ts';
 
@@ -18,12 +17,6 @@ const pollMs = 500;
 /** A database that cannot read its files fails right away. */
 const steadyMs = 5_000;
 const watchMs = 120_000;
-
-export const timeText = ({ io }: Cli, at: number): string =>
-  formatTime(at, io.offsetMinutes(at)).slice(0, 19);
-
-/** Formats the timestamps in the text as local time. */
-export const withLocalTimes = (cli: Cli, text: string): string => withTimes(text, (at) => timeText(cli, at));
 
 export const volumeIfAny = (cli: Cli, id: VolumeId) =>
   findVolume(cli, volumeText(id)).catch((error: unknown) => {

@@ -1,15 +1,15 @@
 /** How commands select a restore point. */
 
-import { backupCaveats } from '../../api/volumes/backup-text.ts';
 import type { PointChoice, RestorePoint } from '../../api/volumes/restore-points.ts';
 import { pointText, searchWarnings } from '../../api/volumes/restore-points.ts';
 import { SkepError } from '../../base/core/errors.ts';
 import type { VolumeId } from '../../model/volume-use.ts';
 import { volumeText } from '../../model/volume-use.ts';
-import type { Cli } from '../cli.ts';
+import { backupCaveats } from '../../wording/volumes/backup-text.ts';
 import { parseTime } from '../core/period.ts';
+import type { Cli } from '../session/cli.ts';
+import { withLocalTimes } from '../session/local-times.ts';
 import { parseVolume } from './find.ts';
-import { withLocalTimes } from './new-data.ts';
 
 export const pointArgument = [
   '<volume>',

@@ -1,15 +1,15 @@
 /** `skep volume rm`: the only command that deletes data that has ever been active. */
 
 import type { VolumeView } from '../../api/volumes/volume-routes.ts';
-import { inUse, removalLines, setName, setText } from '../../api/volumes/volume-text.ts';
 import { SkepError } from '../../base/core/errors.ts';
 import { volumeText } from '../../model/volume-use.ts';
-import { type Cli, runCli } from '../cli.ts';
-import { Command } from '../command.ts';
-import { withGlobals } from '../flags.ts';
-import { checkRequest } from '../grammar/check-request.ts';
-import type { Host } from '../io.ts';
-import { confirm } from '../prompt.ts';
+import { removalLines, setName, setText, volumeInUseError } from '../../wording/volumes/volume-text.ts';
+import { Command } from '../parsing/command.ts';
+import { withGlobals } from '../parsing/flags.ts';
+import { checkRequest } from '../session/check-request.ts';
+import { type Cli, runCli } from '../session/cli.ts';
+import { confirm } from '../session/prompt.ts';
+import type { CliProcess } from '../terminal/io.ts';
 import { printComparison } from './compare.ts';
 import { findVolume, parseVolume } from './find.ts';
 
@@ -27,7 +27,7 @@ Examples:
   $ skep volume rm data
   $ skep volume rm shop/data@2`;
 
-export function volumeRemoveCommand(host: Host): Command {
+export function volumeRemoveCommand(host: CliProcess): Command {
   const command: Command = new Command('rm')
     .aliases(['remove', 'delete'])
     .summary('delete volumes or their old copies')
@@ -85,7 +85,7 @@ async function remove(cli: Cli, texts: readonly string[], isLost: boolean): Prom
 
 function whole(volume: VolumeView, isLost: boolean, now: number): Doomed {
   const { text, homeState } = volume;
-  const refusal = isLost ? undefined : inUse(volume, homeState === 'away');
+  const refusal = isLost ? undefined : volumeInUseError(volume, homeState === 'away');
   if (refusal !== undefined) throw refusal;
   return {
     text,

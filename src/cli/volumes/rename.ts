@@ -1,10 +1,10 @@
 /** `skep volume rename`. It does not prompt, because renaming back undoes it. */
 
 import { volumeText } from '../../model/volume-use.ts';
-import { type Cli, isData, printData, runCli } from '../cli.ts';
-import { Command } from '../command.ts';
-import { withGlobals } from '../flags.ts';
-import type { Host } from '../io.ts';
+import { Command } from '../parsing/command.ts';
+import { withGlobals } from '../parsing/flags.ts';
+import { type Cli, isMachineOutput, printData, runCli } from '../session/cli.ts';
+import type { CliProcess } from '../terminal/io.ts';
 import { parseVolume, volumeArgument } from './find.ts';
 
 const manual = `
@@ -21,7 +21,7 @@ Examples:
   $ skep volume rename data orders
   $ skep volume rename blog/pg blog-new/pg`;
 
-export function volumeRenameCommand(host: Host): Command {
+export function volumeRenameCommand(host: CliProcess): Command {
   const command: Command = new Command('rename')
     .summary('rename a volume, or reassign it to another application')
     .description('Renames a volume, or reassigns it to another application.')
@@ -36,7 +36,7 @@ export function volumeRenameCommand(host: Host): Command {
 async function rename(cli: Cli, from: string, to: string): Promise<undefined> {
   const request = { params: parseVolume(from), body: parseVolume(to) };
   const { volume, isInFile } = await cli.client.call('renameVolume', request, { signal: cli.signal });
-  if (isData(cli)) await printData(cli, volume);
+  if (isMachineOutput(cli)) await printData(cli, volume);
   else if (cli.format === 'name') cli.print(volume.text);
   cli.note(`Renamed volume ${volumeText(request.params)} to ${volume.text}.`);
 

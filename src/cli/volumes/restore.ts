@@ -2,23 +2,24 @@
 
 import type { RouteInput } from '../../api/endpoints.ts';
 import type { VolumeRestorePlan } from '../../api/volumes/backup-routes.ts';
-import { oldCopyText } from '../../api/volumes/backup-text.ts';
 import { pointText } from '../../api/volumes/restore-points.ts';
 import type { VolumeId } from '../../model/volume-use.ts';
 import { volumeText } from '../../model/volume-use.ts';
-import { type Cli, runCli } from '../cli.ts';
-import { Command } from '../command.ts';
+import { oldCopyText } from '../../wording/volumes/backup-text.ts';
 import { exitCodes } from '../core/exit-codes.ts';
 import { formatAge } from '../core/format.ts';
-import { whileAnswering } from '../feeds.ts';
-import { withGlobals } from '../flags.ts';
-import type { Host } from '../io.ts';
-import { confirm } from '../prompt.ts';
+import { Command } from '../parsing/command.ts';
+import { withGlobals } from '../parsing/flags.ts';
+import { type Cli, runCli } from '../session/cli.ts';
+import { whileServerResponds } from '../session/feeds.ts';
+import { withLocalTimes } from '../session/local-times.ts';
+import { confirm } from '../session/prompt.ts';
+import type { CliProcess } from '../terminal/io.ts';
 import { fetchClusterBackup } from './backup.ts';
 import { type SourceFlags, searchDeadlineMs, sourceOf, targetHelp, withSourceFlags } from './backup-flags.ts';
 import { warnOfDataBeside } from './beside.ts';
 import { parseVolume } from './find.ts';
-import { allowMissingOption, isDone, volumeIfAny, watchUsers, withLocalTimes } from './new-data.ts';
+import { allowMissingOption, isDone, volumeIfAny, watchUsers } from './new-data.ts';
 import { atOption, parsePoint, pointArgument, pointHelp } from './point-flags.ts';
 
 interface RestoreFlags extends SourceFlags {
@@ -42,7 +43,7 @@ Examples:
   $ skep volume restore data 4f2a91c0 --host host-b
   $ skep volume restore shop/data --from s3:s3.example.com/backups/shop --yes < password`;
 
-export function volumeRestoreCommand(host: Host): Command {
+export function volumeRestoreCommand(host: CliProcess): Command {
   const command: Command = withSourceFlags(new Command('restore'))
     .summary('restore a volume from a backup')
     .description(
@@ -109,7 +110,7 @@ async function restore(
     cell,
     ...(point?.kind === 'backup' ? { backup: point.id } : { point: point?.id }),
   };
-  const { jobId } = await whileAnswering(cli, 'Reading the repository', ({ signal }) =>
+  const { jobId } = await whileServerResponds(cli, 'Reading the repository', ({ signal }) =>
     cli.client.call('restoreVolume', { params, body }, { signal, deadlineMs: searchDeadlineMs }),
   );
   if (
@@ -131,7 +132,7 @@ async function restore(
 }
 
 function fetchPlan(cli: Cli, params: VolumeId, body: Request): Promise<VolumeRestorePlan> {
-  return whileAnswering(cli, 'Reading the repository', ({ signal }) =>
+  return whileServerResponds(cli, 'Reading the repository', ({ signal }) =>
     cli.client.call('planVolumeRestore', { params, body }, { signal, deadlineMs: searchDeadlineMs }),
   );
 }

@@ -1,22 +1,22 @@
 /** `skep volume standby` and `skep volume takeover`. */
 
 import { checkTimeoutMs } from '../../api/volumes/copy-checks.ts';
-import { standbyCopyOf, whyNoStandby } from '../../api/volumes/standby.ts';
-import { takeoverLines, takeoverRequest } from '../../api/volumes/takeover-text.ts';
-import { copyAtLength } from '../../api/volumes/volume-copy-text.ts';
 import { wayText } from '../../base/core/advice.ts';
 import { SkepError } from '../../base/core/errors.ts';
 import { standbySettingSchema } from '../../model/volume-standby.ts';
 import { type Mounting, type VolumeId, volumeMounts, volumesOf, volumeText } from '../../model/volume-use.ts';
-import { type Cli, isData, printData, runCli } from '../cli.ts';
-import { Command, Option } from '../command.ts';
+import { standbyCopyOf, whyNoStandby } from '../../rules/standby.ts';
+import { takeoverLines, takeoverRequest } from '../../wording/volumes/takeover-text.ts';
+import { copyDetails } from '../../wording/volumes/volume-copy-text.ts';
 import { exitCodes } from '../core/exit-codes.ts';
 import { formatTime } from '../core/format.ts';
 import { parseDurationMs } from '../core/quantity.ts';
-import { whileAnswering } from '../feeds.ts';
-import { withGlobals } from '../flags.ts';
-import type { Host } from '../io.ts';
-import { confirm } from '../prompt.ts';
+import { Command, Option } from '../parsing/command.ts';
+import { withGlobals } from '../parsing/flags.ts';
+import { type Cli, isMachineOutput, printData, runCli } from '../session/cli.ts';
+import { whileServerResponds } from '../session/feeds.ts';
+import { confirm } from '../session/prompt.ts';
+import type { CliProcess } from '../terminal/io.ts';
 import { warnOfDataBeside } from './beside.ts';
 import { printComparison } from './compare.ts';
 import { findVolume, parseVolume, volumeArgument } from './find.ts';
@@ -55,7 +55,7 @@ function duration(flag: string, field: 'everyMs' | 'pauseLimitMs', description: 
   });
 }
 
-export function volumeStandbyCommand(host: Host): Command {
+export function volumeStandbyCommand(host: CliProcess): Command {
   const command: Command = new Command('standby')
     .summary('keep a standby copy of a volume on another host')
     .description(
@@ -106,8 +106,8 @@ async function turnOn(cli: Cli, params: VolumeId, flags: StandbyFlags): Promise<
   const hasFailed = end !== undefined && end.outcome !== 'done';
   const volume = await findVolume(cli, text);
   if (hasFailed) cli.warn(`skep: the sync of ${text} was aborted: ${end.text}`);
-  if (isData(cli)) await printData(cli, volume);
-  else cli.print(`Standby copy of ${text}: ${copyAtLength(volume, cli.io.clock.now())}.`);
+  if (isMachineOutput(cli)) await printData(cli, volume);
+  else cli.print(`Standby copy of ${text}: ${copyDetails(volume, cli.io.clock.now())}.`);
   if (hasFailed) return exitCodes.failed;
   for (const problem of volume.problems) cli.warn(`warning: ${text}: ${problem.text}; ${problem.hint}`);
   return exitCodes.done;
@@ -135,7 +135,7 @@ async function turnOff(cli: Cli, params: VolumeId): Promise<number> {
   }
 
   const answer = await cli.client.call('removeStandby', { params }, { signal: cli.signal });
-  if (isData(cli)) await printData(cli, answer);
+  if (isMachineOutput(cli)) await printData(cli, answer);
   else cli.print(`Standby copies are disabled for ${answer.volumes.join(', ')}.`);
   return exitCodes.done;
 }
@@ -188,7 +188,7 @@ the command fails. Run it again to review the damage and fail over anyway.
 Example:
   $ skep volume takeover data`;
 
-export function volumeTakeoverCommand(host: Host): Command {
+export function volumeTakeoverCommand(host: CliProcess): Command {
   const command: Command = new Command('takeover')
     .summary('fail over to the standby copy')
     .description(
@@ -211,14 +211,14 @@ async function takeOver(cli: Cli, params: VolumeId): Promise<undefined> {
   await warnOfDataBeside(cli, params, plan.to);
   await confirm(cli, `Fail over to the standby copy of ${names} on ${plan.to}?`);
 
-  const done = await whileAnswering(cli, 'Checking the standby copy', (limits) =>
+  const done = await whileServerResponds(cli, 'Checking the standby copy', (limits) =>
     client.call(
       'takeOverVolume',
       { params, body: takeoverRequest(plan) },
       { ...limits, deadlineMs: checkTimeoutMs },
     ),
   );
-  if (isData(cli)) return await printData(cli, done).then(() => undefined);
+  if (isMachineOutput(cli)) return await printData(cli, done).then(() => undefined);
 
   cli.print(`Failed over ${names} to ${done.to}.`);
   const { users } = await findVolume(cli, volumeText(params));

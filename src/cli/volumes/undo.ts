@@ -1,19 +1,19 @@
 /** `skep rollback --data`: rolls back an LRP's definition together with its volume data. */
 
 import type { UndoPlan } from '../../api/volumes/undo-routes.ts';
-import { undoLines } from '../../api/volumes/undo-text.ts';
 import { SkepError } from '../../base/core/errors.ts';
 import { defaults } from '../../model/defaults.ts';
 import type { ProcessGuid } from '../../model/ids.ts';
 import { volumeText } from '../../model/volume-use.ts';
-import { type Cli, isData, printData } from '../cli.ts';
+import { undoLines } from '../../wording/volumes/undo-text.ts';
 import { exitCodes } from '../core/exit-codes.ts';
-import { checkRequest } from '../grammar/check-request.ts';
-import { findLrp } from '../lookup.ts';
-import { confirm } from '../prompt.ts';
-import type { PolicyFlags } from '../updates/policy-flags.ts';
-import { awaitEveryCell } from '../workloads/await-every-cell.ts';
-import { awaitLrp } from '../workloads/await-lrp.ts';
+import { findLrp } from '../names/lookup.ts';
+import { awaitEveryCell } from '../progress/await-every-cell.ts';
+import { awaitLrp } from '../progress/await-lrp.ts';
+import type { PolicyFlags } from '../progress/policy-flags.ts';
+import { checkRequest } from '../session/check-request.ts';
+import { type Cli, isMachineOutput, printData } from '../session/cli.ts';
+import { confirm } from '../session/prompt.ts';
 import { followJob } from './follow-job.ts';
 
 /** These flags do not apply, since all instances stop at once. */
@@ -43,7 +43,7 @@ export async function rollBackWithData(
       params: { guid },
       body: { from: plan.from, to: plan.to, snapshots },
     });
-    if (isData(cli)) await printData(cli, plan);
+    if (isMachineOutput(cli)) await printData(cli, plan);
     else for (const line of lines) cli.print(line);
     return exitCodes.done;
   }

@@ -1,14 +1,14 @@
 /** `skep volume use`: lists a volume's copies or makes one of them active. */
 
-import { rebuildWarnings } from '../../api/mirror/text.ts';
 import type { SetRow } from '../../api/volumes/undo-routes.ts';
 import { SkepError } from '../../base/core/errors.ts';
 import { type VolumeId, volumeText } from '../../model/volume-use.ts';
-import { type Cli, isData, printData, runCli } from '../cli.ts';
-import { Command } from '../command.ts';
-import { withGlobals } from '../flags.ts';
-import type { Host } from '../io.ts';
-import { confirm } from '../prompt.ts';
+import { rebuildWarnings } from '../../wording/mirror/text.ts';
+import { Command } from '../parsing/command.ts';
+import { withGlobals } from '../parsing/flags.ts';
+import { type Cli, isMachineOutput, printData, runCli } from '../session/cli.ts';
+import { confirm } from '../session/prompt.ts';
+import type { CliProcess } from '../terminal/io.ts';
 import { warnOfDataBeside } from './beside.ts';
 import { parseVolume, volumeArgument } from './find.ts';
 import { followJob } from './follow-job.ts';
@@ -26,7 +26,7 @@ Examples:
   $ skep volume use data
   $ skep volume use data k3v9x2m7q1c4p`;
 
-export function volumeUseCommand(host: Host): Command {
+export function volumeUseCommand(host: CliProcess): Command {
   const command: Command = new Command('use')
     .summary('switch a volume to a snapshot or an old copy')
     .description('Switches a volume to another copy of its data, such as a snapshot.')
@@ -81,12 +81,12 @@ async function use(cli: Cli, params: VolumeId, wanted: string | undefined): Prom
   const end = job === undefined ? undefined : await followJob(cli, params, job);
   if (end !== undefined && end.outcome !== 'done')
     throw new SkepError('InvalidStateTransition', `volume ${name} was not switched: ${end.text}`);
-  if (isData(cli)) await printData(cli, set);
+  if (isMachineOutput(cli)) await printData(cli, set);
   else cli.print(`Volume ${name} now uses copy ${set.id} on ${set.cellId}.`);
 }
 
 async function list(cli: Cli, name: string, rows: readonly SetRow[]): Promise<void> {
-  if (isData(cli)) return await printData(cli, rows);
+  if (isMachineOutput(cli)) return await printData(cli, rows);
   for (const { id, epoch, text } of rows)
     cli.print(cli.format === 'name' ? id : `${id}  epoch ${epoch}  ${text}`);
   const isChoice = rows.some(({ kind }) => kind !== 'current' && kind !== 'standby');

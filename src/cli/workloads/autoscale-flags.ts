@@ -4,8 +4,8 @@ import { SkepError } from '../../base/core/errors.ts';
 import type { Autoscale } from '../../model/autoscale.ts';
 import type { DesiredLrpInput } from '../../model/desired-lrp.ts';
 import { maxInstances } from '../../model/instance-name.ts';
-import { type Command, Option } from '../command.ts';
 import { parseDurationMs, parseWhole, wrongValue } from '../core/quantity.ts';
+import { type Command, Option } from '../parsing/command.ts';
 
 type Range = Pick<Autoscale, 'min' | 'max'>;
 

@@ -2,15 +2,16 @@
 
 import { logBytesIn, logLimitMax } from '../../model/log-limit.ts';
 import type { Mount } from '../../model/mount.ts';
-import type { Cli } from '../cli.ts';
-import { type Command } from '../command.ts';
 import { parseDurationMs, parseWhole, wrongValue } from '../core/quantity.ts';
+import { type Command } from '../parsing/command.ts';
+import { collect } from '../parsing/flags.ts';
+import type { Cli } from '../session/cli.ts';
+import { containerFlagFields } from '../workload-flags/container-flags.ts';
+import { collectMounts, type SpecFlags, specOf, withSpecFlags } from '../workload-flags/spec-flags.ts';
 import { parseCheck } from './check-flag.ts';
-import { containerFlagFields } from './container-flags.ts';
 import { type LrpPlacementFlags, lrpPlacementOf, withLrpPlacementFlags } from './placement-flags.ts';
 import { type ServiceFlags, serviceFieldsOf, withServiceFlags } from './service-flags.ts';
 import { collectSidecars, type NamedSidecar } from './sidecar-flag.ts';
-import { collect, collectMounts, type SpecFlags, specOf, withSpecFlags } from './spec-flags.ts';
 
 export interface LrpFlags extends SpecFlags, LrpPlacementFlags, ServiceFlags {
   readonly check?: readonly string[];

@@ -1,9 +1,9 @@
 /** The placement flags of `run` and `task run`. */
 
 import { SkepError } from '../../base/core/errors.ts';
-import { type Command } from '../command.ts';
 import { parseFixedPort, parseWhole } from '../core/quantity.ts';
-import { collect } from './spec-flags.ts';
+import { type Command } from '../parsing/command.ts';
+import { collect } from '../parsing/flags.ts';
 
 export interface PlacementFlags {
   readonly os?: string;

@@ -4,10 +4,10 @@ import type { Plan } from '../../api/status/plan-shapes.ts';
 import { SkepError } from '../../base/core/errors.ts';
 import { type DesiredLrp, indexesText, isWanted } from '../../model/desired-lrp.ts';
 import type { ProcessGuid } from '../../model/ids.ts';
-import { type Cli, isData, printData } from '../cli.ts';
 import { exitCodes } from '../core/exit-codes.ts';
-import { listInstances } from '../lookup.ts';
-import { askPlan, printPlan } from '../prompt.ts';
+import { listInstances } from '../names/lookup.ts';
+import { type Cli, isMachineOutput, printData } from '../session/cli.ts';
+import { askPlan, printPlan } from '../session/prompt.ts';
 
 export interface PlanFlag {
   readonly plan?: boolean;
@@ -51,8 +51,8 @@ export async function printPlans<T>(
 ): Promise<number> {
   const plans: LrpPlan[] = [];
   for (const item of items) plans.push(...[(await planOf(item)) ?? []].flat());
-  if (isData(cli)) await printData(cli, plans);
-  for (const [at, plan] of isData(cli) ? [] : plans.entries()) {
+  if (isMachineOutput(cli)) await printData(cli, plans);
+  for (const [at, plan] of isMachineOutput(cli) ? [] : plans.entries()) {
     if (at > 0 && cli.format !== 'name') cli.print('');
     await printPlan(cli, plan);
   }

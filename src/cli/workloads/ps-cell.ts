@@ -3,10 +3,10 @@ import { resolveName } from '../../client/names.ts';
 import { allPages } from '../../client/pages.ts';
 import type { ActualLrp } from '../../model/actual-lrp.ts';
 import { instanceName } from '../../model/instance-name.ts';
-import { type Cli, printListing } from '../cli.ts';
 import { instanceColumns } from '../core/rows.ts';
-import { liveTable } from '../live-table.ts';
-import { findLrp } from '../lookup.ts';
+import { findLrp } from '../names/lookup.ts';
+import { liveTable } from '../progress/live-table.ts';
+import { type Cli, printListing } from '../session/cli.ts';
 
 /** @param lrp limits the list to this LRP's instances */
 export async function listOnCell(

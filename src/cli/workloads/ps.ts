@@ -1,20 +1,20 @@
 /** `skep ps`: lists LRPs, or the instances of one. */
 
 import type { LrpView } from '../../api/endpoints.ts';
-import { asleepWords, isAsleep } from '../../api/workloads/autoscale-text.ts';
-import { sidecarsText } from '../../api/workloads/sidecar-text.ts';
 import type { ActualLrp } from '../../model/actual-lrp.ts';
 import { lrpNameOf } from '../../model/application-names.ts';
 import { instanceName } from '../../model/instance-name.ts';
-import { orApplication } from '../applications/here.ts';
-import { type Cli, printListing, runCli } from '../cli.ts';
-import { Command, Option } from '../command.ts';
+import { asleepWords, isAsleep } from '../../wording/workloads/autoscale-text.ts';
+import { sidecarsText } from '../../wording/workloads/sidecar-text.ts';
 import { instanceColumns, lrpColumns } from '../core/rows.ts';
 import { parseTarget, type Target } from '../core/target.ts';
-import { withGlobals } from '../flags.ts';
-import type { Host } from '../io.ts';
-import { liveTable } from '../live-table.ts';
-import { findContainer, listInstances, listLrps, noSuchInstance } from '../lookup.ts';
+import { orApplication } from '../names/application-here.ts';
+import { findContainer, listInstances, listLrps, noSuchInstance } from '../names/lookup.ts';
+import { Command, Option } from '../parsing/command.ts';
+import { withGlobals } from '../parsing/flags.ts';
+import { liveTable } from '../progress/live-table.ts';
+import { type Cli, printListing, runCli } from '../session/cli.ts';
+import type { CliProcess } from '../terminal/io.ts';
 
 interface Flags {
   readonly watch?: boolean;
@@ -41,7 +41,7 @@ Examples:
   $ skep ps .
   $ skep ps -o name`;
 
-export function psCommand(host: Host): Command {
+export function psCommand(host: CliProcess): Command {
   const command = new Command('ps')
     .description('Lists all services, or the instances of one service.')
     .argument(

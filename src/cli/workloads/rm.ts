@@ -9,16 +9,16 @@ import { messageOf, SkepError } from '../../base/core/errors.ts';
 import { plural, someOf } from '../../base/core/text.ts';
 import { watchRows } from '../../client/retry.ts';
 import type { ProcessGuid } from '../../model/ids.ts';
-import { type Cli, isData, printData, runCli } from '../cli.ts';
-import { Command } from '../command.ts';
 import { exitCodeOf, exitCodes } from '../core/exit-codes.ts';
-import { type WaitFlags, withGlobals, withWaitFlags } from '../flags.ts';
-import { follow, polled, whenChanged } from '../follow.ts';
-import { checkRequest } from '../grammar/check-request.ts';
-import type { Host } from '../io.ts';
-import { findLrp, placesOf, requireWholeName, type Stray, straysOf } from '../lookup.ts';
-import { confirm } from '../prompt.ts';
+import { findLrp, requireWholeName, type StrayContainer, strayLocations, straysOf } from '../names/lookup.ts';
+import { Command } from '../parsing/command.ts';
+import { type WaitFlags, withGlobals, withWaitFlags } from '../parsing/flags.ts';
+import { follow, pollEvery, whenChanged } from '../progress/follow.ts';
 import { tellLostLogins } from '../routes/of-login.ts';
+import { checkRequest } from '../session/check-request.ts';
+import { type Cli, isMachineOutput, printData, runCli } from '../session/cli.ts';
+import { confirm } from '../session/prompt.ts';
+import type { CliProcess } from '../terminal/io.ts';
 import { tellImageData } from '../volumes/image-data.ts';
 import { type PlanFlag, planEnd, printPlans } from './plans.ts';
 
@@ -42,7 +42,7 @@ Examples:
   $ skep rm hello
   $ skep rm hello worker --yes`;
 
-export function rmCommand(host: Host): Command {
+export function rmCommand(host: CliProcess): Command {
   const command = new Command('rm')
     .description('Removes services and all their instances.')
     .argument('<name...>', 'service name');
@@ -84,7 +84,7 @@ async function remove(cli: Cli, names: readonly string[], flags: WaitFlags & Pla
   await confirm(cli, `Remove ${guids.join(', ')} (${plural(instances, 'instance')})?`);
   const codes = await Promise.all(all.map((one) => removeOne(cli, one, flags)));
   const removed = guids.filter((_, at) => codes[at] === exitCodes.done);
-  if (isData(cli))
+  if (isMachineOutput(cli))
     await printData(
       cli,
       removed.map((guid) => ({ guid })),
@@ -141,8 +141,8 @@ function volumesStay(volumes: readonly string[]): string {
 
 /** Waits for the record to be deleted, then for strays on connected cells to stop. */
 async function untilGone(cli: Cli, { guid, isKnown }: Doomed, timeoutMs: number): Promise<void> {
-  const ending = (strays: readonly Stray[]) => strays.filter(({ isAway }) => isAway !== true);
-  const left = await follow<readonly Stray[] | undefined>(cli, {
+  const ending = (strays: readonly StrayContainer[]) => strays.filter(({ isAway }) => isAway !== true);
+  const left = await follow<readonly StrayContainer[] | undefined>(cli, {
     what: 'the removal',
     howToWatch: `skep why ${guid}`,
     timeoutMs,
@@ -151,14 +151,14 @@ async function untilGone(cli: Cli, { guid, isKnown }: Doomed, timeoutMs: number)
         if (rows.size === 0) break;
         yield undefined;
       }
-      yield* polled(retry, lookEveryMs, () => straysOf(cli, guid));
+      yield* pollEvery(retry, lookEveryMs, () => straysOf(cli, guid));
     },
     isDone: (strays) => strays !== undefined && ending(strays).length === 0,
     news: whenChanged((strays) => {
       if (strays === undefined) return `${guid} is stopping; waiting for its instances to exit.`;
       const open = ending(strays);
       if (open.length === 0) return '';
-      return `${guid}: waiting for ${plural(open.length, 'older container')} to stop: ${placesOf(open)}.`;
+      return `${guid}: waiting for ${plural(open.length, 'older container')} to stop: ${strayLocations(open)}.`;
     }),
   });
   await tellRemoved(cli, guid, left ?? []);
@@ -180,6 +180,6 @@ async function tellRemoved(
   if (left.length === 0) return;
   const what = left.length === 1 ? 'An older container is' : `${left.length} older containers are`;
   cli.warn(
-    `${what} on hosts that are down, and will be stopped when those hosts reconnect: ${placesOf(left)}.`,
+    `${what} on hosts that are down, and will be stopped when those hosts reconnect: ${strayLocations(left)}.`,
   );
 }

@@ -1,21 +1,20 @@
 /** `skep run`: starts a new LRP. */
 
 import { joinedText, unkeptText } from '../../api/volumes/kept-data.ts';
-import { noRouteNote } from '../../api/workloads/autoscale-text.ts';
 import { lrpNameOf } from '../../model/application-names.ts';
 import { defaultDomain } from '../../model/defaults.ts';
 import type { DesiredLrp } from '../../model/desired-lrp.ts';
 import type { ProcessGuid } from '../../model/ids.ts';
 import { maxInstances } from '../../model/instance-name.ts';
 import { tcpPortsOf } from '../../model/service.ts';
-import { applicationHere } from '../applications/here.ts';
-import { type Cli, isData, printData, runCli } from '../cli.ts';
-import { Command } from '../command.ts';
+import { noRouteNote } from '../../wording/workloads/autoscale-text.ts';
 import { parseWhole } from '../core/quantity.ts';
-import { type WaitFlags, withGlobals, withWaitFlags } from '../flags.ts';
-import type { Host } from '../io.ts';
-import { listLrps } from '../lookup.ts';
-import { confirm, mayAsk } from '../prompt.ts';
+import { applicationHere } from '../names/application-here.ts';
+import { listLrps } from '../names/lookup.ts';
+import { Command } from '../parsing/command.ts';
+import { type WaitFlags, withGlobals, withWaitFlags } from '../parsing/flags.ts';
+import { awaitEveryCell } from '../progress/await-every-cell.ts';
+import { awaitLrp } from '../progress/await-lrp.ts';
 import {
   addRoutes,
   checkRoutes,
@@ -25,13 +24,14 @@ import {
   thenAddRoutes,
   withRouteOption,
 } from '../routes/of-lrp.ts';
+import { type Cli, isMachineOutput, printData, runCli } from '../session/cli.ts';
+import { confirm, mayAsk } from '../session/prompt.ts';
+import type { CliProcess } from '../terminal/io.ts';
 import { tellImageData } from '../volumes/image-data.ts';
 import { keepStandby, planStandby, standbyFlag } from '../volumes/standby.ts';
+import { inFlags } from '../workload-flags/spec-flags.ts';
 import { type AutoscaleFlags, autoscaleOf, withAutoscaleFlags } from './autoscale-flags.ts';
-import { awaitEveryCell } from './await-every-cell.ts';
-import { awaitLrp } from './await-lrp.ts';
 import { type LrpFlags, lrpFieldsOf, withLrpFlags } from './lrp-flags.ts';
-import { inFlags } from './spec-flags.ts';
 import { type WatchFlags, watchImageOf, withWatchFlags } from './watch-flags.ts';
 
 interface Flags extends AutoscaleFlags, LrpFlags, RouteOption, WaitFlags, WatchFlags {
@@ -79,7 +79,7 @@ Examples:
   $ skep run coder registry.local/coder:2 --autoscale 2..10 --cpu-percent 70
   $ skep run shipper fluent-bit:3 --every-cell`;
 
-export function runCommand(host: Host): Command {
+export function runCommand(host: CliProcess): Command {
   const command = new Command('run')
     .description('Runs an image as a long-running service.')
     .usage('[OPTIONS] NAME IMAGE [-- COMMAND ARGUMENTS…]')
@@ -193,7 +193,7 @@ async function follow(cli: Cli, desired: DesiredLrp, flags: Flags): Promise<numb
   const guid = desired.guid;
   if (cli.format === 'name') cli.print(guid);
   if (flags.detach === true) {
-    if (isData(cli)) await printData(cli, desired);
+    if (isMachineOutput(cli)) await printData(cli, desired);
     else cli.note(`Created ${guid}. To check its progress: skep ps ${guid}`);
     return 0;
   }
@@ -203,7 +203,7 @@ async function follow(cli: Cli, desired: DesiredLrp, flags: Flags): Promise<numb
     desired.everyCell === true
       ? await awaitEveryCell(cli, { desired, timeoutMs, takeBack })
       : await awaitLrp(cli, { guid, wanted: desired.instances, desired, timeoutMs, takeBack });
-  if (isData(cli))
+  if (isMachineOutput(cli))
     await printData(cli, await client.call('getLrp', { params: { guid: guid as ProcessGuid } }, { signal }));
   return code;
 }

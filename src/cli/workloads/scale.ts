@@ -3,16 +3,16 @@
 import { leavesText } from '../../api/volumes/kept-data.ts';
 import { plural } from '../../base/core/text.ts';
 import { maxInstances } from '../../model/instance-name.ts';
-import { previewScale } from '../cells/preview.ts';
-import { type Cli, isData, printData, runCli } from '../cli.ts';
-import { Command, planOption } from '../command.ts';
 import { parseWhole } from '../core/quantity.ts';
-import { type WaitFlags, withGlobals, withWaitFlags } from '../flags.ts';
-import type { Host } from '../io.ts';
-import { findLrp, requireWholeName } from '../lookup.ts';
+import { previewScale } from '../hosts/preview.ts';
+import { findLrp, requireWholeName } from '../names/lookup.ts';
+import { Command, planOption } from '../parsing/command.ts';
+import { type WaitFlags, withGlobals, withWaitFlags } from '../parsing/flags.ts';
+import { awaitLrp } from '../progress/await-lrp.ts';
 import { tellLostLogins } from '../routes/of-login.ts';
+import { type Cli, isMachineOutput, printData, runCli } from '../session/cli.ts';
+import type { CliProcess } from '../terminal/io.ts';
 import { tellImageData } from '../volumes/image-data.ts';
-import { awaitLrp } from './await-lrp.ts';
 
 const manual = `
 Scaling down stops the instances with the highest indexes, and scaling to 0 stops the
@@ -25,7 +25,7 @@ Examples:
   $ skep scale hello 10
   $ skep scale hello 0 --detach`;
 
-export function scaleCommand(host: Host): Command {
+export function scaleCommand(host: CliProcess): Command {
   const command = new Command('scale')
     .description('Sets the number of instances of a service.')
     .usage('[OPTIONS] NAME N')
@@ -37,7 +37,7 @@ export function scaleCommand(host: Host): Command {
       if (flags.plan === true) return await previewScale(cli, name, instances);
 
       const code = await scale(cli, name, instances, flags);
-      if (isData(cli)) await printData(cli, await findLrp(cli, name));
+      if (isMachineOutput(cli)) await printData(cli, await findLrp(cli, name));
       return code;
     }),
   );
@@ -46,7 +46,7 @@ export function scaleCommand(host: Host): Command {
 
 /** For `-o json`: the LRPs after a change, as `skep ps` lists them. */
 export async function printChanged(cli: Cli, lrps: readonly { readonly guid: string }[]): Promise<void> {
-  if (!isData(cli)) return;
+  if (!isMachineOutput(cli)) return;
   const guids = [...new Set(lrps.map(({ guid }) => guid))];
   await printData(cli, await Promise.all(guids.map((guid) => findLrp(cli, guid))));
 }

@@ -2,9 +2,9 @@
 
 import { SkepError } from '../../base/core/errors.ts';
 import type { PublishedPort } from '../../model/service.ts';
-import { type Command } from '../command.ts';
+import { type Command } from '../parsing/command.ts';
+import { collect } from '../parsing/flags.ts';
 import { parseEgress, parseExposed, parsePort, parsePublished } from './service-flag.ts';
-import { collect } from './spec-flags.ts';
 
 export interface ServiceFlags {
   readonly port?: readonly string[];

@@ -1,13 +1,13 @@
 /** `skep services`: lists services with their names, addresses and ports. */
 
 import type { ServiceView } from '../../api/networking/service-shapes.ts';
-import { portsText } from '../../api/networking/service-text.ts';
 import { allPages } from '../../client/pages.ts';
-import { printListing, runCli } from '../cli.ts';
-import { Command } from '../command.ts';
+import { portsText } from '../../wording/networking/service-text.ts';
 import type { Column } from '../core/table.ts';
-import { withGlobals } from '../flags.ts';
-import type { Host } from '../io.ts';
+import { Command } from '../parsing/command.ts';
+import { withGlobals } from '../parsing/flags.ts';
+import { printListing, runCli } from '../session/cli.ts';
+import type { CliProcess } from '../terminal/io.ts';
 
 const manual = `
 Every service with ports has an address that never changes and routes to a ready instance
@@ -42,7 +42,7 @@ const columns: readonly Column<ServiceView>[] = [
   },
 ];
 
-export function servicesCommand(host: Host): Command {
+export function servicesCommand(host: CliProcess): Command {
   const command = new Command('services')
     .description('Lists the DNS names, addresses and ports of services.')
     .argument('[app]', 'only list services in this application')

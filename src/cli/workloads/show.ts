@@ -1,14 +1,14 @@
 /** `skep show` for a service: prints its description and its instances. */
 
 import { describeService } from '../../wording/descriptions/service.ts';
-import { type Cli, isData, printData } from '../cli.ts';
-import { type Exit } from '../io.ts';
-import { findLrp } from '../lookup.ts';
-import { printDescription, timeFormatOf } from '../print-description.ts';
+import { findLrp } from '../names/lookup.ts';
+import { type Cli, isMachineOutput, printData } from '../session/cli.ts';
+import { printDescription, timeFormatOf } from '../session/print-description.ts';
+import { type Exit } from '../terminal/io.ts';
 
 export async function showLrp(cli: Cli, guid: string): Promise<Exit | undefined> {
   const view = await findLrp(cli, guid);
-  if (isData(cli)) return await printData(cli, view);
+  if (isMachineOutput(cli)) return await printData(cli, view);
   if (cli.format === 'name') {
     cli.print(guid);
     return;

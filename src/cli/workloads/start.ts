@@ -1,18 +1,18 @@
 /** `skep start`: starts LRPs that were stopped with `skep stop`. */
 
-import { isAsleep } from '../../api/workloads/autoscale-text.ts';
 import type { DesiredLrp } from '../../model/desired-lrp.ts';
-import { applicationIfAny } from '../applications/find.ts';
-import { wholeApplication } from '../applications/here.ts';
+import { isAsleep } from '../../wording/workloads/autoscale-text.ts';
 import { limitScope, type ScopeFlag, scopeOption } from '../applications/project-scope.ts';
 import { servicesOf, stoppedNeeds } from '../applications/services-of.ts';
-import { type Cli, runCli } from '../cli.ts';
-import { Command } from '../command.ts';
 import { exitCodes } from '../core/exit-codes.ts';
-import { type WaitFlags, withGlobals, withWaitFlags } from '../flags.ts';
-import type { Host } from '../io.ts';
-import { findLrp, requireWholeName } from '../lookup.ts';
-import { awaitEveryCell } from './await-every-cell.ts';
+import { wholeApplication } from '../names/application-here.ts';
+import { applicationIfAny } from '../names/find-application.ts';
+import { findLrp, requireWholeName } from '../names/lookup.ts';
+import { Command } from '../parsing/command.ts';
+import { type WaitFlags, withGlobals, withWaitFlags } from '../parsing/flags.ts';
+import { awaitEveryCell } from '../progress/await-every-cell.ts';
+import { type Cli, runCli } from '../session/cli.ts';
+import type { CliProcess } from '../terminal/io.ts';
 import { type Count, planCount, printPlans } from './plans.ts';
 import { printChanged, scale } from './scale.ts';
 
@@ -28,7 +28,7 @@ Examples:
   $ skep start hello
   $ skep start`;
 
-export function startCommand(host: Host): Command {
+export function startCommand(host: CliProcess): Command {
   const command = new Command('start')
     .description('Starts the specified services, or all stopped services in an application.')
     .argument('[name...]', 'service or application name');

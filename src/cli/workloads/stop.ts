@@ -1,24 +1,24 @@
 /** `skep stop`: stops all instances of LRPs and keeps their definitions, or replaces one instance. */
 
 import { leavesText } from '../../api/volumes/kept-data.ts';
-import { isAsleep } from '../../api/workloads/autoscale-text.ts';
 import { someOf } from '../../base/core/text.ts';
 import type { DesiredLrp } from '../../model/desired-lrp.ts';
 import { instanceName } from '../../model/instance-name.ts';
-import { wholeApplication } from '../applications/here.ts';
+import { isAsleep } from '../../wording/workloads/autoscale-text.ts';
 import { limitScope, type ScopeFlag, scopeOption } from '../applications/project-scope.ts';
 import { servicesOf } from '../applications/services-of.ts';
-import { type Cli, runCli } from '../cli.ts';
-import { Command } from '../command.ts';
 import { exitCodes } from '../core/exit-codes.ts';
 import { parseTarget } from '../core/target.ts';
-import { defaultTimeoutMs, type WaitFlags, withGlobals, withWaitFlags } from '../flags.ts';
-import type { Host } from '../io.ts';
-import { findLrp, placesOf, requireWholeName, straysOf } from '../lookup.ts';
-import { confirm } from '../prompt.ts';
+import { wholeApplication } from '../names/application-here.ts';
+import { findLrp, requireWholeName, strayLocations, straysOf } from '../names/lookup.ts';
+import { Command } from '../parsing/command.ts';
+import { defaultTimeoutMs, type WaitFlags, withGlobals, withWaitFlags } from '../parsing/flags.ts';
+import { awaitLrp } from '../progress/await-lrp.ts';
 import { tellLostLogins } from '../routes/of-login.ts';
+import { type Cli, runCli } from '../session/cli.ts';
+import { confirm } from '../session/prompt.ts';
+import type { CliProcess } from '../terminal/io.ts';
 import { tellImageData } from '../volumes/image-data.ts';
-import { awaitLrp } from './await-lrp.ts';
 import { type LrpPlan, planCount, planEnd, printPlans, requireIndex } from './plans.ts';
 import { printChanged } from './scale.ts';
 import { countAtStart } from './start.ts';
@@ -37,7 +37,7 @@ Examples:
   $ skep stop shop --plan
   $ skep stop --yes`;
 
-export function stopCommand(host: Host): Command {
+export function stopCommand(host: CliProcess): Command {
   const command = new Command('stop')
     .description('Stops services without removing them, or stops a single instance.')
     .argument('[name...]', 'service, application or NAME/INDEX');
@@ -150,6 +150,6 @@ async function warnAboutUnknownContainers(cli: Cli, guid: string): Promise<void>
   if (unknown.length === 0) return;
 
   cli.warn(
-    `Containers that are newer than the restored cluster state are still running: ${placesOf(unknown)}. To remove them together with the service: skep rm ${guid}`,
+    `Containers that are newer than the restored cluster state are still running: ${strayLocations(unknown)}. To remove them together with the service: skep rm ${guid}`,
   );
 }

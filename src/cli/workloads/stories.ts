@@ -6,9 +6,9 @@ import { SkepError } from '../../base/core/errors.ts';
 import { someOf } from '../../base/core/text.ts';
 import { defaultDomain } from '../../model/defaults.ts';
 import type { ProcessGuid } from '../../model/ids.ts';
-import { ifAny } from '../applications/find.ts';
-import { type Cli, isData, printData } from '../cli.ts';
-import { listLrps } from '../lookup.ts';
+import { unlessNotFound } from '../names/find-application.ts';
+import { listLrps } from '../names/lookup.ts';
+import { type Cli, isMachineOutput, printData } from '../session/cli.ts';
 import { askStory, printStory } from './story.ts';
 
 /** Limited because each timeline queries the cells for logs and metrics. */
@@ -21,7 +21,9 @@ const servicesOf = async (cli: Cli, application: string): Promise<string[]> =>
 async function withNeighbours(cli: Cli, guids: readonly string[]): Promise<string[]> {
   const all = new Set(guids);
   for (const guid of guids) {
-    const view = await ifAny(cli.client.call('getLrp', { params: { guid: guid as ProcessGuid } }, cli));
+    const view = await unlessNotFound(
+      cli.client.call('getLrp', { params: { guid: guid as ProcessGuid } }, cli),
+    );
     if (view === undefined || view.desired.domain === defaultDomain) continue;
     for (const other of await servicesOf(cli, view.desired.domain)) all.add(other);
   }
@@ -30,7 +32,7 @@ async function withNeighbours(cli: Cli, guids: readonly string[]): Promise<strin
 
 async function storiesOf(cli: Cli, guids: readonly string[], at: number): Promise<Story[]> {
   if (guids.length > askedMax) cli.warn(`Not checked: ${someOf(guids.slice(askedMax), 5)}.`);
-  const asked = guids.slice(0, askedMax).map((name) => ifAny(askStory(cli, { name }, at, 'lrp')));
+  const asked = guids.slice(0, askedMax).map((name) => unlessNotFound(askStory(cli, { name }, at, 'lrp')));
   return (await Promise.all(asked)).filter((story) => story !== undefined);
 }
 
@@ -47,7 +49,7 @@ export async function printStories(
     throw new SkepError('ResourceNotFound', `${kindWord(kind)} ${name} currently has no services`, {
       hint: 'specify the service that was running at that time. To find its name: skep events',
     });
-  if (isData(cli)) return await printData(cli, { kind, subject: name, at, stories });
+  if (isMachineOutput(cli)) return await printData(cli, { kind, subject: name, at, stories });
   if (stories.length === 1 && stories[0] !== undefined) return await printStory(cli, stories[0]);
   const { trouble = [], calm = [], unknown = [] } = Object.groupBy(stories, ({ verdict }) => verdict);
   for (const story of trouble) {
@@ -64,7 +66,7 @@ export async function printStories(
 
 /** Mentions sibling services that had problems, since this service itself may have been healthy. */
 export async function printNeighbours(cli: Cli, guid: string, at: number): Promise<void> {
-  if (isData(cli)) return;
+  if (isMachineOutput(cli)) return;
   const others = (await withNeighbours(cli, [guid])).slice(1);
   for (const { subject, verdict } of await storiesOf(cli, others, at)) {
     const command = storyCommand({ kind: 'lrp', name: subject, at });

@@ -1,11 +1,11 @@
 /** `skep why --at`: prints what happened at a given time. */
 import type { StoryKind } from '../../api/timeline/story-command.ts';
-import { type PageLine, storyPage } from '../../api/timeline/story-page.ts';
 import type { Story } from '../../api/timeline/story-shapes.ts';
-import { type Cli, isData, printData } from '../cli.ts';
+import { type PageLine, storyPage } from '../../wording/timeline/story-page.ts';
 import { escapeLogLine, escapeText, verbatim } from '../core/escape.ts';
 import type { Target } from '../core/target.ts';
-import type { OutStream } from '../io.ts';
+import { type Cli, isMachineOutput, printData } from '../session/cli.ts';
+import type { OutStream } from '../terminal/io.ts';
 
 export const askStory = (
   { client, signal }: Cli,
@@ -15,7 +15,7 @@ export const askStory = (
 ): Promise<Story> => client.call('story', { params: { name }, query: { at, index, kind } }, { signal });
 
 export async function printStory(cli: Cli, story: Story): Promise<undefined> {
-  if (isData(cli)) {
+  if (isMachineOutput(cli)) {
     await printData(cli, story);
     return;
   }

@@ -2,8 +2,8 @@
 
 import { SkepError } from '../../base/core/errors.ts';
 import type { WatchImage } from '../../model/image-watch.ts';
-import { type Command, Option } from '../command.ts';
 import { parseDurationMs } from '../core/quantity.ts';
+import { type Command, Option } from '../parsing/command.ts';
 
 /** The parsed image watch flags. A `--no-…` flag sets its value to `false`. */
 export interface WatchFlags {

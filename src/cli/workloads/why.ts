@@ -5,21 +5,21 @@ import type { TraceStep } from '../../api/networking/service-shapes.ts';
 import { type StoryKind, storyKinds } from '../../api/timeline/story-command.ts';
 import { SkepError } from '../../base/core/errors.ts';
 import { listServices } from '../applications/apps.ts';
-import { ifAny } from '../applications/find.ts';
-import { here, requireApplicationHere } from '../applications/here.ts';
-import { type Cli, isData, printData, runCli } from '../cli.ts';
-import { Command, Option } from '../command.ts';
 import { escapeText, painted } from '../core/escape.ts';
 import { parseTime } from '../core/period.ts';
 import { whyLines } from '../core/prose.ts';
 import { wrongValue } from '../core/quantity.ts';
 import { parseTarget, type Target } from '../core/target.ts';
-import { withGlobals } from '../flags.ts';
-import type { Host } from '../io.ts';
-import { findContainer, findTask } from '../lookup.ts';
+import { printHostOutage, printHostProblems } from '../hosts/host-problems.ts';
 import { printPaths } from '../mesh/paths.ts';
-import { isUnclearName, namedIfAny } from '../named.ts';
-import { printHostOutage, printHostProblems } from '../status/host-problems.ts';
+import { here, requireApplicationHere } from '../names/application-here.ts';
+import { unlessNotFound } from '../names/find-application.ts';
+import { findContainer, findTask } from '../names/lookup.ts';
+import { isUnclearName, namedIfAny } from '../names/named.ts';
+import { Command, Option } from '../parsing/command.ts';
+import { withGlobals } from '../parsing/flags.ts';
+import { type Cli, isMachineOutput, printData, runCli } from '../session/cli.ts';
+import type { CliProcess } from '../terminal/io.ts';
 import { showVolume } from '../volumes/list.ts';
 import { printNeighbours, printStories } from './stories.ts';
 import { askStory, printStory } from './story.ts';
@@ -57,7 +57,7 @@ Examples:
   $ skep why db:5432 --from shop
   $ skep why shop.example.com/cart`;
 
-export function whyCommand(host: Host): Command {
+export function whyCommand(host: CliProcess): Command {
   const command = new Command('why')
     .description('Explains the state of a resource and diagnoses problems.')
     .argument('<name>', 'application, service, task, schedule, volume, route, host, NAME/INDEX or NAME:PORT')
@@ -114,7 +114,7 @@ async function explain(cli: Cli, typed: string, { from }: Flags): Promise<number
 
 async function printWhy(cli: Cli, { name: guid, index }: Named): Promise<undefined> {
   const why = await cli.client.call('why', { params: { guid }, query: { index } }, cli);
-  if (isData(cli)) return await printData(cli, why);
+  if (isMachineOutput(cli)) return await printData(cli, why);
   const { clock, offsetMinutes } = cli.io;
   const now = clock.now();
   for (const line of whyLines(why, now, cli.paint, offsetMinutes(now))) cli.print(painted(line));
@@ -174,7 +174,7 @@ async function trace(cli: Cli, to: string, from: string | undefined): Promise<nu
 
 /** Returns exit status 1 if any step of the connection fails. */
 async function printSteps(cli: Cli, found: { readonly steps: readonly TraceStep[] }): Promise<number> {
-  if (isData(cli)) await printData(cli, found);
+  if (isMachineOutput(cli)) await printData(cli, found);
   else {
     for (const { ok, text, hint } of found.steps) {
       cli.print(painted(`${ok ? cli.paint('green', 'ok') : cli.paint('red', 'no')}  ${escapeText(text)}`));
@@ -195,7 +195,7 @@ async function findSubject(cli: Cli, typed: string): Promise<Named> {
     if (!isUnclearName(error)) throw error;
     const named = await namedIfAny(cli, typed);
     if (named !== undefined) return named;
-    const task = error.code === 'ResourceNotFound' ? await ifAny(findTask(cli, typed)) : undefined;
+    const task = error.code === 'ResourceNotFound' ? await unlessNotFound(findTask(cli, typed)) : undefined;
     if (task === undefined) throw error;
     return { kind: 'task', name: task.guid };
   }

@@ -1,11 +1,11 @@
 /** Moves the data that exists only inside the original containers into volumes. */
 
 import type { ContainerData, InspectedProject } from '../../api/applications/compose-projects.ts';
-import { sizeText } from '../../api/volumes/volume-text.ts';
 import { SkepError } from '../../base/core/errors.ts';
 import type { ApplicationSpec } from '../../model/application.ts';
 import { isWithin } from '../../model/host-mounts.ts';
 import { containerPathSchema } from '../../model/mount.ts';
+import { sizeText } from '../../wording/volumes/volume-text.ts';
 import { type Container, nameOf } from '../import/engine.ts';
 import { type DataCopy, instancesOf, withAnonymousVolumes } from './copies.ts';
 import type { Old } from './old.ts';

@@ -2,13 +2,13 @@
 
 import type { ApplicationPlan } from '../../api/applications/application-shapes.ts';
 import { type InspectedProject, isAnonymousVolume } from '../../api/applications/compose-projects.ts';
-import { restorableWarning } from '../../api/volumes/backup-text.ts';
 import { SkepError } from '../../base/core/errors.ts';
 import type { ApplicationService, ApplicationSpec } from '../../model/application.ts';
 import { unnamedVolumeOf } from '../../model/application-names.ts';
 import { plainDirectory } from '../../model/image-data.ts';
 import type { Volume } from '../../model/volume.ts';
 import { unmounted, volumeMounts, volumeText } from '../../model/volume-use.ts';
+import { restorableWarning } from '../../wording/volumes/backup-text.ts';
 import { type Container, nameOf } from '../import/engine.ts';
 import { hasRunSince, type Old } from './old.ts';
 import { memberFor, serviceFor } from './order.ts';

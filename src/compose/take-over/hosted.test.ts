@@ -4,8 +4,8 @@ import { readingOf, readTexts } from '../../../test/kit/applications/compose-fil
 import { oldContainer } from '../../../test/kit/applications/old-swarm.ts';
 import type { ApplicationPlan } from '../../api/applications/application-shapes.ts';
 import { inspectedProjectSchema } from '../../api/applications/compose-projects.ts';
-import { restorableWarning } from '../../api/volumes/backup-text.ts';
 import { newVolume } from '../../model/volume.ts';
+import { restorableWarning } from '../../wording/volumes/backup-text.ts';
 import type { Container } from '../import/engine.ts';
 import { dueCopies, findCopies, refuseMissingFiles, withCopies, withImageVolumes } from './copies.ts';
 import { ipv6Warnings, listDifferences, refuseUnhealthy } from './differences.ts';

@@ -1,5 +1,11 @@
 /** The doctor's cluster-wide checks: the problem list, and the hosts' versions and clocks. */
 
+import { atMost, type Check, check } from '../../api/status/doctor-shapes.ts';
+import { countOf } from '../../api/status/problem.ts';
+import type { ProblemCode } from '../../api/status/problem-codes.ts';
+import type { Problem } from '../../api/status/status-shapes.ts';
+import { plural } from '../../base/core/text.ts';
+import { uncheckedText } from '../../model/quorum.ts';
 import {
   type CellEngine,
   engineProblems,
@@ -8,13 +14,7 @@ import {
   type ServerState,
   serverProblems,
   votesOf,
-} from '../../api/status/cluster-problems.ts';
-import { atMost, type Check, check } from '../../api/status/doctor-shapes.ts';
-import { countOf } from '../../api/status/problem.ts';
-import type { ProblemCode } from '../../api/status/problem-codes.ts';
-import type { Problem } from '../../api/status/status-shapes.ts';
-import { plural } from '../../base/core/text.ts';
-import { uncheckedText } from '../../model/quorum.ts';
+} from '../../wording/status/cluster-problems.ts';
 
 export interface ClusterFacts extends ServerFacts {
   readonly problems?: readonly Problem[] | undefined;

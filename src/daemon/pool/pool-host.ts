@@ -5,13 +5,13 @@ import { join, resolve } from 'node:path';
 import { inferPoolRecord } from '../../agent/host/pool-status.ts';
 import { volumeDirectories } from '../../agent/host/volume-directories.ts';
 import type { VolumeDirectories } from '../../agent/volumes/directories.ts';
-import { remountHint } from '../../api/volumes/storage-pool.ts';
 import { messageOf, SkepError } from '../../base/core/errors.ts';
 import { readJson } from '../../base/core/read-json.ts';
 import { writeDurably } from '../../base/durable.ts';
 import { systemClock } from '../../base/node/system-clock.ts';
 import { outputOfFailure, runShortProgram } from '../../base/short-program.ts';
 import { type PoolRecord, poolPaths, poolRecordName, poolRecordSchema } from '../../model/storage-pool.ts';
+import { remountHint } from '../../wording/volumes/storage-pool.ts';
 import type { AgentConfig } from '../core/agent-config.ts';
 import { refusal } from '../core/pool-plan.ts';
 

@@ -1,10 +1,11 @@
 /** Lists and changes the grants for an application's users. */
-import { grantFlags, grantKinds } from '../../api/auth/grant-flags.ts';
+
 import { validate } from '../../api/validation.ts';
 import { SkepError } from '../../base/core/errors.ts';
 import { type GrantLists, grantListsSchema } from '../../model/grants.ts';
 import { clipReason } from '../../model/workload.ts';
 import { keyOf } from '../../store/core/keys.ts';
+import { grantFlags, grantKinds } from '../../wording/auth/grant-flags.ts';
 import { currentState, type Handler } from '../context.ts';
 import { decodeRecord, put, putEvent, write } from '../write.ts';
 import { refuseUnknownRights } from './core/rights.ts';

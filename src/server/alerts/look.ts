@@ -2,10 +2,10 @@
 
 import { atText } from '../../api/moments.ts';
 import { restoredCode } from '../../api/status/problem-codes.ts';
-import { isAsleep } from '../../api/workloads/autoscale-text.ts';
 import type { AlertFacts } from '../../model/alert.ts';
 import type { Millis, ProcessGuid } from '../../model/ids.ts';
 import type { ClusterState } from '../../store/core/state.ts';
+import { isAsleep } from '../../wording/workloads/autoscale-text.ts';
 import type { ApiContext } from '../context.ts';
 import { type Incident, incidentsOf, mayLast } from '../incidents/incidents.ts';
 import { eventNewsMs } from '../incidents/policy.ts';

@@ -1,6 +1,5 @@
 /** Finds and adopts the Docker volumes that match an application's new volumes. */
 
-import { type Adoptable, type Adoption, adoptionsOf, type Choices } from '../../api/applications/adoption.ts';
 import { SkepError } from '../../base/core/errors.ts';
 import { withParts } from '../../base/core/with-parts.ts';
 import type { Revision } from '../../model/application-record.ts';
@@ -8,6 +7,12 @@ import type { DesiredLrpSpec } from '../../model/desired-lrp.ts';
 import { volumeMounts } from '../../model/volume-use.ts';
 import { volumeKey } from '../../store/core/keys.ts';
 import type { ClusterState } from '../../store/core/state.ts';
+import {
+  type Adoptable,
+  type Adoption,
+  adoptionsOf,
+  type Choices,
+} from '../../wording/applications/adoption.ts';
 import type { ApiContext } from '../context.ts';
 import { recordOf } from '../volumes/adopt.ts';
 import { surveyCells } from '../volumes/survey.ts';

@@ -1,7 +1,6 @@
 /** A plan's basis is a hash of the state it assumed. The deployment is rejected if the basis has changed. */
 
 import { createHash } from 'node:crypto';
-import type { Adoption } from '../../api/applications/adoption.ts';
 import type { ApplicationSpec } from '../../model/application.ts';
 import type { Application } from '../../model/application-record.ts';
 import type { ProcessGuid } from '../../model/ids.ts';
@@ -9,6 +8,7 @@ import { needsConsent } from '../../model/one-shot.ts';
 import { routeName } from '../../model/route.ts';
 import { secretOf } from '../../store/core/secrets.ts';
 import type { ClusterState } from '../../store/core/state.ts';
+import type { Adoption } from '../../wording/applications/adoption.ts';
 import type { ServiceChange } from './compare-services.ts';
 import type { ScheduleChange } from './schedules.ts';
 

@@ -1,9 +1,9 @@
 /** Estimates the pause that an application's periodically copied volumes on one host would share. */
 
-import { type PauseOutlook, pauseOutlook } from '../../api/volumes/standby-pause.ts';
 import { someOf } from '../../base/core/text.ts';
 import { standbySettingSchema } from '../../model/volume-standby.ts';
 import { volumeMounts, volumeText } from '../../model/volume-use.ts';
+import { type PauseOutlook, pauseOutlook } from '../../rules/standby-pause.ts';
 import { pauseFacts } from '../volumes/pause-facts.ts';
 import { servicesMounting, withVolumeFailover } from './failover.ts';
 import type { Prepared } from './prepare.ts';

@@ -2,11 +2,11 @@
 
 import type { ApplicationPlan } from '../../api/applications/application-shapes.ts';
 import { changedRoute, type PortsOf, refuseUseless } from '../../api/routes/route-change.ts';
-import { settingsOf, targetsText } from '../../api/routes/route-text.ts';
 import type { Difference } from '../../api/status/plan-shapes.ts';
 import type { Application, Revision } from '../../model/application-record.ts';
 import { type RouteSpec, routeName, routeSpecSchema } from '../../model/route.ts';
 import type { ClusterState } from '../../store/core/state.ts';
+import { settingsOf, targetsText } from '../../wording/routes/route-text.ts';
 import { isOwnRoute } from '../records/applications.ts';
 import { hostPortsOf } from '../routes/ports.ts';
 import { withKnownPorts } from './image-ports.ts';

@@ -1,11 +1,7 @@
 /** Compares an application's services with the running LRPs. */
 
 import type { ServicePlan } from '../../api/applications/application-shapes.ts';
-import { watchDifferences } from '../../api/images/watch-text.ts';
-import { serviceDifferences } from '../../api/networking/service-diff.ts';
 import type { Difference } from '../../api/status/plan-shapes.ts';
-import { differencesOf, sharedMountDifferences } from '../../api/updates/definition-diff.ts';
-import { autoscaleDifferences } from '../../api/workloads/autoscale-text.ts';
 import { SkepError } from '../../base/core/errors.ts';
 import { withParts } from '../../base/core/with-parts.ts';
 import type { ApplicationService } from '../../model/application.ts';
@@ -18,6 +14,10 @@ import { volumeMounts } from '../../model/volume-use.ts';
 import { refuseAutoscale } from '../../store/core/autoscale.ts';
 import { activeRollout } from '../../store/core/rollouts.ts';
 import type { ClusterState } from '../../store/core/state.ts';
+import { watchDifferences } from '../../wording/images/watch-text.ts';
+import { serviceDifferences } from '../../wording/networking/service-diff.ts';
+import { differencesOf, sharedMountDifferences } from '../../wording/updates/definition-diff.ts';
+import { autoscaleDifferences } from '../../wording/workloads/autoscale-text.ts';
 import type { Replacing } from '../context.ts';
 import { refuseWatch } from '../images/watch-findings.ts';
 import { admitMounts } from '../mounts/admit.ts';

@@ -1,12 +1,12 @@
 /** Describes the cost and limits of failover in an application's plan. */
 
-import { failoverText } from '../../api/failover/setting.ts';
-import { allowsFallback } from '../../api/mirror/fallback.ts';
-import { mirrorRemovalText } from '../../api/mirror/text.ts';
 import { type ApplicationVolume } from '../../model/application.ts';
 import { convertibleBinds } from '../../model/convertible-binds.ts';
 import { allowsMirror, type FailoverSetting } from '../../model/volume-failover.ts';
 import { volumeMounts, volumeText } from '../../model/volume-use.ts';
+import { failoverText } from '../../rules/failover-setting.ts';
+import { allowsFallback } from '../../rules/mirror-fallback.ts';
+import { mirrorRemovalText } from '../../wording/mirror/text.ts';
 import { askCells, toEach } from '../ask-cell.ts';
 import type { ApiContext, Call } from '../context.ts';
 import { bindAdvice } from '../failover/bind-advice.ts';

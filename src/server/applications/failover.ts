@@ -1,7 +1,5 @@
 /** Applies an application's failover settings to its volumes, and describes them in its plan. */
 
-import { failoverText, withFailover } from '../../api/failover/setting.ts';
-import { allowsFallback } from '../../api/mirror/fallback.ts';
 import type { Difference } from '../../api/status/plan-shapes.ts';
 import { SkepError } from '../../base/core/errors.ts';
 import { type ApplicationSpec, type ApplicationVolume, emptyDigest } from '../../model/application.ts';
@@ -10,6 +8,8 @@ import type { Volume } from '../../model/volume.ts';
 import { allowsMirror } from '../../model/volume-failover.ts';
 import { isMirrored } from '../../model/volume-protection.ts';
 import { volumeMounts } from '../../model/volume-use.ts';
+import { failoverText, withFailover } from '../../rules/failover-setting.ts';
+import { allowsFallback } from '../../rules/mirror-fallback.ts';
 import type { ClusterState } from '../../store/core/state.ts';
 import { volumeOf } from '../../store/core/volumes.ts';
 import { mirrorRefusal, whyNoMirror, withSupportedMirror } from '../failover/mirror/eligibility.ts';

@@ -4,13 +4,13 @@
  * stop`. host-paths.ts warns when pinning is not possible.
  */
 
-import { listed } from '../../api/applications/application-text.ts';
 import type { Plan } from '../../api/status/plan-shapes.ts';
 import type { Revision } from '../../model/application-record.ts';
 import type { DesiredLrpSpec } from '../../model/desired-lrp.ts';
 import { isWithin, systemPath } from '../../model/host-mounts.ts';
 import { allMounts } from '../../model/volume-use.ts';
 import type { ClusterState } from '../../store/core/state.ts';
+import { listed } from '../../wording/applications/application-text.ts';
 import { hostNamedBy, isRuledOut, possibleCells } from '../mounts/data-places.ts';
 import { ownLrp } from '../records/applications.ts';
 import { type Comparing, type ServiceChange, startsAnew } from './compare-services.ts';

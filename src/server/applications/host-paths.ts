@@ -1,9 +1,9 @@
 /** A bind mount is a different directory on each cell. Warns in the plan when that could hide or split data. */
 
-import { listed } from '../../api/applications/application-text.ts';
 import { isWithin, systemPath } from '../../model/host-mounts.ts';
 import type { ClusterState } from '../../store/core/state.ts';
 import { hostDirectoriesOf } from '../../store/core/volumes.ts';
+import { listed } from '../../wording/applications/application-text.ts';
 import { possibleCells } from '../mounts/data-places.ts';
 import type { ServiceChange } from './compare-services.ts';
 

@@ -6,9 +6,9 @@ import {
   buildShop,
 } from '../../../test/kit/applications/application-world.ts';
 import { buildVolume } from '../../../test/kit/volumes/volume-play.ts';
-import { planEntries } from '../../api/applications/application-text.ts';
 import { encode } from '../../store/core/codec.ts';
 import { volumeKey } from '../../store/core/keys.ts';
+import { planEntries } from '../../wording/applications/application-text.ts';
 
 const own = { kind: 'volume', volume: 'db-data', each: true, path: '/data' } as const;
 const shopOf = (lrp: Parameters<typeof buildService>[1] = {}) => buildShop([buildService('db', lrp)]);

@@ -3,7 +3,6 @@
  * treated as an anonymous volume in the file, unless the cell stores it in the enclosing volume.
  */
 
-import type { Adoption } from '../../api/applications/adoption.ts';
 import type { HeldImage } from '../../api/images/image-shapes.ts';
 import type { ApplicationService } from '../../model/application.ts';
 import { unnamedVolumeOf } from '../../model/application-names.ts';
@@ -19,6 +18,7 @@ import { withoutSidecars } from '../../model/sidecar-use.ts';
 import { originalOf } from '../../model/tool.ts';
 import { unmounted, volumeMounts } from '../../model/volume-use.ts';
 import { volumeOf } from '../../store/core/volumes.ts';
+import type { Adoption } from '../../wording/applications/adoption.ts';
 import type { ApiContext } from '../context.ts';
 import { askable, runningImages } from '../images/images.ts';
 import type { MissedData } from '../mounts/moved-mounts.ts';

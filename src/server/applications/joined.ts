@@ -1,13 +1,14 @@
 /**
  * Checks whether a nested `VOLUME` is stored in its enclosing volume, and whether a plan would leave its data behind.
  */
-import type { Adoption } from '../../api/applications/adoption.ts';
+
 import { messageOf, SkepError } from '../../base/core/errors.ts';
 import type { ApplicationService } from '../../model/application.ts';
 import type { Revision } from '../../model/application-record.ts';
 import type { DesiredLrpSpec } from '../../model/desired-lrp.ts';
 import { plainDirectory, volumeAbove } from '../../model/image-data.ts';
 import { unmounted, volumeText } from '../../model/volume-use.ts';
+import type { Adoption } from '../../wording/applications/adoption.ts';
 import { askCell } from '../ask-cell.ts';
 import type { ApiContext } from '../context.ts';
 import { type MissedData, movedMounts } from '../mounts/moved-mounts.ts';

@@ -1,6 +1,5 @@
 /** Rejects a plan in which a volume would start empty although its data exists elsewhere. */
 
-import type { Adoption, Choices } from '../../api/applications/adoption.ts';
 import { SkepError } from '../../base/core/errors.ts';
 import { randomName } from '../../base/core/rng.ts';
 import type { Revision } from '../../model/application-record.ts';
@@ -10,6 +9,7 @@ import { isSameVolume, type VolumeId, volumeMounts, volumeText } from '../../mod
 import { volumeKey } from '../../store/core/keys.ts';
 import type { ClusterState } from '../../store/core/state.ts';
 import { volumeOf } from '../../store/core/volumes.ts';
+import type { Adoption, Choices } from '../../wording/applications/adoption.ts';
 import type { ApiContext, Call } from '../context.ts';
 import { startingEmpty } from '../mounts/admit.ts';
 import { entryOf } from '../mounts/docker-names.ts';

@@ -1,11 +1,11 @@
 /** The databases that a deployment switches between a mirror and periodic copies. */
 
-import { failoverText } from '../../api/failover/setting.ts';
-import { allowsFallback, withConfirmedPlan } from '../../api/mirror/fallback.ts';
 import type { Difference } from '../../api/status/plan-shapes.ts';
 import type { Revision } from '../../model/application-record.ts';
 import { type Volume } from '../../model/volume.ts';
 import type { FailoverSetting } from '../../model/volume-failover.ts';
+import { failoverText } from '../../rules/failover-setting.ts';
+import { allowsFallback, withConfirmedPlan } from '../../rules/mirror-fallback.ts';
 import type { ApiContext, Call } from '../context.ts';
 import {
   type DatabasePlan,

@@ -1,6 +1,5 @@
 /** Plans and starts the move of an application's volumes, as one job. */
 
-import { rebuildWarnings } from '../../api/mirror/text.ts';
 import type { ApplicationMove } from '../../api/volumes/volume-copy-routes.ts';
 import { SkepError } from '../../base/core/errors.ts';
 import type { CellId } from '../../model/ids.ts';
@@ -8,6 +7,7 @@ import type { Volume } from '../../model/volume.ts';
 import { isMirrored } from '../../model/volume-protection.ts';
 import { volumeText } from '../../model/volume-use.ts';
 import { lrpsMounting, volumesIn } from '../../store/core/volumes.ts';
+import { rebuildWarnings } from '../../wording/mirror/text.ts';
 import { type ApiContext, type Call, currentState, type Handler } from '../context.ts';
 import { existingApplication } from '../records/applications.ts';
 import { dataBeside } from '../volumes/beside.ts';

@@ -1,12 +1,12 @@
 /** Builds the plan response: the comparison, the expected placements and notes about the images. */
 
 import type { ApplicationPlan, ServicePlan } from '../../api/applications/application-shapes.ts';
-import { lostLoginTexts } from '../../api/routes/route-text.ts';
-import { uncheckedDataText } from '../../api/volumes/unchecked-data.ts';
 import { imagePort, routeName } from '../../model/route.ts';
 import { pathOf, usesOf } from '../../model/secret-use.ts';
 import { tcpPortsOf } from '../../model/service.ts';
 import { revertedData } from '../../store/core/changed-data.ts';
+import { lostLoginTexts } from '../../wording/routes/route-text.ts';
+import { uncheckedDataText } from '../../wording/volumes/unchecked-data.ts';
 import { newBindMountNotes } from '../backups/bind-mounts/find.ts';
 import type { ApiContext, Call } from '../context.ts';
 import { imageWarnings } from '../images/images.ts';

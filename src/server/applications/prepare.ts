@@ -1,6 +1,5 @@
 /** Compares a requested application with what is deployed. `skep up` shows the result as its plan, then stores it. */
 
-import type { Adoption } from '../../api/applications/adoption.ts';
 import type { Difference } from '../../api/status/plan-shapes.ts';
 import { withParts } from '../../base/core/with-parts.ts';
 import type { Application, Revision } from '../../model/application-record.ts';
@@ -8,6 +7,7 @@ import { routeName } from '../../model/route.ts';
 import { type VolumeId, volumeMounts, volumeText } from '../../model/volume-use.ts';
 import { applicationKey } from '../../store/core/keys.ts';
 import type { ClusterState } from '../../store/core/state.ts';
+import type { Adoption } from '../../wording/applications/adoption.ts';
 import { restorableWarnings } from '../backups/core/deleted-volumes.ts';
 import { type ApiContext, currentState } from '../context.ts';
 import { newVolumesOf } from '../mounts/known.ts';

@@ -6,7 +6,7 @@ import {
   buildService,
   buildShop,
 } from '../../../test/kit/applications/application-world.ts';
-import { stepWord } from '../../api/applications/application-text.ts';
+import { stepWord } from '../../wording/applications/application-text.ts';
 
 const params = { name: 'shop' };
 

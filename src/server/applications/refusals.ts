@@ -1,6 +1,5 @@
 /** Rejects an application whose spec is invalid, or whose names, ports or routes belong to others. */
 
-import { targetsText } from '../../api/routes/route-text.ts';
 import { areNested } from '../../api/volumes/name-clashes.ts';
 import { SkepError } from '../../base/core/errors.ts';
 import { type ApplicationSpec, specProblem } from '../../model/application.ts';
@@ -17,6 +16,7 @@ import { applicationKey, desiredKey } from '../../store/core/keys.ts';
 import { knownNetworks } from '../../store/core/networks.ts';
 import type { ClusterState } from '../../store/core/state.ts';
 import type { Versioned } from '../../store/core/versioned.ts';
+import { targetsText } from '../../wording/routes/route-text.ts';
 import { isOwnRoute } from '../records/applications.ts';
 import type { ComparedSecret } from './secrets.ts';
 

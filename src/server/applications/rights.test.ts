@@ -7,12 +7,12 @@ import {
   knowingCell,
 } from '../../../test/kit/applications/application-world.ts';
 import { specOf, translated } from '../../../test/kit/applications/compose-apps.ts';
-import { differenceText } from '../../api/updates/definition-diff.ts';
 import type { CellPresence } from '../../model/cell.ts';
 import { withoutDockerDefaults } from '../../model/docker-defaults.ts';
 import type { CellId } from '../../model/ids.ts';
 import { encode } from '../../store/core/codec.ts';
 import { presenceKey } from '../../store/core/keys.ts';
+import { differenceText } from '../../wording/updates/definition-diff.ts';
 
 const fileOf = (keys: string) => specOf(translated(`services: {web: {image: web, ${keys}}}`));
 

@@ -1,11 +1,11 @@
 /** Handles the cases where services cannot get the Docker defaults that their Compose file implies. */
 
-import { listed } from '../../api/applications/application-text.ts';
 import { type ApplicationSpec, withoutFailureActions } from '../../model/application.ts';
 import type { CellPresence } from '../../model/cell.ts';
 import { rawPackets } from '../../model/container-rights.ts';
 import type { ClusterState } from '../../store/core/state.ts';
 import { outdatedMember } from '../../store/core/version-gate.ts';
+import { listed } from '../../wording/applications/application-text.ts';
 import type { ServiceChange } from './compare-services.ts';
 
 /** The previous release ignores the key, so a file that has it must still deploy during the upgrade. */

@@ -1,9 +1,9 @@
 /** Runs the route steps. Steps that are due together are written together, so HAProxy reloads once. */
 
-import { targetsText } from '../../api/routes/route-text.ts';
 import { SkepError } from '../../base/core/errors.ts';
 import type { Step } from '../../model/application-record.ts';
 import { isGuarded, type RouteSpec, routeName, routeSpecSchema, servingRoute } from '../../model/route.ts';
+import { targetsText } from '../../wording/routes/route-text.ts';
 import type { ApiContext, Call } from '../context.ts';
 import { type Applying, isOwnRoute } from '../records/applications.ts';
 import { admissionOf, admitRoute } from '../routes/handlers.ts';

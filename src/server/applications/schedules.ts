@@ -1,8 +1,6 @@
 /** Plans and applies changes to the schedules in an application's Compose file. */
 
-import { jobText, rulesText } from '../../api/schedules/schedule-text.ts';
 import type { Difference } from '../../api/status/plan-shapes.ts';
-import { requireSidecar } from '../../api/workloads/sidecar-text.ts';
 import { messageOf, SkepError } from '../../base/core/errors.ts';
 import type { ApplicationSpec } from '../../model/application.ts';
 import type { Application, Revision, Step } from '../../model/application-record.ts';
@@ -15,8 +13,9 @@ import {
 import { placeText, writtenByBoth } from '../../model/data-places.ts';
 import { type Schedule, type ScheduleSpec, serviceOf, specOfSchedule } from '../../model/schedule.ts';
 import { withoutSidecars } from '../../model/sidecar-use.ts';
-
 import type { ClusterState } from '../../store/core/state.ts';
+import { jobText, rulesText } from '../../wording/schedules/schedule-text.ts';
+import { requireSidecar } from '../../wording/workloads/sidecar-text.ts';
 import type { ApiContext, Call } from '../context.ts';
 import { type Applying, guidOf } from '../records/applications.ts';
 import {

@@ -1,7 +1,5 @@
 /** Determines a service's health, and whether its deployment step has succeeded. */
 
-import { pausedUpdateText } from '../../api/updates/rollout-text.ts';
-import { type LrpSituation, lrpHealth, type RowHealth } from '../../api/workloads/row-health.ts';
 import { spanOf } from '../../base/core/words.ts';
 import type { ActualLrp } from '../../model/actual-lrp.ts';
 import type { ApplicationService } from '../../model/application.ts';
@@ -24,6 +22,8 @@ import { haltOf, phaseOf } from '../../model/rollout.ts';
 import { volumesToRestore } from '../../store/core/changed-data.ts';
 import { activeRollout, takesPart } from '../../store/core/rollouts.ts';
 import type { ClusterState } from '../../store/core/state.ts';
+import { pausedUpdateText } from '../../wording/updates/rollout-text.ts';
+import { type LrpSituation, lrpHealth, type RowHealth } from '../../wording/workloads/row-health.ts';
 import { type Applying, guidOf, ownLrp } from '../records/applications.ts';
 import { valuesOf } from '../views/source.ts';
 import { timeoutOf } from './service-change.ts';

@@ -7,16 +7,16 @@ import {
   buildService,
   buildShop,
 } from '../../../test/kit/applications/application-world.ts';
-import { differencesOf, differenceText } from '../../api/updates/definition-diff.ts';
-import { hiddenDifference, withEnvSince, withoutValues } from '../../api/workloads/hidden-values.ts';
 import type { CellId, ProcessGuid } from '../../model/ids.ts';
 import { type SidecarInput, sidecarsSchema } from '../../model/sidecar.ts';
 import { backupDefaults } from '../../model/volume-backup.ts';
+import { hiddenDifference, withEnvSince, withoutValues } from '../../rules/hidden-values.ts';
 import { encode } from '../../store/core/codec.ts';
 import { historyOf } from '../../store/core/definitions.ts';
 import { actualKey } from '../../store/core/keys.ts';
 import { imagesOfCell } from '../../store/core/needed-images.ts';
 import { usersOf } from '../../store/core/volumes.ts';
+import { differencesOf, differenceText } from '../../wording/updates/definition-diff.ts';
 import { commandsLrp } from '../backups/volumes/backup-job.ts';
 import { writersOf } from '../backups/volumes/repository.ts';
 import { cellView } from '../views/rows.ts';

@@ -1,6 +1,5 @@
 /** Pins sidecar images and adds volumes for their `VOLUME`s. Both are stored in the revision's services. */
 
-import { endedSidecarsText } from '../../api/workloads/sidecar-text.ts';
 import type { ApplicationSpec } from '../../model/application.ts';
 import { unnamedVolumeOf } from '../../model/application-names.ts';
 import type { Defined } from '../../model/definition.ts';
@@ -11,6 +10,7 @@ import { imageToRun } from '../../model/image-name.ts';
 import { type Mount, mountsSchema } from '../../model/mount.ts';
 import type { Sidecar } from '../../model/sidecar.ts';
 import { volumeMounts } from '../../model/volume-use.ts';
+import { endedSidecarsText } from '../../wording/workloads/sidecar-text.ts';
 import type { ApiContext } from '../context.ts';
 import { askable } from '../images/images.ts';
 import { pinSidecars, sidecarNotes } from '../images/sidecars.ts';

@@ -1,9 +1,9 @@
 /** Estimates the container pauses for the standby copies that a plan enables or changes. */
 
-import { withStandby } from '../../api/volumes/standby.ts';
-import { type PauseOutlook, pauseOutlook } from '../../api/volumes/standby-pause.ts';
 import { standbySettingSchema } from '../../model/volume-standby.ts';
 import { volumeText } from '../../model/volume-use.ts';
+import { withStandby } from '../../rules/standby.ts';
+import { type PauseOutlook, pauseOutlook } from '../../rules/standby-pause.ts';
 import { pauseFacts } from '../volumes/pause-facts.ts';
 import { togetherWith } from '../volumes/targets.ts';
 import { commonPauseOutlook } from './common-pause.ts';

@@ -9,9 +9,9 @@ import {
 } from '../../../test/kit/applications/application-world.ts';
 import { specOf, translated } from '../../../test/kit/applications/compose-apps.ts';
 import { testVault } from '../../../test/kit/secrets/vault.ts';
-import { planEntries } from '../../api/applications/application-text.ts';
 import { emptyDigest } from '../../model/application.ts';
 import { pushedImageKey } from '../../store/core/keys.ts';
+import { planEntries } from '../../wording/applications/application-text.ts';
 import type { CellContext } from '../cell-report.ts';
 import { valueForCell } from '../secrets/values.ts';
 

@@ -6,9 +6,7 @@ import type {
   ApplicationView,
 } from '../../api/applications/application-shapes.ts';
 import type { RouteView } from '../../api/routes/edge-routes.ts';
-import { routeProblemText } from '../../api/routes/route-text.ts';
 import { firstFew } from '../../api/status/problem.ts';
-import { preparingText } from '../../api/updates/rollout-text.ts';
 import { spanOf } from '../../base/core/words.ts';
 import { withPort } from '../../model/address.ts';
 import type { Application, Revision, Step } from '../../model/application-record.ts';
@@ -22,6 +20,8 @@ import { recordsOf } from '../../store/core/lookups.ts';
 import { activeRollout, rolloutCounts } from '../../store/core/rollouts.ts';
 import type { ClusterState } from '../../store/core/state.ts';
 import { volumesIn } from '../../store/core/volumes.ts';
+import { routeProblemText } from '../../wording/routes/route-text.ts';
+import { preparingText } from '../../wording/updates/rollout-text.ts';
 import { placesOnCells } from '../mounts/data-places.ts';
 import {
   type Applying,

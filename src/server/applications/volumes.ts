@@ -1,10 +1,7 @@
 /** Manages an application's volumes. A deployment creates and configures them, but never removes one. */
 
-import type { Adoption } from '../../api/applications/adoption.ts';
 import type { ApplicationPlan } from '../../api/applications/application-shapes.ts';
-import { withFailover } from '../../api/failover/setting.ts';
 import type { Difference } from '../../api/status/plan-shapes.ts';
-import { withStandby } from '../../api/volumes/standby.ts';
 import { SkepError } from '../../base/core/errors.ts';
 import { randomName } from '../../base/core/rng.ts';
 import { withParts } from '../../base/core/with-parts.ts';
@@ -16,9 +13,12 @@ import type { Application, Revision } from '../../model/application-record.ts';
 import type { DesiredLrpSpec } from '../../model/desired-lrp.ts';
 import { newVolume, type Volume } from '../../model/volume.ts';
 import { volumeMounts, volumeText } from '../../model/volume-use.ts';
+import { withFailover } from '../../rules/failover-setting.ts';
+import { withStandby } from '../../rules/standby.ts';
 import { volumeKey } from '../../store/core/keys.ts';
 import type { ClusterState } from '../../store/core/state.ts';
 import { volumeOf, volumesIn } from '../../store/core/volumes.ts';
+import type { Adoption } from '../../wording/applications/adoption.ts';
 import { coverVolumes } from '../backups/cover.ts';
 import type { ApiContext, Call } from '../context.ts';
 import { refuseDroppingMirror } from '../failover/mirror/eligibility.ts';

@@ -1,7 +1,6 @@
 /** Starts the update to a newer image, using the same function as `skep update`. */
 
 import { type UpdateRequest, updateRequestSchema } from '../../api/updates/update-shapes.ts';
-import { isAsleep } from '../../api/workloads/autoscale-text.ts';
 import { messageOf, SkepError } from '../../base/core/errors.ts';
 import { type DesiredLrp, definitionOf, wantedIndexes } from '../../model/desired-lrp.ts';
 import type { Millis } from '../../model/ids.ts';
@@ -12,6 +11,7 @@ import { clipReason } from '../../model/workload.ts';
 import { activeRollout } from '../../store/core/rollouts.ts';
 import type { ClusterState } from '../../store/core/state.ts';
 import { mountersOf, volumeOf } from '../../store/core/volumes.ts';
+import { isAsleep } from '../../wording/workloads/autoscale-text.ts';
 import { timeoutOf } from '../applications/service-change.ts';
 import type { ApiContext, Call } from '../context.ts';
 import { isAbout, whyNoUpdate } from '../images/watch-findings.ts';

@@ -1,13 +1,13 @@
 /** The list of watched images and their problems. */
 
 import type { WatchedImage } from '../../api/images/image-list-routes.ts';
-import { hoursText } from '../../api/images/watch-text.ts';
 import { type FoundProblem, problem } from '../../api/status/problem.ts';
 import { advice, lookAt } from '../../base/core/advice.ts';
 import type { Definition } from '../../model/definition.ts';
 import type { DesiredLrp } from '../../model/desired-lrp.ts';
 import type { Millis } from '../../model/ids.ts';
 import type { ClusterState } from '../../store/core/state.ts';
+import { hoursText } from '../../wording/images/watch-text.ts';
 import { currentState, type Handler } from '../context.ts';
 import { triedIn, whyNoUpdate } from '../images/watch-findings.ts';
 import { dataReturnAdvice } from '../mounts/undo-plan.ts';

@@ -1,10 +1,10 @@
 /** Explains an LRP's autoscaling to operators. Works on any server, because cells report to all of them. */
 
-import { autoscaleText, isAsleep, noRouteNote, waitText } from '../../api/workloads/autoscale-text.ts';
 import { upAbove, withinRange } from '../../model/autoscale.ts';
 import type { DesiredLrp } from '../../model/desired-lrp.ts';
 import type { ProcessGuid } from '../../model/ids.ts';
 import type { ClusterState } from '../../store/core/state.ts';
+import { autoscaleText, isAsleep, noRouteNote, waitText } from '../../wording/workloads/autoscale-text.ts';
 import type { ApiContext } from '../context.ts';
 import { instancesFor, loadText, type Situation, whyAwake, whyNotFewer } from './core/autoscale-step.ts';
 import { situationOf, trafficOf } from './situation.ts';

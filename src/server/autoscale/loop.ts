@@ -3,13 +3,13 @@
  * a new leader waits a full period before scaling down.
  */
 
-import { isAsleep } from '../../api/workloads/autoscale-text.ts';
 import { messageOf } from '../../base/core/errors.ts';
 import { type DesiredLrp, updateLrp } from '../../model/desired-lrp.ts';
 import type { ProcessGuid } from '../../model/ids.ts';
 import { openRollout } from '../../model/rollout.ts';
 import { rolloutKey } from '../../store/core/keys.ts';
 import type { Versioned } from '../../store/core/versioned.ts';
+import { isAsleep } from '../../wording/workloads/autoscale-text.ts';
 import type { ApiContext, Call } from '../context.ts';
 import { leaderLoop, type Pass, type Term } from '../leader-loop.ts';
 import { decodeRecord, put, putEvent, write } from '../write.ts';

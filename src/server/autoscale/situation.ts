@@ -1,12 +1,12 @@
 /** Collects an LRP's load on this server, and which metrics are missing. */
 
 import { usageEveryMs } from '../../api/cells/usage-shapes.ts';
-import { isAsleep } from '../../api/workloads/autoscale-text.ts';
 import type { ActualLrp } from '../../model/actual-lrp.ts';
 import type { DesiredLrp } from '../../model/desired-lrp.ts';
 import { chosenEdgeHosts, edgeHosts } from '../../store/core/edge-hosts.ts';
 import { recordsOf } from '../../store/core/lookups.ts';
 import { activeRollout } from '../../store/core/rollouts.ts';
+import { isAsleep } from '../../wording/workloads/autoscale-text.ts';
 import type { ApiContext } from '../context.ts';
 import type { Situation } from './core/autoscale-step.ts';
 

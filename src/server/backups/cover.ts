@@ -1,8 +1,9 @@
 /** Includes volumes in cluster backups, or excludes them. */
-import { withoutJob } from '../../api/volumes/volume-jobs.ts';
+
 import { SkepError } from '../../base/core/errors.ts';
 import type { Volume } from '../../model/volume.ts';
 import { type VolumeId, volumeText } from '../../model/volume-use.ts';
+import { withoutJob } from '../../rules/volume-jobs.ts';
 import type { ApiContext, Call } from '../context.ts';
 import { changeVolumes } from '../volumes/change.ts';
 import { withoutBackups } from './core/coverage.ts';

@@ -1,6 +1,5 @@
 /** Starts cluster backups and runs their steps. Volume jobs back up the volumes themselves. */
 
-import { sizeText } from '../../api/volumes/volume-text.ts';
 import { backoffMs } from '../../base/core/backoff.ts';
 import { messageOf, SkepError } from '../../base/core/errors.ts';
 import { randomName } from '../../base/core/rng.ts';
@@ -10,6 +9,7 @@ import type { BackupRun, ClusterBackup } from '../../model/cluster-backup.ts';
 import { noOwner } from '../../model/recovery.ts';
 import { clipReason } from '../../model/workload.ts';
 import { isRecovering } from '../../store/core/recovery.ts';
+import { sizeText } from '../../wording/volumes/volume-text.ts';
 import type { ApiContext, Call } from '../context.ts';
 import { type LeaderLoop, leaderLoop } from '../leader-loop.ts';
 import { checkBackups } from './check.ts';

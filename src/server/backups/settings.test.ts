@@ -8,7 +8,7 @@ import {
   removeNotes,
 } from '../../../test/kit/volumes/backed-up-shop.ts';
 import { type BackupWorld, login, passphrase, target } from '../../../test/kit/volumes/backup-world.ts';
-import { withoutValues } from '../../api/workloads/hidden-values.ts';
+import { withoutValues } from '../../rules/hidden-values.ts';
 import { clusterBackupKey } from '../../store/core/keys.ts';
 
 const settings = { keep: { last: 100 }, schedule: 'never', timeZone: 'Europe/Berlin', pauseLimitMs: 5_000 };

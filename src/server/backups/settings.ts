@@ -1,12 +1,12 @@
 /** The target remembers its settings, so neither `skep backup off` nor a store restore changes its retention. */
 
 import { z } from 'zod';
-import { keepText } from '../../api/volumes/backup-text.ts';
 import type { FileRepository } from '../../base/file-repository.ts';
 import { isDefaultKeep, isSamePolicy, type KeepSetting } from '../../model/backup-limits.ts';
 import { backupsIn, storePath, type Tagged } from '../../model/backup-manifest.ts';
 import { clusterBackupSchema } from '../../model/cluster-backup.ts';
 import { expiredByNextBackup, safeguardedBackups } from '../../model/retention.ts';
+import { keepText } from '../../wording/volumes/backup-text.ts';
 import type { ApiContext, Call } from '../context.ts';
 import { refreshStatus } from './faults.ts';
 import { noteIn, writeNote } from './notes.ts';

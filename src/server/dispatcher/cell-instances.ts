@@ -1,7 +1,6 @@
 /** Handles the instance reports that cells send: started, crashed and stopped. */
 
 import type { CellRequestParams } from '../../api/cells/cell-protocol.ts';
-import { endedSidecarsText } from '../../api/workloads/sidecar-text.ts';
 import { SkepError } from '../../base/core/errors.ts';
 import { spanOf } from '../../base/core/words.ts';
 import { type ActualLrp, awaitingHome, crash, start } from '../../model/actual-lrp.ts';
@@ -15,6 +14,7 @@ import { encode } from '../../store/core/codec.ts';
 import { lrpOf } from '../../store/core/definitions.ts';
 import { type ActualSlot, actualKey } from '../../store/core/keys.ts';
 import type { Versioned } from '../../store/core/versioned.ts';
+import { endedSidecarsText } from '../../wording/workloads/sidecar-text.ts';
 import type { CellLine } from '../cell-events.ts';
 import {
   type CellContext,

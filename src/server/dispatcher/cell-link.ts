@@ -18,8 +18,9 @@ import { type TrafficMessage, trafficMessageSchema } from '../../api/routes/edge
 import { type Timer, within } from '../../base/clock.ts';
 import { messageOf, SkepError } from '../../base/core/errors.ts';
 import type { Socket } from '../../base/socket.ts';
-import { isUnsupported, reinstallHint, unsupportedText } from '../../model/release.ts';
+import { isUnsupported } from '../../model/release.ts';
 import type { ClusterState } from '../../store/core/state.ts';
+import { reinstallHint, unsupportedText } from '../../wording/release-text.ts';
 import type { CellContext } from '../cell-report.ts';
 import type { LiveMetrics } from '../live-metrics.ts';
 import { sinkListOf } from '../log-sinks/targets.ts';

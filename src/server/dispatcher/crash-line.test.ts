@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import { buildActual } from '../../../test/kit/builders.ts';
-import { eventText } from '../../api/status/event-text.ts';
+import { eventText } from '../../wording/status/event-text.ts';
 import { briefCause } from './crash-line.ts';
 
 test.each([

@@ -3,11 +3,11 @@
  * full disk may be the very reason they cannot be.
  */
 
-import type { UnhealthyHost } from '../../api/status/status-text.ts';
 import type { CellPresence } from '../../model/cell.ts';
 import { type HostProblem, isOfCell } from '../../model/host-problem.ts';
 import type { CellId } from '../../model/ids.ts';
 import type { Replica } from '../../store/replica.ts';
+import type { UnhealthyHost } from '../../wording/status/status-text.ts';
 
 export interface UnhealthyHostsOptions {
   readonly replica: Pick<Replica, 'state'>;

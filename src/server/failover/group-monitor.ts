@@ -1,8 +1,6 @@
 /** Checks that one group of volumes could fail over, and fails it over when its home goes down. */
 
 import type { StandbyAnswer, StandbyAsk } from '../../api/failover/protocol.ts';
-import { agentlessMaxMs, permitMs, silenceAfterProbe } from '../../api/failover/rules.ts';
-import { standbyCopyOf } from '../../api/volumes/standby.ts';
 import { messageOf } from '../../base/core/errors.ts';
 import { randomName } from '../../base/core/rng.ts';
 import type { CellId } from '../../model/ids.ts';
@@ -12,6 +10,8 @@ import { standbyHostOf } from '../../model/volume.ts';
 import type { Failover, FailoverObstacle } from '../../model/volume-failover.ts';
 import { isAutomatic, protectionOf } from '../../model/volume-protection.ts';
 import { volumeText } from '../../model/volume-use.ts';
+import { agentlessMaxMs, permitMs, silenceAfterProbe } from '../../rules/failover.ts';
+import { standbyCopyOf } from '../../rules/standby.ts';
 import { lrpsMounting } from '../../store/core/volumes.ts';
 import { askCell } from '../ask-cell.ts';
 import type { ApiContext, Call } from '../context.ts';

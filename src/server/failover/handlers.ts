@@ -1,13 +1,13 @@
 /** Enables and disables automatic failover. */
 
-import { failoverText, withFailover } from '../../api/failover/setting.ts';
-import { withConfirmedPlan } from '../../api/mirror/fallback.ts';
-import { pauseOutlook } from '../../api/volumes/standby-pause.ts';
 import { exactSpan } from '../../base/core/words.ts';
 import type { Volume } from '../../model/volume.ts';
 import type { FailoverSetting } from '../../model/volume-failover.ts';
 import { standbySettingSchema } from '../../model/volume-standby.ts';
 import { type VolumeId, volumeText } from '../../model/volume-use.ts';
+import { failoverText, withFailover } from '../../rules/failover-setting.ts';
+import { withConfirmedPlan } from '../../rules/mirror-fallback.ts';
+import { pauseOutlook } from '../../rules/standby-pause.ts';
 import type { ClusterState } from '../../store/core/state.ts';
 import { lrpsMounting } from '../../store/core/volumes.ts';
 import { type ApiContext, type Call, currentState, type Handler } from '../context.ts';

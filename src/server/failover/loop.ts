@@ -1,9 +1,9 @@
 /** The leader loop that prepares standby hosts and fails volumes over. A slow host delays only its own volumes. */
 
-import { standbyCopyOf } from '../../api/volumes/standby.ts';
 import { messageOf } from '../../base/core/errors.ts';
 import type { CellId } from '../../model/ids.ts';
 import { volumeText } from '../../model/volume-use.ts';
+import { standbyCopyOf } from '../../rules/standby.ts';
 import { failoverGroupOf } from '../../store/core/recovery-groups.ts';
 import type { ClusterState } from '../../store/core/state.ts';
 import { SpareHosts } from '../applications/verdict/spare-hosts.ts';

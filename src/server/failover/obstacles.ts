@@ -1,9 +1,7 @@
 /** Why a group of volumes cannot fail over. */
 
 import type { StandbyAnswer } from '../../api/failover/protocol.ts';
-import { rebootDelayMs } from '../../api/failover/rules.ts';
 import { damageText } from '../../api/volumes/copy-checks.ts';
-import { standbyCopyOf } from '../../api/volumes/standby.ts';
 import { exactSpan, spanOf } from '../../base/core/words.ts';
 import type { CellId } from '../../model/ids.ts';
 import { majorityOf } from '../../model/quorum.ts';
@@ -13,6 +11,8 @@ import type { Volume } from '../../model/volume.ts';
 import type { FailoverObstacle, FailoverPair } from '../../model/volume-failover.ts';
 import { periodicSyncOf } from '../../model/volume-protection.ts';
 import { volumeText } from '../../model/volume-use.ts';
+import { rebootDelayMs } from '../../rules/failover.ts';
+import { standbyCopyOf } from '../../rules/standby.ts';
 import type { ClusterState } from '../../store/core/state.ts';
 import { unfenceableOn } from '../mounts/fencing.ts';
 import { laterStateProblem } from '../volumes/later-state.ts';

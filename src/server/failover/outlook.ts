@@ -1,7 +1,5 @@
 /** Plan notes and validation for enabling failover. */
 
-import { permitMs, syncIntervalMs } from '../../api/failover/rules.ts';
-import { sizeText } from '../../api/volumes/volume-text.ts';
 import { SkepError } from '../../base/core/errors.ts';
 import { spanOf } from '../../base/core/words.ts';
 import { type DataUser, dataPlaces } from '../../model/data-places.ts';
@@ -9,7 +7,9 @@ import type { DesiredLrpSpec } from '../../model/desired-lrp.ts';
 import type { Volume } from '../../model/volume.ts';
 import type { FailoverSetting } from '../../model/volume-failover.ts';
 import { type StandbySetting, standbySettingSchema } from '../../model/volume-standby.ts';
+import { permitMs, syncIntervalMs } from '../../rules/failover.ts';
 import type { ClusterState } from '../../store/core/state.ts';
+import { sizeText } from '../../wording/volumes/volume-text.ts';
 import type { Workload } from '../mounts/fencing.ts';
 import { whyUnfenceable } from '../mounts/fencing.ts';
 import { addServersHint, serversMin } from './obstacles.ts';

@@ -1,9 +1,9 @@
 /** Chooses the failover pair for a volume whose home is up. */
 
-import { standbyCopyOf } from '../../api/volumes/standby.ts';
 import type { CellId } from '../../model/ids.ts';
 import type { Volume } from '../../model/volume.ts';
 import { disarmed, type FailoverPair } from '../../model/volume-failover.ts';
+import { standbyCopyOf } from '../../rules/standby.ts';
 import type { ClusterState } from '../../store/core/state.ts';
 import { unfenceableOn } from '../mounts/fencing.ts';
 

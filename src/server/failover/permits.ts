@@ -1,9 +1,9 @@
 /** Tells a host about its failover pairs. For a volume's home, the response is also a permit from the quorum. */
 import type { CellRequestParams, CellRequestResult } from '../../api/cells/cell-protocol.ts';
-import { pairVerdict } from '../../api/failover/rules.ts';
 import { defaults } from '../../model/defaults.ts';
 import { isAsRestored, type Volume } from '../../model/volume.ts';
 import type { FailoverPair } from '../../model/volume-failover.ts';
+import { pairVerdict } from '../../rules/failover.ts';
 import { failoverTarget } from '../../store/core/failover.ts';
 import { leaderKey, parseKey } from '../../store/core/keys.ts';
 import type { ClusterState } from '../../store/core/state.ts';

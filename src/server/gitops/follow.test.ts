@@ -6,12 +6,12 @@ import { begin, params, shop, url } from '../../../test/kit/applications/follow-
 import { buildVolume } from '../../../test/kit/volumes/volume-play.ts';
 import type { Caller } from '../../api/access.ts';
 import type { FollowView } from '../../api/gitops/follow-shapes.ts';
-import { commitCell, followLines } from '../../api/gitops/follow-text.ts';
 import { untilAborted } from '../../base/clock.ts';
 import { SkepError } from '../../base/core/errors.ts';
 import type { CellId } from '../../model/ids.ts';
 import { encode } from '../../store/core/codec.ts';
 import { keyOf, volumeKey } from '../../store/core/keys.ts';
+import { commitCell, followLines } from '../../wording/gitops/follow-text.ts';
 import { rehearsalsOf } from '../rehearsals/records.ts';
 import { isBusy } from './core/view.ts';
 

@@ -1,10 +1,10 @@
 /** API handlers to configure, inspect and control Git deployments. The leader loop does the deploying. */
 import { seesValues } from '../../api/access.ts';
-import { sourceText } from '../../api/gitops/follow-text.ts';
 import { isSameServer, parseGitUrl } from '../../api/gitops/git-url.ts';
 import { SkepError } from '../../base/core/errors.ts';
 import { randomName } from '../../base/core/rng.ts';
 import { type Follow, followsMax, shortCommit } from '../../model/follow.ts';
+import { sourceText } from '../../wording/gitops/follow-text.ts';
 import { type ApiContext, type Call, currentState, type Handler, type HandlerInput } from '../context.ts';
 import { followKey, followLine, loginKey, notFollowed, pauseFollowing } from '../records/gitops.ts';
 import { sealedPut } from '../records/sealed.ts';

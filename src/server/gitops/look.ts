@@ -2,13 +2,13 @@
 
 import type { ApplicationPlan } from '../../api/applications/application-shapes.ts';
 import type { CheckoutRequest } from '../../api/gitops/checkout.ts';
-import { headNews, ignoredFilesText } from '../../api/gitops/follow-text.ts';
-import { personOf } from '../../api/status/event-text.ts';
-import { refuseUncheckedData } from '../../api/volumes/unchecked-data.ts';
 import { cleanLine } from '../../base/core/clean-text.ts';
 import { messageOf, SkepError } from '../../base/core/errors.ts';
 import type { ApplicationSpec } from '../../model/application.ts';
 import { type Follow, type Head, shortCommit } from '../../model/follow.ts';
+import { headMessage, ignoredFilesText } from '../../wording/gitops/follow-text.ts';
+import { personOf } from '../../wording/status/event-text.ts';
+import { refuseUncheckedData } from '../../wording/volumes/unchecked-data.ts';
 import { asUserOf } from '../access/as-user.ts';
 import { applyCommit } from '../applications/handlers.ts';
 import { isOutdated } from '../applications/volumes.ts';
@@ -72,7 +72,7 @@ function conclude(looking: Looking, found: Found, more: Partial<Follow> = {}) {
     ...more,
   };
   const isNews = !isSame && !isOpen && state !== 'applied';
-  return save(looking, change, isNews ? headNews({ name: follow.name, head }).text : undefined);
+  return save(looking, change, isNews ? headMessage({ name: follow.name, head }).text : undefined);
 }
 
 function baselineNow({ context: { replica }, follow }: Looking): Partial<Follow> {

@@ -8,12 +8,12 @@ import { beforeFollowing, begin, shop } from '../../../test/kit/applications/fol
 import { type Files, writeTree } from '../../../test/kit/applications/git-server.ts';
 import { buildVolume } from '../../../test/kit/volumes/volume-play.ts';
 import type { CheckoutRequest } from '../../api/gitops/checkout.ts';
-import { followLines } from '../../api/gitops/follow-text.ts';
 import { itemAt } from '../../cli/applications/disk.ts';
 import { readCheckout } from '../../cli/git/reader/read-checkout.ts';
 import { secretVersionsKept } from '../../model/secret-use.ts';
 import { encode } from '../../store/core/codec.ts';
 import { volumeKey } from '../../store/core/keys.ts';
+import { followLines } from '../../wording/gitops/follow-text.ts';
 
 const web = (more: string, image = 'web:1') => `services: {web: {image: "${image}", ${more}}}`;
 const filesOf = (compose: string, env?: string) => ({ 'compose.yaml': compose, ...(env && { '.env': env }) });

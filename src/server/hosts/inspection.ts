@@ -3,10 +3,10 @@
 import { may } from '../../api/access.ts';
 import type { HostDisks } from '../../api/cells/host-inspection.ts';
 import { diskSummary, diskWarnPercent, usedPercent } from '../../api/cells/host-inspection.ts';
-import { poolSummary } from '../../api/volumes/storage-pool.ts';
 import type { CellId } from '../../model/ids.ts';
 import { isHandedBack } from '../../model/migration.ts';
 import type { ClusterState } from '../../store/core/state.ts';
+import { poolSummary } from '../../wording/volumes/storage-pool.ts';
 import type { Asking } from '../ask-cell.ts';
 import { askCell } from '../ask-cell.ts';
 import type { ApiContext, Handler } from '../context.ts';

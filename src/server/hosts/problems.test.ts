@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { buildCell, buildState } from '../../../test/kit/builders.ts';
 import type { CellId } from '../../model/ids.ts';
-import { reinstallHint } from '../../model/release.ts';
+import { reinstallHint } from '../../wording/release-text.ts';
 import { lostCellProblems } from './problems.ts';
 
 test('a refused host needs an upgrade, while other lost hosts need power or a network', () => {

@@ -13,10 +13,10 @@ import { wayText } from '../../base/core/advice.ts';
 import { plural } from '../../base/core/text.ts';
 import { spanOf } from '../../base/core/words.ts';
 import type { CellId, Millis } from '../../model/ids.ts';
-import { reinstallHint, unsupportedText } from '../../model/release.ts';
 import { stormsOf } from '../../model/roster.ts';
 import { movableWork } from '../../store/core/every-cell.ts';
 import type { ClusterState } from '../../store/core/state.ts';
+import { reinstallHint, unsupportedText } from '../../wording/release-text.ts';
 import { awayCells, haveTimeToReturn, isAwaitedCell } from '../away-cells.ts';
 
 export function zoneProblems(state: ClusterState, now: Millis): FoundProblem[] {

@@ -17,9 +17,9 @@ import {
   trustHeader,
 } from '../../api/paths.ts';
 import { validate } from '../../api/validation.ts';
-import { withoutValues } from '../../api/workloads/hidden-values.ts';
 import { SkepError } from '../../base/core/errors.ts';
 import { hasHostRole, type Right } from '../../model/identity.ts';
+import { withoutValues } from '../../rules/hidden-values.ts';
 import { limitedCall } from '../access/limited-call.ts';
 import type { Handler } from '../context.ts';
 import { outerServers } from '../mesh/outer-addresses.ts';

@@ -11,8 +11,9 @@ import { SkepError } from '../../base/core/errors.ts';
 import { type Revocation, remainingAccess } from '../../model/auth.ts';
 import { hasHostRole, type Identity, identityOfNames, type Role } from '../../model/identity.ts';
 import { isSignedSince } from '../../model/recovery.ts';
-import { currentRelease, isUnsupported, unsupportedText } from '../../model/release.ts';
+import { currentRelease, isUnsupported } from '../../model/release.ts';
 import type { ClusterState } from '../../store/core/state.ts';
+import { unsupportedText } from '../../wording/release-text.ts';
 import type { Tickets } from '../context.ts';
 
 // Browsers are rejected. Without TLS anyone on this machine may use the API, so a web page could otherwise control the

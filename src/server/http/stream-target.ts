@@ -3,12 +3,8 @@
 import { upgradeActionSchema } from '../../api/auth/server-shapes.ts';
 import type { StreamRequest } from '../../api/cells/cell-protocol.ts';
 import { cellOfConsole } from '../../api/cells/console-shapes.ts';
-import { hostShellIsOff, mayNotEnterHost } from '../../api/cells/host-shell.ts';
 import type { StreamQuery } from '../../api/endpoints.ts';
 import { withSpans } from '../../api/moments.ts';
-import { explainInstance } from '../../api/status/why-instance.ts';
-import { explainTask } from '../../api/status/why-task.ts';
-import { requireSidecar } from '../../api/workloads/sidecar-text.ts';
 import { SkepError } from '../../base/core/errors.ts';
 import type { ActualLrp } from '../../model/actual-lrp.ts';
 import { mayStartSlowly } from '../../model/compose-service.ts';
@@ -18,6 +14,10 @@ import { cellWithFiles } from '../../store/core/container-files.ts';
 import { lrpOf } from '../../store/core/definitions.ts';
 import type { ClusterState } from '../../store/core/state.ts';
 import type { ActualSlots } from '../../store/core/versioned.ts';
+import { hostShellIsOff, mayNotEnterHost } from '../../wording/cells/host-shell.ts';
+import { explainInstance } from '../../wording/status/why-instance.ts';
+import { explainTask } from '../../wording/status/why-task.ts';
+import { requireSidecar } from '../../wording/workloads/sidecar-text.ts';
 import { copyForwardRequest, indexToForwardTo } from '../copy-forward.ts';
 import { noSuchCell, noSuchInstance, noSuchTask } from '../lookup.ts';
 

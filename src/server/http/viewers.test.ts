@@ -3,10 +3,10 @@ import { afterAll, beforeAll, expect, test } from 'vitest';
 import { buildActual } from '../../../test/kit/builders.ts';
 import { refusal } from '../../../test/kit/refusal.ts';
 import { startTlsServer, type TlsServer } from '../../../test/kit/tls-server.ts';
-import { differencesOf, differenceText } from '../../api/updates/definition-diff.ts';
 import { viewKinds } from '../../api/views/view-shapes.ts';
 import type { Client } from '../../client/client.ts';
 import { actualKey, eventKey } from '../../store/core/keys.ts';
+import { differencesOf, differenceText } from '../../wording/updates/definition-diff.ts';
 
 let server: TlsServer;
 let viewer: Client;

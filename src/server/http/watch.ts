@@ -5,12 +5,12 @@
 import { z } from 'zod';
 import { type Caller, seesValues } from '../../api/access.ts';
 import type { WatchMessage, WatchQuery } from '../../api/endpoints.ts';
-import { withoutValues } from '../../api/workloads/hidden-values.ts';
 import { pause } from '../../base/clock.ts';
 import type { Socket } from '../../base/socket.ts';
 import { defaults } from '../../model/defaults.ts';
 import { isAbout } from '../../model/event.ts';
 import type { CellId, ProcessGuid, TaskGuid } from '../../model/ids.ts';
+import { withoutValues } from '../../rules/hidden-values.ts';
 import type { ClusterState, Touched } from '../../store/core/state.ts';
 import { ownInstances } from '../access/sockets.ts';
 import type { ApiContext } from '../context.ts';

@@ -1,7 +1,6 @@
 /** Lists the images on the cells and removes unused ones. */
 
 import type { ImageList, ImageRow } from '../../api/images/image-list-routes.ts';
-import { imageTitle, isImageMeant } from '../../api/images/image-rows.ts';
 import { SkepError } from '../../base/core/errors.ts';
 import { plural } from '../../base/core/text.ts';
 import { inSlices } from '../../base/slices.ts';
@@ -9,6 +8,7 @@ import type { CellId } from '../../model/ids.ts';
 import { fullImageName, imagesToRun } from '../../model/image-name.ts';
 import { historyOf, lrpOf } from '../../store/core/definitions.ts';
 import type { ClusterState } from '../../store/core/state.ts';
+import { imageTitle, isImageMeant } from '../../wording/images/image-rows.ts';
 import { askCells, toEach } from '../ask-cell.ts';
 import { type ApiContext, currentState, type Handler } from '../context.ts';
 import { noSuchCell } from '../lookup.ts';

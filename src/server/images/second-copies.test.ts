@@ -2,10 +2,10 @@ import { expect, test, vi } from 'vitest';
 import { buildDesired } from '../../../test/kit/builders.ts';
 import { imageOf, type MadeImage, oldLayout, tarOf } from '../../../test/kit/images/image-files.ts';
 import { imageWorld } from '../../../test/kit/images/image-world.ts';
-import { survivesText } from '../../api/status/status-text.ts';
 import type { CellId } from '../../model/ids.ts';
 import { encode } from '../../store/core/codec.ts';
 import { desiredKey, leaderKey } from '../../store/core/keys.ts';
+import { survivesText } from '../../wording/status/status-text.ts';
 import { copyTargets, withImageRisks } from './core/image-spread.ts';
 
 vi.setConfig({ testTimeout: 60_000 });

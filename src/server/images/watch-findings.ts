@@ -1,6 +1,5 @@
 /** Pure logic for watched images: when to poll, how to interpret the result and whether to update automatically. */
 import type { ImageNews } from '../../api/images/image-shapes.ts';
-import { watchText } from '../../api/images/watch-text.ts';
 import { refuseUnclearZone } from '../../api/schedules/time-zone.ts';
 import { SkepError } from '../../base/core/errors.ts';
 import type { Definition } from '../../model/definition.ts';
@@ -11,6 +10,7 @@ import { majorOf } from '../../model/image-series.ts';
 import { type ImageWatch, pauseMaxMs, watchEveryMs } from '../../model/image-watch.ts';
 import { historyOf } from '../../store/core/definitions.ts';
 import type { ClusterState } from '../../store/core/state.ts';
+import { watchText } from '../../wording/images/watch-text.ts';
 
 const retryMs = { least: 60_000, most: 3_600_000 };
 

@@ -4,13 +4,13 @@
  */
 import type { FoundProblem } from '../../api/status/problem.ts';
 import type { ProblemCode } from '../../api/status/problem-codes.ts';
-import { standbyCopyOf } from '../../api/volumes/standby.ts';
 import type { CellId, Millis, ProcessGuid } from '../../model/ids.ts';
 import { lossesSurvived } from '../../model/quorum.ts';
 import { stormsOf } from '../../model/roster.ts';
 import { lastBadRun } from '../../model/schedule.ts';
 import type { Task } from '../../model/task.ts';
 import { volumesOf, volumeText } from '../../model/volume-use.ts';
+import { standbyCopyOf } from '../../rules/standby.ts';
 import { chosenEdgeHosts } from '../../store/core/edge-hosts.ts';
 import { activeRollout } from '../../store/core/rollouts.ts';
 import type { ClusterState } from '../../store/core/state.ts';

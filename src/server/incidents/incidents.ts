@@ -1,10 +1,10 @@
 /** Decides which problems warrant an alert. Each root cause is one incident, and requested operations are excluded. */
 
 import { type FoundProblem, listedMax } from '../../api/status/problem.ts';
-import { withOutages } from '../../api/status/problem-groups.ts';
 import { wantedInstances } from '../../model/desired-lrp.ts';
 import type { CellId, Millis, ProcessGuid } from '../../model/ids.ts';
 import type { ClusterState } from '../../store/core/state.ts';
+import { withOutages } from '../../wording/status/problem-groups.ts';
 import { haveTimeToReturn } from '../away-cells.ts';
 import { PlannedPauses } from '../hosts/planned-pauses.ts';
 import { type CauseContext, Causes } from './causes.ts';

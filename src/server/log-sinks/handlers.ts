@@ -1,12 +1,12 @@
 /** Adds, lists, tests and removes sinks. */
 import { isDeepStrictEqual } from 'node:util';
 import type { SinkView } from '../../api/log-sinks/sink-routes.ts';
-import { linesText } from '../../api/log-sinks/sink-text.ts';
 import { parseSinkUrl } from '../../api/log-sinks/sink-url.ts';
 import { SkepError } from '../../base/core/errors.ts';
 import { randomName } from '../../base/core/rng.ts';
 import { type Sink, sinksMax } from '../../model/sink.ts';
 import type { ClusterState } from '../../store/core/state.ts';
+import { linesText } from '../../wording/log-sinks/sink-text.ts';
 import { isApplication } from '../alerts/mutes.ts';
 import { askCells, toEach } from '../ask-cell.ts';
 import { type ApiContext, type Call, currentState, type Handler, type HandlerInput } from '../context.ts';

@@ -1,7 +1,6 @@
 /** Finds data that an LRP's containers store outside its volumes, and builds the related warnings. */
 
 import { leavesText, unkeptText } from '../../api/volumes/kept-data.ts';
-import { refuseUncheckedData } from '../../api/volumes/unchecked-data.ts';
 import type { VolumeProblem } from '../../api/volumes/volume-routes.ts';
 import { andMore } from '../../base/core/text.ts';
 import type { ActualLrp } from '../../model/actual-lrp.ts';
@@ -23,6 +22,7 @@ import { lrpOf } from '../../store/core/definitions.ts';
 import { parseKey } from '../../store/core/keys.ts';
 import type { ClusterState } from '../../store/core/state.ts';
 import { usersOf, volumeOf } from '../../store/core/volumes.ts';
+import { refuseUncheckedData } from '../../wording/volumes/unchecked-data.ts';
 import type { ApiContext } from '../context.ts';
 import { runningImages } from '../images/images.ts';
 import { localPlaces, mountedDataLeft, placesOnCells } from './data-places.ts';

@@ -1,11 +1,11 @@
 /** Messages that describe the data a new volume would leave behind, and the commands to resolve that. */
 
-import { sizeText } from '../../api/volumes/volume-text.ts';
 import { SkepError } from '../../base/core/errors.ts';
 import type { Volume } from '../../model/volume.ts';
 import { isSameVolume, type VolumeId, volumeText } from '../../model/volume-use.ts';
 import type { ClusterState } from '../../store/core/state.ts';
 import { usersOf } from '../../store/core/volumes.ts';
+import { sizeText } from '../../wording/volumes/volume-text.ts';
 import { type Found, foundLabel } from './found.ts';
 
 /** A volume that would start empty, and the existing data that the user probably wants. */

@@ -1,8 +1,8 @@
 import { expect, test } from 'vitest';
 import { buildState } from '../../../test/kit/builders.ts';
 import { buildVolume, volumeCell } from '../../../test/kit/volumes/volume-play.ts';
-import { pauseOutlook } from '../../api/volumes/standby-pause.ts';
-import { createPoolFix } from '../../api/volumes/storage-pool.ts';
+import { pauseOutlook } from '../../rules/standby-pause.ts';
+import { createPoolFix } from '../../wording/volumes/storage-pool.ts';
 import { pauseFacts } from '../volumes/pause-facts.ts';
 
 const ext4 = { folder: '/v', canSnapshot: false, freeMb: 81_920, totalMb: 102_400 };

@@ -1,9 +1,10 @@
 /** Suggests a storage pool for a host whose file system has no snapshots. */
-import { createPoolFix } from '../../api/volumes/storage-pool.ts';
+
 import type { Way } from '../../base/core/advice.ts';
 import type { CellId } from '../../model/ids.ts';
 import type { ClusterState } from '../../store/core/state.ts';
 import { volumesOn } from '../../store/core/volumes.ts';
+import { createPoolFix } from '../../wording/volumes/storage-pool.ts';
 
 /** Undefined if the host has snapshots, or its disk is unknown. */
 export function poolFixFor(state: ClusterState, host: CellId | undefined): Way | undefined {

@@ -1,6 +1,5 @@
 /** Decides which snapshots an LRP can roll back to, and describes how updates affect its data. */
 
-import { rebuildWarnings } from '../../api/mirror/text.ts';
 import type { Plan } from '../../api/status/plan-shapes.ts';
 import type { UndoPlan } from '../../api/volumes/undo-routes.ts';
 import { type Advice, advice, wayText } from '../../base/core/advice.ts';
@@ -16,6 +15,7 @@ import { activeRollout } from '../../store/core/rollouts.ts';
 import type { ClusterState } from '../../store/core/state.ts';
 import { unfinishedTask } from '../../store/core/unfinished-task.ts';
 import { mountersOf, usersOf } from '../../store/core/volumes.ts';
+import { rebuildWarnings } from '../../wording/mirror/text.ts';
 import { snapshotsKept, writerOf } from './core/volume-snapshots.ts';
 import { poolFixFor } from './pool-fix.ts';
 

@@ -2,12 +2,12 @@
 
 import type { Lack } from '../../api/status/in-force.ts';
 import { type FoundProblem, problem } from '../../api/status/problem.ts';
-import { hostProblemText, loopbackText } from '../../api/status/status-text.ts';
 import { isLoopback } from '../../model/address.ts';
 import { type CellPresence } from '../../model/cell.ts';
 import type { DesiredLrp } from '../../model/desired-lrp.ts';
 import { hostHas } from '../../model/host-features.ts';
 import type { ClusterState } from '../../store/core/state.ts';
+import { hostProblemText, loopbackText } from '../../wording/status/status-text.ts';
 import type { Dispatcher } from '../context.ts';
 import { noAddresses } from './admit-service.ts';
 

@@ -1,12 +1,12 @@
 /** How far a volume's automatic failover has come, from a host that is lost or whose Docker is down. */
 
-import { handoverDelayMs } from '../../api/failover/handover.ts';
-import { failoverDelayMs, permitMs } from '../../api/failover/rules.ts';
 import { type Advice, advice } from '../../base/core/advice.ts';
 import { calmSpan } from '../../base/core/words.ts';
 import type { CellId, Millis } from '../../model/ids.ts';
 import { type Volume, wasActive } from '../../model/volume.ts';
 import { isAutomatic, isMirrored, protectionOf } from '../../model/volume-protection.ts';
+import { failoverDelayMs, permitMs } from '../../rules/failover.ts';
+import { handoverDelayMs } from '../../rules/handover.ts';
 import { blockedPairOf, canHandOver, isEngineDown } from '../../store/core/failover.ts';
 import type { ClusterState } from '../../store/core/state.ts';
 

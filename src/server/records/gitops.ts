@@ -1,5 +1,5 @@
 /** Helpers for a tracked repository's record, including pausing it from other commands. */
-import { pauseText, sourceText } from '../../api/gitops/follow-text.ts';
+
 import { SkepError } from '../../base/core/errors.ts';
 import { randomName } from '../../base/core/rng.ts';
 import type { Follow, PauseCause } from '../../model/follow.ts';
@@ -7,6 +7,7 @@ import { clipReason } from '../../model/workload.ts';
 import type { Put, StoredRecord } from '../../store/bbs.ts';
 import { keyOf, sealedKey } from '../../store/core/keys.ts';
 import type { ClusterState } from '../../store/core/state.ts';
+import { pauseText, sourceText } from '../../wording/gitops/follow-text.ts';
 import type { ApiContext, Call } from '../context.ts';
 import { decodeRecord, put, putEvent, write } from '../write.ts';
 

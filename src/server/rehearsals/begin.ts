@@ -3,13 +3,13 @@
  * behind.
  */
 
-import { rehearsalLabel } from '../../api/rehearsals/rehearsal-text.ts';
 import { refusePastLimit } from '../../api/status/cluster-limits.ts';
 import { messageOf, SkepError } from '../../base/core/errors.ts';
 import { randomName } from '../../base/core/rng.ts';
 import type { Rehearsal } from '../../model/rehearsal.ts';
 import { encode } from '../../store/core/codec.ts';
 import { applicationKey, secretKey, volumeKey } from '../../store/core/keys.ts';
+import { rehearsalLabel } from '../../wording/rehearsals/rehearsal-text.ts';
 import type { ApiContext, Call } from '../context.ts';
 import { storeSecret } from '../secrets/handlers.ts';
 import { decodeRecord, put, putEvent, write } from '../write.ts';

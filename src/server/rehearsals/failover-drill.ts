@@ -1,6 +1,5 @@
 /** A failover drill runs an application on its standby hosts. Real syncs and failovers take priority. */
 
-import { secondsText, standbyCopyOf } from '../../api/volumes/standby.ts';
 import { SkepError } from '../../base/core/errors.ts';
 import type { ApplicationService } from '../../model/application.ts';
 import type { CellId } from '../../model/ids.ts';
@@ -8,6 +7,7 @@ import type { DataSource, Rehearsal } from '../../model/rehearsal.ts';
 import { type DataSet, standbyHostOf, type Volume, wasActive } from '../../model/volume.ts';
 import { isMirrored, periodicSyncOf, protectionOf } from '../../model/volume-protection.ts';
 import { volumeMounts, volumeText } from '../../model/volume-use.ts';
+import { secondsText, standbyCopyOf } from '../../rules/standby.ts';
 import type { ClusterState } from '../../store/core/state.ts';
 import { lrpsMounting, volumesIn } from '../../store/core/volumes.ts';
 import { type ApiContext, currentState } from '../context.ts';

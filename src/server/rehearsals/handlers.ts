@@ -3,13 +3,13 @@
 import { closedTo } from '../../api/access.ts';
 import { calendarToStore, nextRun } from '../../api/schedules/calendar.ts';
 import { refuseUnclearZone } from '../../api/schedules/time-zone.ts';
-import { personOf } from '../../api/status/event-text.ts';
 import { SkepError } from '../../base/core/errors.ts';
 import type { Rehearsal } from '../../model/rehearsal.ts';
 import type { Volume } from '../../model/volume.ts';
 import { volumeText } from '../../model/volume-use.ts';
 import { clipReason } from '../../model/workload.ts';
 import type { ClusterState } from '../../store/core/state.ts';
+import { personOf } from '../../wording/status/event-text.ts';
 import { type ApiContext, type Call, currentState, type Handler, type HandlerInput } from '../context.ts';
 import { changeVolumes } from '../volumes/change.ts';
 import { existingVolume } from '../volumes/lookup.ts';

@@ -2,7 +2,6 @@
 
 import type { RehearsalPlan } from '../../api/rehearsals/rehearsal-routes.ts';
 import { measuredSchema } from '../../api/volumes/backup-asks.ts';
-import { sizeText } from '../../api/volumes/volume-text.ts';
 import { withDeadline } from '../../base/clock.ts';
 import { SkepError } from '../../base/core/errors.ts';
 import { randomName } from '../../base/core/rng.ts';
@@ -17,6 +16,7 @@ import { isMirrored } from '../../model/volume-protection.ts';
 import { volumeKey } from '../../store/core/keys.ts';
 import type { ClusterState } from '../../store/core/state.ts';
 import { mountersOf } from '../../store/core/volumes.ts';
+import { sizeText } from '../../wording/volumes/volume-text.ts';
 import { homeWithData } from '../backups/volumes/repository.ts';
 import type { ApiContext, Call } from '../context.ts';
 import { planOf } from '../context.ts';

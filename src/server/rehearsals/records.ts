@@ -1,12 +1,12 @@
 /** Finds and changes the records of rehearsals. */
 
-import { outcomeWords, rehearsalLabel } from '../../api/rehearsals/rehearsal-text.ts';
 import { SkepError } from '../../base/core/errors.ts';
 import { type Rehearsal, type RehearsalResult, withResult } from '../../model/rehearsal.ts';
 import { clipReason } from '../../model/workload.ts';
 import { applicationKey, keyOf, revisionKey, volumeKey } from '../../store/core/keys.ts';
 import type { Put, StoredRecord } from '../../store/core/records.ts';
 import type { ClusterState } from '../../store/core/state.ts';
+import { outcomeWords, rehearsalLabel } from '../../wording/rehearsals/rehearsal-text.ts';
 import type { ApiContext, Call } from '../context.ts';
 import { decodeRecord, put, putEvent, write } from '../write.ts';
 import { drillThatCounts } from './core/last-drill.ts';

@@ -1,6 +1,5 @@
 /** Starts a copy's services in dependency order and evaluates them as `skep up` would. */
 
-import { crashText } from '../../api/workloads/crash-text.ts';
 import { SkepError } from '../../base/core/errors.ts';
 import { spanOf } from '../../base/core/words.ts';
 import type { Application, Revision, Step } from '../../model/application-record.ts';
@@ -10,6 +9,7 @@ import { clipReason } from '../../model/workload.ts';
 import { desiredKey } from '../../store/core/keys.ts';
 import type { ClusterState } from '../../store/core/state.ts';
 import type { Versioned } from '../../store/core/versioned.ts';
+import { crashText } from '../../wording/workloads/crash-text.ts';
 import { serviceHealth } from '../applications/service-health.ts';
 import { nextSteps } from '../applications/steps.ts';
 import type { ApiContext, Call } from '../context.ts';

@@ -2,12 +2,12 @@
 
 import { z } from 'zod';
 import type { AskOf } from '../../api/volumes/backup-asks.ts';
-import { secondsText } from '../../api/volumes/standby.ts';
 import { wayText } from '../../base/core/advice.ts';
 import { SkepError } from '../../base/core/errors.ts';
 import type { CellId } from '../../model/ids.ts';
 import type { Volume } from '../../model/volume.ts';
 import { volumeText } from '../../model/volume-use.ts';
+import { secondsText } from '../../rules/standby.ts';
 import { volumeOf } from '../../store/core/volumes.ts';
 import { homeWithData } from '../backups/volumes/repository.ts';
 import type { ApiContext, Call } from '../context.ts';

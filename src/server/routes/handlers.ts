@@ -2,7 +2,6 @@
 
 import type { RouteChange } from '../../api/routes/edge-routes.ts';
 import { changedRoute, type RoutePlace } from '../../api/routes/route-change.ts';
-import { targetsText } from '../../api/routes/route-text.ts';
 import { SkepError } from '../../base/core/errors.ts';
 import type { CellId } from '../../model/ids.ts';
 import { whyReserved } from '../../model/reserved-ports.ts';
@@ -12,6 +11,7 @@ import { canBeEdge, chosenEdgeHosts, edgeHosts } from '../../store/core/edge-hos
 import { edgeSettingsKey } from '../../store/core/keys.ts';
 import { httpsSettingsOf } from '../../store/core/route-certificates.ts';
 import type { ClusterState } from '../../store/core/state.ts';
+import { targetsText } from '../../wording/routes/route-text.ts';
 import { type ApiContext, type Call, currentState, type Handler } from '../context.ts';
 import { noSuchCell } from '../lookup.ts';
 import { decodeRecord, put, putEvent, write } from '../write.ts';

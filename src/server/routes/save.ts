@@ -1,13 +1,13 @@
 /** Stores and removes routes. Each write reloads HAProxy on all edge hosts, so the routes of one command share one. */
 
 import type { PortsOf, RoutePlace } from '../../api/routes/route-change.ts';
-import { settingsOf, targetsText } from '../../api/routes/route-text.ts';
-import { routeWithoutValues } from '../../api/workloads/hidden-values.ts';
 import { SkepError } from '../../base/core/errors.ts';
 import { type Route, type RouteSpec, routeName } from '../../model/route.ts';
+import { routeWithoutValues } from '../../rules/hidden-values.ts';
 import type { Put } from '../../store/bbs.ts';
 import { edgeHosts } from '../../store/core/edge-hosts.ts';
 import { routeKey } from '../../store/core/keys.ts';
+import { settingsOf, targetsText } from '../../wording/routes/route-text.ts';
 import type { ApiContext, Call } from '../context.ts';
 import { refuseRemoved } from '../lookup.ts';
 import { decodeRecord, put, putEvent, type Written, write } from '../write.ts';

@@ -3,13 +3,13 @@
 import type { TraceStep } from '../../api/networking/service-shapes.ts';
 import { certificateText } from '../../api/routes/certificate-view.ts';
 import type { EdgeView, RouteView } from '../../api/routes/edge-routes.ts';
-import { hostsText, settingsOf, targetsText } from '../../api/routes/route-text.ts';
-import { asleepWords, isAsleep } from '../../api/workloads/autoscale-text.ts';
-import { routeWithoutValues } from '../../api/workloads/hidden-values.ts';
 import { messageOf } from '../../base/core/errors.ts';
 import { ipAddress } from '../../model/ip.ts';
 import { type Route, routeName } from '../../model/route.ts';
+import { routeWithoutValues } from '../../rules/hidden-values.ts';
 import { httpsSettingsOf } from '../../store/core/route-certificates.ts';
+import { hostsText, settingsOf, targetsText } from '../../wording/routes/route-text.ts';
+import { asleepWords, isAsleep } from '../../wording/workloads/autoscale-text.ts';
 import { type ApiContext, type Call, currentState, type Handler } from '../context.ts';
 import { traceInstances } from '../networking/handlers.ts';
 import { outageHeadline } from '../outages/outage.ts';

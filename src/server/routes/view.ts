@@ -3,7 +3,6 @@
 import type { EdgeView, RouteView, Traffic } from '../../api/routes/edge-routes.ts';
 import type { EdgeGap } from '../../api/routes/edge-shapes.ts';
 import { closes } from '../../api/status/in-force.ts';
-import { isAsleep } from '../../api/workloads/autoscale-text.ts';
 import type { ActualLrp } from '../../model/actual-lrp.ts';
 import { outerOf } from '../../model/address.ts';
 import { defaultBrainSettings } from '../../model/cell-spec.ts';
@@ -13,6 +12,7 @@ import { anyHost, needsCertificate, type Route, routeName } from '../../model/ro
 import { addressAt } from '../../model/service.ts';
 import { canBeEdge, chosenEdgeHosts, edgeHosts } from '../../store/core/edge-hosts.ts';
 import type { ClusterState } from '../../store/core/state.ts';
+import { isAsleep } from '../../wording/workloads/autoscale-text.ts';
 import type { ApiContext } from '../context.ts';
 import { portAliasesOf } from '../networking/core/client-ports.ts';
 import { listedInstance } from '../networking/core/listed-service.ts';

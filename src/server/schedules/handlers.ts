@@ -2,11 +2,11 @@
 
 import { authorize } from '../../api/access.ts';
 import { lineOf } from '../../api/status/problem.ts';
-import { likeSidecar, requireSidecar } from '../../api/workloads/sidecar-text.ts';
 import { SkepError } from '../../base/core/errors.ts';
 import type { TaskGuid } from '../../model/ids.ts';
 import { argsOf, isLineInOneWord, type Job, runName, type Schedule } from '../../model/schedule.ts';
 import { type ClusterState } from '../../store/core/state.ts';
+import { likeSidecar, requireSidecar } from '../../wording/workloads/sidecar-text.ts';
 import { type ApiContext, type Call, currentState, type Handler } from '../context.ts';
 import { noSuchLrp, sidecarService } from '../lookup.ts';
 import { specLike } from '../workloads/task-like.ts';

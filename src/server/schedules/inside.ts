@@ -1,8 +1,9 @@
 /** Pure helpers that find jobs running inside instances. */
-import { endedJobText } from '../../api/schedules/schedule-text.ts';
+
 import type { CellId, ProcessGuid } from '../../model/ids.ts';
 import type { Task } from '../../model/task.ts';
 import type { ClusterState } from '../../store/core/state.ts';
+import { endedJobText } from '../../wording/schedules/schedule-text.ts';
 
 export function jobInside(
   { tasks, tasksByCell }: ClusterState,

@@ -1,11 +1,12 @@
 /** Builds a run's task from the current cluster state. */
-import { requireSidecar } from '../../api/workloads/sidecar-text.ts';
+
 import { SkepError } from '../../base/core/errors.ts';
 import { instanceName, type TaskGuid } from '../../model/ids.ts';
 import type { Job, Schedule } from '../../model/schedule.ts';
 import { desireTask, type Task, type TaskSpec, taskSpecSchema } from '../../model/task.ts';
 import { lrpOf } from '../../store/core/definitions.ts';
 import type { ClusterState } from '../../store/core/state.ts';
+import { requireSidecar } from '../../wording/workloads/sidecar-text.ts';
 import type { ApiContext } from '../context.ts';
 import { admitTaskMounts } from '../mounts/admit.ts';
 import { pinSecrets } from '../secrets/pin.ts';

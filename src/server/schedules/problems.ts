@@ -1,11 +1,11 @@
 /** The problems of schedules. */
 
-import { runText } from '../../api/schedules/schedule-text.ts';
 import { type FoundProblem, problem, withFewLines } from '../../api/status/problem.ts';
 import { advice, lookAt } from '../../base/core/advice.ts';
 import type { Millis } from '../../model/ids.ts';
 import { isBad, lastBadRun, type Schedule, serviceOf } from '../../model/schedule.ts';
 import type { ClusterState } from '../../store/core/state.ts';
+import { runText } from '../../wording/schedules/schedule-text.ts';
 import { isAheadOfClock, serviceFault } from './obstacles.ts';
 import { taskOf } from './runs.ts';
 import { unclearBackupTimes, unclearTimesOf } from './unclear-times.ts';

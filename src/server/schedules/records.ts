@@ -1,7 +1,6 @@
 /** Reads schedules and stores their runs and settings. */
 
 import { calendarToStore, nextRun } from '../../api/schedules/calendar.ts';
-import { runText, scheduleText } from '../../api/schedules/schedule-text.ts';
 import { refuseUnclearZone } from '../../api/schedules/time-zone.ts';
 import { SkepError } from '../../base/core/errors.ts';
 import { didYouMean } from '../../base/core/words.ts';
@@ -17,6 +16,7 @@ import { isOpenTask, type Task } from '../../model/task.ts';
 import { clipReason } from '../../model/workload.ts';
 import { keyOf, taskKey } from '../../store/core/keys.ts';
 import type { ClusterState } from '../../store/core/state.ts';
+import { runText, scheduleText } from '../../wording/schedules/schedule-text.ts';
 import type { ApiContext, Call } from '../context.ts';
 import { catchUp, decodeRecord, put, putEvent, readBeforeWrite, type Written, write } from '../write.ts';
 import { taskOf, trimmed } from './runs.ts';

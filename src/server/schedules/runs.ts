@@ -1,12 +1,12 @@
 /** Pure helpers for a schedule's run history: results and retention. */
 
 import { nextRun } from '../../api/schedules/calendar.ts';
-import { taskFailureText } from '../../api/workloads/crash-text.ts';
 import { clipped } from '../../base/core/text.ts';
 import type { Millis, TaskGuid } from '../../model/ids.ts';
 import { isBad, type Run, type Schedule, scheduleLimits } from '../../model/schedule.ts';
 import { isOpenTask, neverBeganInside, type Task } from '../../model/task.ts';
 import type { ClusterState } from '../../store/core/state.ts';
+import { taskFailureText } from '../../wording/workloads/crash-text.ts';
 
 const reasonMaxChars = 400;
 

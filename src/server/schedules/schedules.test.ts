@@ -8,12 +8,12 @@ import {
 import { buildCell } from '../../../test/kit/builders.ts';
 import type { Caller } from '../../api/access.ts';
 import type { RouteInput } from '../../api/endpoints.ts';
-import { scheduleProblemText } from '../../api/schedules/schedule-text.ts';
-import { withoutValues } from '../../api/workloads/hidden-values.ts';
 import type { CellId } from '../../model/ids.ts';
 import { isOpenTask, type Task } from '../../model/task.ts';
+import { withoutValues } from '../../rules/hidden-values.ts';
 import { encode } from '../../store/core/codec.ts';
 import { presenceKey, restoredKey, taskKey } from '../../store/core/keys.ts';
+import { scheduleProblemText } from '../../wording/schedules/schedule-text.ts';
 import { taskProblems } from '../workloads/problems.ts';
 import { scheduleProblems } from './problems.ts';
 

@@ -1,9 +1,9 @@
 /** Builds the API view of a schedule. */
 import type { RunView, ScheduleView } from '../../api/schedules/schedule-routes.ts';
-import { timeIn } from '../../api/schedules/schedule-text.ts';
 import type { Millis } from '../../model/ids.ts';
 import type { Run, Schedule } from '../../model/schedule.ts';
 import type { ClusterState } from '../../store/core/state.ts';
+import { timeIn } from '../../wording/schedules/schedule-text.ts';
 import { isAheadOfClock, obstacleOf, serviceFault } from './obstacles.ts';
 import { settled, taskOf } from './runs.ts';
 import { nextSlots } from './slots.ts';

@@ -1,7 +1,6 @@
 /** Sets, lists and removes secrets and files. secrets/updater.ts rolls out new versions. */
 
 import type { RouteOutput } from '../../api/endpoints.ts';
-import { inUse } from '../../api/secrets/secret-text.ts';
 import { refusePastLimit } from '../../api/status/cluster-limits.ts';
 import { SkepError } from '../../base/core/errors.ts';
 import type { Secret, SecretVersion } from '../../model/secret.ts';
@@ -10,6 +9,7 @@ import { type SecretId, secretMaxBytes, secretText, secretVersionsKept } from '.
 import { secretKey, secretValueKey } from '../../store/core/keys.ts';
 import { firstVersion, type Need, needsOf, secretOf } from '../../store/core/secrets.ts';
 import type { ClusterState } from '../../store/core/state.ts';
+import { secretInUseError } from '../../wording/secrets/secret-text.ts';
 import { type ApiContext, type Call, currentState, type Handler, type HandlerInput } from '../context.ts';
 import { decodeRecord, put, putEvent, write } from '../write.ts';
 import { noteOrigin } from './origin.ts';
@@ -161,7 +161,7 @@ export const removeSecret: Handler<'removeSecret'> = async (context, { params, q
   const { revision } = await write(context, call, [secretKey(id)], ([record]) => {
     const secret = decodeRecord('secret', record);
     if (secret === undefined) throw noSuchSecret(state, id);
-    const refusal = inUse(secretView(state, secret, needsOfOne(state, id)));
+    const refusal = secretInUseError(secretView(state, secret, needsOfOne(state, id)));
     if (refusal !== undefined) throw refusal;
     const message = 'removed with all its versions';
     return {

@@ -1,9 +1,9 @@
 /** Adds root causes to each problem, using the same rules as alerts. */
 import { type FoundProblem, problemLines } from '../../api/status/problem.ts';
-import { isInstanceCount, problemGroups, problemKey } from '../../api/status/problem-groups.ts';
 import type { Problem } from '../../api/status/status-shapes.ts';
 import type { Millis, ProcessGuid } from '../../model/ids.ts';
 import type { ClusterState } from '../../store/core/state.ts';
+import { isInstanceCount, problemGroups, problemKey } from '../../wording/status/problem-groups.ts';
 import { Causes } from '../incidents/causes.ts';
 import { lostWork } from '../incidents/incidents.ts';
 import { unhealthyInstances } from '../workloads/unhealthy.ts';

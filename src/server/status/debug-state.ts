@@ -3,9 +3,9 @@
  * environment variables.
  */
 
-import { withoutValues } from '../../api/workloads/hidden-values.ts';
 import { withoutNotes } from '../../model/cell.ts';
 import { shownUrl } from '../../model/step-tree.ts';
+import { withoutValues } from '../../rules/hidden-values.ts';
 import {
   eventPrefix,
   leaderKey,

@@ -6,12 +6,12 @@ import { socketPair } from '../../../test/kit/socket-pair.ts';
 import { virtualClock } from '../../../test/kit/virtual-clock.ts';
 import type { StreamRequest } from '../../api/cells/cell-protocol.ts';
 import { type ChannelName, packFrame } from '../../api/cells/stream-frames.ts';
-import { explain as explainNow, type WhyQuestion, type WhyState } from '../../api/status/why.ts';
-import { questionsOf } from '../../api/status/why-groups.ts';
 import type { ActivityAnswer, InstanceActivity } from '../../api/workloads/instance-activity.ts';
 import { SkepError } from '../../base/core/errors.ts';
 import type { ActualLrp } from '../../model/actual-lrp.ts';
 import type { CellId } from '../../model/ids.ts';
+import { explain as explainNow, type WhyQuestion, type WhyState } from '../../wording/status/why.ts';
+import { questionsOf } from '../../wording/status/why-groups.ts';
 import { askWhatCellsDo } from './instance-questions.ts';
 
 const explain = (state: WhyState, question: WhyQuestion) =>

@@ -3,8 +3,8 @@
  * delay.
  */
 
-import type { CellQuestion } from '../../api/status/why-groups.ts';
 import { type ActivityAnswer } from '../../api/workloads/instance-activity.ts';
+import type { CellQuestion } from '../../wording/status/why-groups.ts';
 import { type Asking, askCells } from '../ask-cell.ts';
 
 /** Returns responses by instance guid, with a note for unresponsive cells. Throws only on abort. */

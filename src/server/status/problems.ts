@@ -1,9 +1,9 @@
 /** Collects all of the cluster's problems. Each module detects its own. */
 
-import { engineProblems, recordProblems, serverProblems } from '../../api/status/cluster-problems.ts';
 import type { FoundProblem } from '../../api/status/problem.ts';
 import type { Millis } from '../../model/ids.ts';
 import type { ClusterState } from '../../store/core/state.ts';
+import { engineProblems, recordProblems, serverProblems } from '../../wording/status/cluster-problems.ts';
 import { alertProblems } from '../alerts/problems.ts';
 import { originalProblems } from '../applications/original-problems.ts';
 import { verdictProblems } from '../applications/verdict/reports.ts';

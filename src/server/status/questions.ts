@@ -1,23 +1,23 @@
 /** The handlers of `skep why` and `skep plan`. */
 
 import { seesValues } from '../../api/access.ts';
-import { watchDifferences } from '../../api/images/watch-text.ts';
-import { serviceDifferences } from '../../api/networking/service-diff.ts';
 import type { Difference, Plan, PlanRequest } from '../../api/status/plan-shapes.ts';
-import { explain } from '../../api/status/why.ts';
-import { questionsOf } from '../../api/status/why-groups.ts';
-import { differencesOf, sharedMountDifferences } from '../../api/updates/definition-diff.ts';
-import { uncheckedDataText } from '../../api/volumes/unchecked-data.ts';
-import { autoscaleDifferences } from '../../api/workloads/autoscale-text.ts';
-import { hiddenDifference, hiddenWords } from '../../api/workloads/hidden-values.ts';
 import { SkepError } from '../../base/core/errors.ts';
 import type { DesiredLrp } from '../../model/desired-lrp.ts';
 import type { ProcessGuid } from '../../model/ids.ts';
 import { type Rollout, watchEndOf } from '../../model/rollout.ts';
 import { type Sidecar } from '../../model/sidecar.ts';
+import { hiddenDifference, hiddenWords } from '../../rules/hidden-values.ts';
 import { activeRollout } from '../../store/core/rollouts.ts';
 import type { ClusterState } from '../../store/core/state.ts';
 import { unfinishedTask } from '../../store/core/unfinished-task.ts';
+import { watchDifferences } from '../../wording/images/watch-text.ts';
+import { serviceDifferences } from '../../wording/networking/service-diff.ts';
+import { explain } from '../../wording/status/why.ts';
+import { questionsOf } from '../../wording/status/why-groups.ts';
+import { differencesOf, sharedMountDifferences } from '../../wording/updates/definition-diff.ts';
+import { uncheckedDataText } from '../../wording/volumes/unchecked-data.ts';
+import { autoscaleDifferences } from '../../wording/workloads/autoscale-text.ts';
 import { withLossVerdicts } from '../applications/verdict/reports.ts';
 import { autoscaleNotes, explainAutoscale } from '../autoscale/explain.ts';
 import { withRestores } from '../backups/volumes/why.ts';

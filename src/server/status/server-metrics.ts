@@ -1,7 +1,5 @@
 /** Server metrics: the replica, cell connections and the store. */
 
-import { hasFailedBackup } from '../../api/volumes/backup-text.ts';
-import { standbyCopyOf } from '../../api/volumes/standby.ts';
 import type { Clock } from '../../base/clock.ts';
 import type { Metrics } from '../../base/core/metrics.ts';
 import type { Volume } from '../../model/volume.ts';
@@ -9,9 +7,11 @@ import type { VolumeBackup } from '../../model/volume-backup.ts';
 import { periodicSyncOf } from '../../model/volume-protection.ts';
 import type { Standby } from '../../model/volume-standby.ts';
 import { volumeText } from '../../model/volume-use.ts';
+import { standbyCopyOf } from '../../rules/standby.ts';
 import type { ClusterState } from '../../store/core/state.ts';
 import type { MemberStatus } from '../../store/members.ts';
 import type { Replica } from '../../store/replica.ts';
+import { hasFailedBackup } from '../../wording/volumes/backup-text.ts';
 import type { Dispatcher } from '../context.ts';
 import { standbyProblems } from '../volumes/standby.ts';
 

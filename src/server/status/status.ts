@@ -1,12 +1,12 @@
 /** The `skep status` handler. It reads from the replica, so it works without quorum. */
 
-import { countedNotes, firstLine } from '../../api/status/first-line.ts';
 import { problemLines, problemList } from '../../api/status/problem.ts';
 import { problemKinds } from '../../api/status/problem-codes.ts';
 import type { Headline, Problem, Status } from '../../api/status/status-shapes.ts';
-import { isAsleep } from '../../api/workloads/autoscale-text.ts';
 import type { Millis } from '../../model/ids.ts';
 import type { ClusterState } from '../../store/core/state.ts';
+import { countedNotes, firstLine } from '../../wording/status/first-line.ts';
+import { isAsleep } from '../../wording/workloads/autoscale-text.ts';
 import { verdictSummaries } from '../applications/verdict/reports.ts';
 import { awayCells, unheardRunning } from '../away-cells.ts';
 import { hasSomethingToLose, lossOf } from '../backups/core/problems.ts';

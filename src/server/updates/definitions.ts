@@ -1,10 +1,10 @@
 /** The history of an LRP: its last definitions, with their authors. */
 
 import { seesValues } from '../../api/access.ts';
-import { withEnvSince } from '../../api/workloads/hidden-values.ts';
 import type { Definition } from '../../model/definition.ts';
 import type { DesiredLrp } from '../../model/desired-lrp.ts';
 import type { ProcessGuid } from '../../model/ids.ts';
+import { withEnvSince } from '../../rules/hidden-values.ts';
 import type { Put } from '../../store/bbs.ts';
 import { historyOf, inlineDefinition, surplusDefinitions } from '../../store/core/definitions.ts';
 import { definitionKey } from '../../store/core/keys.ts';

@@ -1,10 +1,10 @@
 /** Updates and restarts that wait for an operator, or have failed. */
 
 import { type FoundProblem, problem } from '../../api/status/problem.ts';
-import { needOf, rolloutText } from '../../api/updates/rollout-text.ts';
 import { lookAt, type Way } from '../../base/core/advice.ts';
 import type { Rollout } from '../../model/rollout.ts';
 import type { ClusterState } from '../../store/core/state.ts';
+import { needOf, rolloutText } from '../../wording/updates/rollout-text.ts';
 import { haltAdvice } from '../mounts/halt-advice.ts';
 import { rolloutView } from '../views/rollouts.ts';
 

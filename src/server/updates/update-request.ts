@@ -1,10 +1,6 @@
 /** Computes and validates the result of an update. Shared by updates and their plans. */
 
-import { watchDifferences } from '../../api/images/watch-text.ts';
-import { serviceDifferences } from '../../api/networking/service-diff.ts';
-import { sharedMountDifferences } from '../../api/updates/definition-diff.ts';
 import type { UpdateRequest } from '../../api/updates/update-shapes.ts';
-import { autoscaleDifferences, isAsleep } from '../../api/workloads/autoscale-text.ts';
 import { SkepError } from '../../base/core/errors.ts';
 import { type Defined, definedBy } from '../../model/definition.ts';
 import {
@@ -27,6 +23,10 @@ import { refuseScaling } from '../../store/core/every-cell.ts';
 import { recordsOf } from '../../store/core/lookups.ts';
 import { rolloutCounts } from '../../store/core/rollouts.ts';
 import type { ClusterState } from '../../store/core/state.ts';
+import { watchDifferences } from '../../wording/images/watch-text.ts';
+import { serviceDifferences } from '../../wording/networking/service-diff.ts';
+import { sharedMountDifferences } from '../../wording/updates/definition-diff.ts';
+import { autoscaleDifferences, isAsleep } from '../../wording/workloads/autoscale-text.ts';
 import { refuseWatch } from '../images/watch-findings.ts';
 import { admitMounts, refuseSwitch } from '../mounts/admit.ts';
 import { refuseSecondWriter, withFormerWriters } from '../mounts/writers.ts';

@@ -1,12 +1,7 @@
 /** Changes an LRP's definition. The brain replaces the instances and verifies the new ones. */
 
 import type { RouteOutput } from '../../api/endpoints.ts';
-import { watchChanges } from '../../api/images/watch-text.ts';
-import { serviceDifferences } from '../../api/networking/service-diff.ts';
-import { sharedMountDifferences } from '../../api/updates/definition-diff.ts';
-import { shownDifferences, shownDifferencesMax } from '../../api/updates/shown-differences.ts';
 import type { UpdateRequest } from '../../api/updates/update-shapes.ts';
-import { autoscaleChanges } from '../../api/workloads/autoscale-text.ts';
 import { SkepError } from '../../base/core/errors.ts';
 import { randomName } from '../../base/core/rng.ts';
 import type { DesiredLrp } from '../../model/desired-lrp.ts';
@@ -18,6 +13,11 @@ import { definitionKey, desiredKey, rolloutKey, taskKey } from '../../store/core
 import type { ClusterState } from '../../store/core/state.ts';
 import { unfinishedTask } from '../../store/core/unfinished-task.ts';
 import { outdatedMember, refuseOutdated } from '../../store/core/version-gate.ts';
+import { watchChanges } from '../../wording/images/watch-text.ts';
+import { serviceDifferences } from '../../wording/networking/service-diff.ts';
+import { sharedMountDifferences } from '../../wording/updates/definition-diff.ts';
+import { shownDifferences, shownDifferencesMax } from '../../wording/updates/shown-differences.ts';
+import { autoscaleChanges } from '../../wording/workloads/autoscale-text.ts';
 import { withNotes } from '../autoscale/explain.ts';
 import { type ApiContext, type Call, currentState, type Handler } from '../context.ts';
 import { pinNotes, pinRequested } from '../images/images.ts';

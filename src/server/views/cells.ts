@@ -1,7 +1,6 @@
 /** The cell list. Includes offline cells that still have workloads, are expected back, or are cordoned or drained. */
 
 import type { HostMetrics } from '../../api/cells/usage-shapes.ts';
-import type { RowHealth } from '../../api/workloads/row-health.ts';
 import { outerOf } from '../../model/address.ts';
 import type { CellPresence } from '../../model/cell.ts';
 import { cellLabels } from '../../model/cell-labels.ts';
@@ -12,6 +11,7 @@ import { noNewContainers } from '../../model/new-containers.ts';
 import { rootlessText } from '../../model/rootless.ts';
 import { memberOf, zoneOf } from '../../store/core/lookups.ts';
 import type { ClusterState } from '../../store/core/state.ts';
+import type { RowHealth } from '../../wording/workloads/row-health.ts';
 import type { LiveMetrics } from '../live-metrics.ts';
 import { cellHealth } from './core/cell-health.ts';
 import { healthValues, type SourceContext } from './health.ts';

@@ -1,10 +1,10 @@
 /** The list of events. */
 
-import { storyOfProblem } from '../../api/alerts/alert-story.ts';
-import { eventText } from '../../api/status/event-text.ts';
-import { withoutExecArguments } from '../../api/workloads/hidden-values.ts';
 import { type ClusterEvent, isAbout } from '../../model/event.ts';
 import { eventFacts } from '../../model/event-facts.ts';
+import { withoutExecArguments } from '../../rules/hidden-values.ts';
+import { storyOfProblem } from '../../wording/alerts/alert-story.ts';
+import { eventText } from '../../wording/status/event-text.ts';
 import { clipText, noLabels, type Scope, type ViewSource } from './source.ts';
 
 function isInScope(event: ClusterEvent, { guid, subject, cell }: Scope): boolean {

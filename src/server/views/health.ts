@@ -1,10 +1,10 @@
 /** Context needed to compute the `health` and `why` columns. */
 
-import type { RowFacts, RowHealth } from '../../api/workloads/row-health.ts';
 import type { ActualLrp } from '../../model/actual-lrp.ts';
 import { pullOn, stepOn } from '../../model/cell.ts';
 import type { CellId, Millis } from '../../model/ids.ts';
 import type { ClusterState } from '../../store/core/state.ts';
+import type { RowFacts, RowHealth } from '../../wording/workloads/row-health.ts';
 import type { LiveMetrics } from '../live-metrics.ts';
 import type { LrpCounter } from './lrp-counts.ts';
 import { clipText, type Values } from './source.ts';

@@ -3,8 +3,6 @@
  * while.
  */
 
-import { explainRefusal } from '../../api/status/why-instance.ts';
-import { instanceHealth, type RowHealth } from '../../api/workloads/row-health.ts';
 import type { ActualLrp } from '../../model/actual-lrp.ts';
 import { outerOf, withPort } from '../../model/address.ts';
 import type { CellId, ProcessGuid } from '../../model/ids.ts';
@@ -14,6 +12,8 @@ import type { ActualSlot } from '../../store/core/keys.ts';
 import { zoneOf } from '../../store/core/lookups.ts';
 import type { ClusterState } from '../../store/core/state.ts';
 import type { ActualSlots } from '../../store/core/versioned.ts';
+import { explainRefusal } from '../../wording/status/why-instance.ts';
+import { instanceHealth, type RowHealth } from '../../wording/workloads/row-health.ts';
 import { healthValues, rowFacts, type SourceContext } from './health.ts';
 import { InstanceKeys, keyOf } from './instance-keys.ts';
 import { instanceState } from './lrp-counts.ts';

@@ -3,7 +3,6 @@
  * and updated incrementally.
  */
 
-import type { LrpSituation } from '../../api/workloads/row-health.ts';
 import type { ActualLrp } from '../../model/actual-lrp.ts';
 import type { Millis, ProcessGuid } from '../../model/ids.ts';
 import {
@@ -16,6 +15,7 @@ import {
 import { recordsOf } from '../../store/core/lookups.ts';
 import type { ClusterState, Touched } from '../../store/core/state.ts';
 import type { ActualSlots } from '../../store/core/versioned.ts';
+import type { LrpSituation } from '../../wording/workloads/row-health.ts';
 import { valuesOf } from './source.ts';
 
 /** Returns the instance's display state, one of those in view-columns.ts. */

@@ -1,13 +1,13 @@
 /** The LRP list, with desired and actual instance counts. */
 
-import { isAsleep } from '../../api/workloads/autoscale-text.ts';
-import { lrpHealth, type RowHealth } from '../../api/workloads/row-health.ts';
-import { imageWithSidecars } from '../../api/workloads/sidecar-text.ts';
 import type { DesiredLrp } from '../../model/desired-lrp.ts';
 import { wantedInstances } from '../../model/desired-lrp.ts';
 import type { CellId, ProcessGuid } from '../../model/ids.ts';
 import { recordsOf } from '../../store/core/lookups.ts';
 import type { ClusterState } from '../../store/core/state.ts';
+import { isAsleep } from '../../wording/workloads/autoscale-text.ts';
+import { lrpHealth, type RowHealth } from '../../wording/workloads/row-health.ts';
+import { imageWithSidecars } from '../../wording/workloads/sidecar-text.ts';
 import { lrpsTouched } from '../images/pulls.ts';
 import { healthValues, rowFacts, type SourceContext } from './health.ts';
 import type { LrpTally } from './lrp-counts.ts';

@@ -1,13 +1,13 @@
 /** The service list: LRPs that have an address. Each has the same health as its LRP. */
 
 import type { ListedService } from '../../api/networking/service-list.ts';
-import { portsText } from '../../api/networking/service-text.ts';
 import { withPort } from '../../model/address.ts';
 import type { DesiredLrp } from '../../model/desired-lrp.ts';
 import type { ProcessGuid } from '../../model/ids.ts';
 import type { PublishedPort } from '../../model/service.ts';
 import { recordsOf } from '../../store/core/lookups.ts';
 import type { ClusterState } from '../../store/core/state.ts';
+import { portsText } from '../../wording/networking/service-text.ts';
 import { listedHead, listedInstance } from '../networking/core/listed-service.ts';
 import type { SourceContext } from './health.ts';
 import { desiredOf, lrpsSource } from './lrps.ts';

@@ -1,13 +1,13 @@
 /** Turns existing Docker volumes into Skep volumes. */
 
-import type { Adoption } from '../../api/applications/adoption.ts';
-import { foundText } from '../../api/applications/adoption.ts';
 import { SkepError } from '../../base/core/errors.ts';
 import { randomName } from '../../base/core/rng.ts';
 import type { Volume } from '../../model/volume.ts';
 import { volumeText } from '../../model/volume-use.ts';
 import { discardKey, volumeKey } from '../../store/core/keys.ts';
 import { isUpgraded } from '../../store/core/version-gate.ts';
+import type { Adoption } from '../../wording/applications/adoption.ts';
+import { foundText } from '../../wording/applications/adoption.ts';
 import { askCell } from '../ask-cell.ts';
 import type { ApiContext, Call } from '../context.ts';
 import { decodeRecord, put, putEvent, write } from '../write.ts';

@@ -4,7 +4,6 @@ import type { CellRequestParams, CellRequestResult } from '../../api/cells/cell-
 import { withCheck } from '../../api/volumes/copy-checks.ts';
 import { type DiskWriter, hasDrifted } from '../../api/volumes/volume-protocol.ts';
 import type { VolumeProblem } from '../../api/volumes/volume-routes.ts';
-import { setName } from '../../api/volumes/volume-text.ts';
 import { SkepError } from '../../base/core/errors.ts';
 import { defaults } from '../../model/defaults.ts';
 import type { DesiredLrp } from '../../model/desired-lrp.ts';
@@ -23,6 +22,7 @@ import { lrpOf } from '../../store/core/definitions.ts';
 import { discardKey, volumeKey } from '../../store/core/keys.ts';
 import { activeRollout } from '../../store/core/rollouts.ts';
 import type { ClusterState } from '../../store/core/state.ts';
+import { setName } from '../../wording/volumes/volume-text.ts';
 import {
   type CellContext,
   corruptRefusal,

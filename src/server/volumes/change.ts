@@ -1,10 +1,10 @@
 /** Updates several volume records in one transaction. */
 
-import { copiesGivenUp } from '../../api/volumes/volume-jobs.ts';
 import type { EventType } from '../../model/event.ts';
 import type { Volume } from '../../model/volume.ts';
 import { type VolumeId, volumeText } from '../../model/volume-use.ts';
 import { clipReason } from '../../model/workload.ts';
+import { droppedCopies } from '../../rules/volume-jobs.ts';
 import type { Put, StoredRecord } from '../../store/bbs.ts';
 import { discardKey, volumeKey } from '../../store/core/keys.ts';
 import type { ApiContext, Call } from '../context.ts';
@@ -67,6 +67,6 @@ export async function changeVolumes(
 
 /** Returns deletion requests for the standby copies and spares that a change drops. */
 export const discardGivenUp = (before: Volume, after: Volume, at: number): Put[] =>
-  copiesGivenUp(before, after).map((set) =>
+  droppedCopies(before, after).map((set) =>
     put(discardKey(set.cellId, set.id), { v: 1, ...set, volumeId: before.id, at }),
   );

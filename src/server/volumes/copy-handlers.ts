@@ -1,8 +1,5 @@
 /** Handlers that start moves and syncs and change standby settings. The leader runs the jobs. */
 
-import { standbyCopyOf, whyNoStandby, withStandby } from '../../api/volumes/standby.ts';
-import { dependsOnSize, pauseOutlook } from '../../api/volumes/standby-pause.ts';
-import { withJob } from '../../api/volumes/volume-jobs.ts';
 import { SkepError } from '../../base/core/errors.ts';
 import { randomName } from '../../base/core/rng.ts';
 import { spanOf } from '../../base/core/words.ts';
@@ -12,6 +9,9 @@ import { type JobOf, jobLabels } from '../../model/volume-job.ts';
 import { isMirrored } from '../../model/volume-protection.ts';
 import { standbySettingSchema } from '../../model/volume-standby.ts';
 import { volumeMounts, volumesOf, volumeText } from '../../model/volume-use.ts';
+import { standbyCopyOf, whyNoStandby, withStandby } from '../../rules/standby.ts';
+import { dependsOnSize, pauseOutlook } from '../../rules/standby-pause.ts';
+import { withJob } from '../../rules/volume-jobs.ts';
 import { isEngineDown } from '../../store/core/failover.ts';
 import { volumeKey } from '../../store/core/keys.ts';
 import { movingWith } from '../../store/core/move-groups.ts';

@@ -1,6 +1,5 @@
 /** The problems that automatic failover reports before, during and after a failover. */
 
-import { mirrorText } from '../../api/mirror/text.ts';
 import { type FoundProblem, problem } from '../../api/status/problem.ts';
 import type { VolumeView } from '../../api/volumes/volume-routes.ts';
 import { someLines, someOf } from '../../base/core/text.ts';
@@ -10,6 +9,7 @@ import { isMirrored } from '../../model/volume-protection.ts';
 import { volumeText } from '../../model/volume-use.ts';
 import { failoverTarget } from '../../store/core/failover.ts';
 import type { ClusterState } from '../../store/core/state.ts';
+import { mirrorText } from '../../wording/mirror/text.ts';
 import { failoverProgress, waitAdvice } from '../outages/progress.ts';
 
 type Problems = VolumeView['problems'];

@@ -1,7 +1,5 @@
 /** Decides which volumes share a sync, and when they join or leave their recovery group. */
 
-import { syncIntervalMs } from '../../api/failover/rules.ts';
-import { standbyCopyOf } from '../../api/volumes/standby.ts';
 import type { VolumeView } from '../../api/volumes/volume-routes.ts';
 import { exactBackoffMs } from '../../base/core/backoff.ts';
 import type { Millis } from '../../model/ids.ts';
@@ -10,6 +8,8 @@ import { standbyHostOf, type Volume } from '../../model/volume.ts';
 import { jobLabels } from '../../model/volume-job.ts';
 import { periodicSyncOf } from '../../model/volume-protection.ts';
 import type { Separation } from '../../model/volume-standby.ts';
+import { syncIntervalMs } from '../../rules/failover.ts';
+import { standbyCopyOf } from '../../rules/standby.ts';
 import { failoverTarget } from '../../store/core/failover.ts';
 import {
   groupCandidates,

@@ -1,12 +1,12 @@
 /** What the status says about a volume with failover while Docker is down on its home. */
 
-import { handoverDelayMs } from '../../api/failover/handover.ts';
 import type { VolumeView } from '../../api/volumes/volume-routes.ts';
 import { advice } from '../../base/core/advice.ts';
 import { spanOf } from '../../base/core/words.ts';
 import { standbyHostOf, type Volume } from '../../model/volume.ts';
 import { protectionOf } from '../../model/volume-protection.ts';
 import { volumeText } from '../../model/volume-use.ts';
+import { handoverDelayMs } from '../../rules/handover.ts';
 import { blockedPairOf, canHandOver, isEngineDown } from '../../store/core/failover.ts';
 import type { ClusterState } from '../../store/core/state.ts';
 

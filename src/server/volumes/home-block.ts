@@ -1,16 +1,12 @@
 /** Asks a home whose Docker is down to block its containers, for a handover or a manual takeover. */
 
-import {
-  type HandoverState,
-  handoverDelayMs,
-  isStillBlocked,
-  mayTakeOver,
-} from '../../api/failover/handover.ts';
+import { type HandoverState } from '../../api/failover/verdicts.ts';
 import { SkepError } from '../../base/core/errors.ts';
 import { spanOf } from '../../base/core/words.ts';
 import type { CellId } from '../../model/ids.ts';
 import type { Volume } from '../../model/volume.ts';
 import { volumeText } from '../../model/volume-use.ts';
+import { handoverDelayMs, isStillBlocked, mayTakeOver } from '../../rules/handover.ts';
 import { pairIdOf } from '../../store/core/failover.ts';
 import { askCell } from '../ask-cell.ts';
 import type { ApiContext } from '../context.ts';

@@ -1,9 +1,7 @@
 /** Reports the writes that an automatic failover left behind. */
 
 import { withTimes } from '../../api/moments.ts';
-import { lostPeriodText } from '../../api/volumes/takeover-text.ts';
 import type { VolumeView } from '../../api/volumes/volume-routes.ts';
-import { setName } from '../../api/volumes/volume-text.ts';
 import { advice, type Way } from '../../base/core/advice.ts';
 import { someOf } from '../../base/core/text.ts';
 import type { DataSet, Volume } from '../../model/volume.ts';
@@ -11,6 +9,8 @@ import { isMirrored } from '../../model/volume-protection.ts';
 import { volumeText } from '../../model/volume-use.ts';
 import type { ClusterState } from '../../store/core/state.ts';
 import { usersOf } from '../../store/core/volumes.ts';
+import { lostPeriodText } from '../../wording/volumes/takeover-text.ts';
+import { setName } from '../../wording/volumes/volume-text.ts';
 
 /** Clients print problems without converting their times. */
 const utcText = (at: number): string => `${new Date(at).toISOString().slice(0, 19).replace('T', ' ')} UTC`;

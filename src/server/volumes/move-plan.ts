@@ -1,10 +1,10 @@
 /** Chooses which of an application's volumes move, and to which host. */
 
-import { withoutJob } from '../../api/volumes/volume-jobs.ts';
 import { SkepError } from '../../base/core/errors.ts';
 import type { CellId } from '../../model/ids.ts';
 import { standbyHostOf, type Volume } from '../../model/volume.ts';
 import { volumeMounts, volumeText } from '../../model/volume-use.ts';
+import { withoutJob } from '../../rules/volume-jobs.ts';
 import type { ClusterState } from '../../store/core/state.ts';
 import { lrpsMounting, usersOf, volumesKept } from '../../store/core/volumes.ts';
 import type { ApiContext } from '../context.ts';

@@ -3,17 +3,17 @@
  * old data stays active until the switch, which is one transaction.
  */
 
-import { secondsText, standbyCopyOf } from '../../api/volumes/standby.ts';
-import { jobEnded } from '../../api/volumes/volume-jobs.ts';
-import { sizeText } from '../../api/volumes/volume-text.ts';
 import { SkepError } from '../../base/core/errors.ts';
 import type { CellId, ProcessGuid } from '../../model/ids.ts';
 import { rehearsalLimits } from '../../model/rehearsal.ts';
 import type { Volume } from '../../model/volume.ts';
 import { volumeText } from '../../model/volume-use.ts';
+import { secondsText, standbyCopyOf } from '../../rules/standby.ts';
+import { jobEnded } from '../../rules/volume-jobs.ts';
 import { blockedPairOf } from '../../store/core/failover.ts';
 import type { ClusterState } from '../../store/core/state.ts';
 import { lrpsMounting } from '../../store/core/volumes.ts';
+import { sizeText } from '../../wording/volumes/volume-text.ts';
 import type { ApiContext } from '../context.ts';
 import { updatesBeforePause } from '../updates/at-risk.ts';
 import { askToBlock, requireBlock } from './home-block.ts';

@@ -1,8 +1,9 @@
 /** Collects stored information about the pause that a standby sync needs. */
-import type { PauseFacts } from '../../api/volumes/standby-pause.ts';
+
 import type { CellId } from '../../model/ids.ts';
 import type { Volume } from '../../model/volume.ts';
 import { volumeText } from '../../model/volume-use.ts';
+import type { PauseFacts } from '../../rules/standby-pause.ts';
 import type { ClusterState } from '../../store/core/state.ts';
 import { poolFixFor } from '../mounts/pool-fix.ts';
 import { whyNoTarget, whyOtherOwners } from './targets.ts';

@@ -1,6 +1,5 @@
 /** Reports on the hosts' storage pools, and chooses the snapshot that a nearly full one gives up. */
 import { type FoundProblem, problem } from '../../api/status/problem.ts';
-import { poolFindings, poolSummary } from '../../api/volumes/storage-pool.ts';
 import type { VolumeProblem } from '../../api/volumes/volume-routes.ts';
 import { advice } from '../../base/core/advice.ts';
 import { someLines } from '../../base/core/text.ts';
@@ -9,6 +8,7 @@ import type { DataSet, Volume } from '../../model/volume.ts';
 import { volumeText } from '../../model/volume-use.ts';
 import type { ClusterState } from '../../store/core/state.ts';
 import { volumesOn } from '../../store/core/volumes.ts';
+import { poolFindings, poolSummary } from '../../wording/volumes/storage-pool.ts';
 import { laterStateProblem } from './later-state.ts';
 import { hasSet } from './targets.ts';
 

@@ -2,10 +2,7 @@
 
 import { type Draft, type FoundProblem, problem, withFewLines } from '../../api/status/problem.ts';
 import type { ProblemCode } from '../../api/status/problem-codes.ts';
-import { backupProblems, hasFailedBackup } from '../../api/volumes/backup-text.ts';
-import { standbyCopyOf } from '../../api/volumes/standby.ts';
 import type { VolumeProblem } from '../../api/volumes/volume-routes.ts';
-import { setName } from '../../api/volumes/volume-text.ts';
 import { advice, type Way } from '../../base/core/advice.ts';
 import { formatMb, someOf } from '../../base/core/text.ts';
 import { calmSpan } from '../../base/core/words.ts';
@@ -13,10 +10,13 @@ import type { Millis, ProcessGuid } from '../../model/ids.ts';
 import { type Volume, wasActive } from '../../model/volume.ts';
 import { isFull } from '../../model/volume-disk.ts';
 import { volumeText } from '../../model/volume-use.ts';
+import { standbyCopyOf } from '../../rules/standby.ts';
 import { isEngineDown } from '../../store/core/failover.ts';
 import type { ClusterState } from '../../store/core/state.ts';
 import { waysWithoutHome } from '../../store/core/volume-ways.ts';
 import { usersOf, volumeOf } from '../../store/core/volumes.ts';
+import { backupProblems, hasFailedBackup } from '../../wording/volumes/backup-text.ts';
+import { setName } from '../../wording/volumes/volume-text.ts';
 import { restoredSettingsProblems } from '../backups/volumes/restored-settings.ts';
 import { backupDueAt } from '../backups/volumes/schedule.ts';
 import { blockedProblems, fallbackProblems, mirrorProblems } from '../failover/mirror/problems.ts';

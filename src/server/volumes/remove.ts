@@ -1,7 +1,5 @@
 /** Decides what to delete when removing a volume or one of its sets. */
 
-import { withoutJob } from '../../api/volumes/volume-jobs.ts';
-import { inUse, setName } from '../../api/volumes/volume-text.ts';
 import { SkepError } from '../../base/core/errors.ts';
 import {
   type DataSet,
@@ -11,8 +9,10 @@ import {
   type Volume,
 } from '../../model/volume.ts';
 import { type VolumeId, volumeText } from '../../model/volume-use.ts';
+import { withoutJob } from '../../rules/volume-jobs.ts';
 import type { ClusterState } from '../../store/core/state.ts';
 import { mountersOf, usersOf } from '../../store/core/volumes.ts';
+import { setName, volumeInUseError } from '../../wording/volumes/volume-text.ts';
 import { foundSets } from '../mounts/found.ts';
 import { refuseLaterState } from './later-state.ts';
 import { isOutOfReach } from './problems.ts';
@@ -68,7 +68,7 @@ function refuseUnlessLost(state: ClusterState, volume: Volume): void {
 function refuseInUse(state: ClusterState, volume: Volume): void {
   const mountedBy = mountersOf(state, volume).map(({ guid }) => guid);
   const use = { text: volumeText(volume), users: usersOf(state, volume), mountedBy };
-  const refusal = inUse(use, isOutOfReach(state, volume));
+  const refusal = volumeInUseError(use, isOutOfReach(state, volume));
   if (refusal !== undefined) throw refusal;
 }
 

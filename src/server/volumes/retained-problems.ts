@@ -1,11 +1,12 @@
 /** Reports each retained standby copy until someone deletes or activates it. */
-import { retainedCopies, retainedMax } from '../../api/volumes/retained-copies.ts';
+
 import type { VolumeProblem } from '../../api/volumes/volume-routes.ts';
-import { setName } from '../../api/volumes/volume-text.ts';
 import { advice, type Way } from '../../base/core/advice.ts';
 import type { Volume } from '../../model/volume.ts';
 import { volumeText } from '../../model/volume-use.ts';
+import { retainedCopies, retainedMax } from '../../rules/retained-copies.ts';
 import type { ClusterState } from '../../store/core/state.ts';
+import { setName } from '../../wording/volumes/volume-text.ts';
 import { hasSet } from './targets.ts';
 
 const causes = {

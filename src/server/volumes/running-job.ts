@@ -3,11 +3,11 @@
  * still have the job.
  */
 
-import { jobEnded } from '../../api/volumes/volume-jobs.ts';
 import { messageOf, SkepError } from '../../base/core/errors.ts';
 import type { EventType } from '../../model/event.ts';
 import type { Volume } from '../../model/volume.ts';
 import { type JobOf, jobLabels, type VolumeJob } from '../../model/volume-job.ts';
+import { jobEnded } from '../../rules/volume-jobs.ts';
 import { volumeOf } from '../../store/core/volumes.ts';
 import type { ApiContext, Call } from '../context.ts';
 import { type Alongside, changeVolumes, type VolumeChange, type VolumeLine } from './change.ts';

@@ -1,10 +1,10 @@
 /** Chooses the host for a standby copy. */
 
-import { rankCells, standbyCopyOf } from '../../api/volumes/standby.ts';
 import { SkepError } from '../../base/core/errors.ts';
 import type { CellId } from '../../model/ids.ts';
 import { standbyHostOf, type Volume } from '../../model/volume.ts';
 import { periodicSyncOf } from '../../model/volume-protection.ts';
+import { rankCells, standbyCopyOf } from '../../rules/standby.ts';
 import { companionHosts, groupCandidates, pinnedHostOf } from '../../store/core/recovery-groups.ts';
 import type { ClusterState } from '../../store/core/state.ts';
 import { lrpsMounting } from '../../store/core/volumes.ts';

@@ -1,13 +1,8 @@
 /** Keeps standby copies up to date, and offers a takeover when a volume's host is lost. */
 
-import { withFailover } from '../../api/failover/setting.ts';
 import { atText } from '../../api/moments.ts';
 import { damageText } from '../../api/volumes/copy-checks.ts';
-import { refreshAt, refreshed, secondsText, standbyCopyOf, withStandby } from '../../api/volumes/standby.ts';
-import { declinedText, type PauseFacts, pauseAdvice, ranOutText } from '../../api/volumes/standby-pause.ts';
-import { isStrayWrites } from '../../api/volumes/stray-writes.ts';
 import type { VolumeView } from '../../api/volumes/volume-routes.ts';
-import { setName } from '../../api/volumes/volume-text.ts';
 import { advice, type Way } from '../../base/core/advice.ts';
 import { SkepError } from '../../base/core/errors.ts';
 import { calmSpan, spanOf } from '../../base/core/words.ts';
@@ -17,10 +12,21 @@ import type { DataSet, Volume } from '../../model/volume.ts';
 import { periodicSyncOf } from '../../model/volume-protection.ts';
 import type { Standby } from '../../model/volume-standby.ts';
 import { volumeText } from '../../model/volume-use.ts';
+import { withFailover } from '../../rules/failover-setting.ts';
+import {
+  refreshAt,
+  secondsText,
+  standbyCopyOf,
+  withNewStandbyCopy,
+  withStandby,
+} from '../../rules/standby.ts';
+import { declinedText, type PauseFacts, pauseAdvice, pauseLimitText } from '../../rules/standby-pause.ts';
 import { failoverTarget } from '../../store/core/failover.ts';
 import { failoverGroupOf, groupIdOf } from '../../store/core/recovery-groups.ts';
 import type { ClusterState } from '../../store/core/state.ts';
 import { volumeOf } from '../../store/core/volumes.ts';
+import { isStrayWrites } from '../../wording/volumes/stray-writes.ts';
+import { setName } from '../../wording/volumes/volume-text.ts';
 import { poolFixFor } from '../mounts/pool-fix.ts';
 import { dropBlockingMember, syncPartners, waitsUntil } from './group-membership.ts';
 import { GroupSyncFailed, mountSetsOf, moveToGroupHost, syncAsGroup } from './group-sync.ts';
@@ -274,7 +280,7 @@ async function syncTo(
   const isNews = standbyCopyOf(lead)?.cellId !== to || standby.failed !== undefined;
   await job.finish(
     (volume) =>
-      refreshed(
+      withNewStandbyCopy(
         volume,
         { ...arrival.setOf(volume), recoveryGroup },
         pausedMs,
@@ -309,7 +315,7 @@ async function failForPause(
   const pause = { at: clock.now(), ms: Math.round(lateMs ?? limitMs), ranOut: true };
   await job.save((volume) => ({ ...volume, standby: volume.standby && { ...volume.standby, pause } }));
   const { hint } = pauseAdvice({ ...facts, pause, expectedMs: undefined });
-  throw new PauseRanOut('Timeout', ranOutText(limitMs), { hint });
+  throw new PauseRanOut('Timeout', pauseLimitText(limitMs), { hint });
 }
 
 function copyStatus(copy: DataSet | undefined, now: Millis): string {
@@ -377,7 +383,7 @@ function failure(
     return { why: declinedText(expectedMs, limitMs), ways: pauseAdvice(facts).ways };
   // The record keeps a timed-out pause even if a later attempt failed for another reason.
   if (standby.pause?.ranOut === true && (lastError === undefined || standby.failed?.ranOut === true))
-    return { why: ranOutText(limitMs), ways: pauseAdvice(facts).ways };
+    return { why: pauseLimitText(limitMs), ways: pauseAdvice(facts).ways };
   const command = ['volume', 'standby', volumeText(volume), '--now'];
   return { why: lastError ?? 'the last attempt failed', ways: [{ text: 'try again', command }] };
 }

@@ -1,18 +1,18 @@
 /** Promotes a volume's standby copy to the active copy when its home is lost. */
 
-import { isSameGroup, maySwitch } from '../../api/failover/rules.ts';
 import { atText } from '../../api/moments.ts';
-import { retainedAfterTakeover } from '../../api/volumes/retained-copies.ts';
-import { standbyCopyOf } from '../../api/volumes/standby.ts';
-import { lostPeriodText } from '../../api/volumes/takeover-text.ts';
 import type { Takeover } from '../../api/volumes/volume-copy-routes.ts';
-import { jobEnded } from '../../api/volumes/volume-jobs.ts';
 import { messageOf, SkepError } from '../../base/core/errors.ts';
 import { type DataSet, switchData, type Volume } from '../../model/volume.ts';
 import { type VolumeId, volumeText } from '../../model/volume-use.ts';
+import { isSameGroup, maySwitch } from '../../rules/failover.ts';
+import { retainedAfterTakeover } from '../../rules/retained-copies.ts';
+import { standbyCopyOf } from '../../rules/standby.ts';
+import { jobEnded } from '../../rules/volume-jobs.ts';
 import { canHandOver, isEngineDown, pairIdOf } from '../../store/core/failover.ts';
 import { failoverGroupOf } from '../../store/core/recovery-groups.ts';
 import type { ClusterState } from '../../store/core/state.ts';
+import { lostPeriodText } from '../../wording/volumes/takeover-text.ts';
 import { askCell } from '../ask-cell.ts';
 import { type ApiContext, type Call, currentState, type Handler } from '../context.ts';
 import { latestState } from '../write.ts';

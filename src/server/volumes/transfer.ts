@@ -4,7 +4,6 @@
  */
 
 import type { ReceiveAsk, SendAsk } from '../../api/volumes/copy-asks.ts';
-import { standbyCopyOf } from '../../api/volumes/standby.ts';
 import { free } from '../../base/buffers.ts';
 import { type CopyMessage, type CopyMessageOf, CopyWire, oneOf } from '../../base/copy-wire.ts';
 import { messageOf, SkepError } from '../../base/core/errors.ts';
@@ -12,6 +11,7 @@ import { randomName } from '../../base/core/rng.ts';
 import type { CellId } from '../../model/ids.ts';
 import type { DataSet, Volume } from '../../model/volume.ts';
 import type { Spare } from '../../model/volume-standby.ts';
+import { standbyCopyOf } from '../../rules/standby.ts';
 import type { RunningJob } from './running-job.ts';
 
 /** A failure attributed to one of the two cells. */

@@ -1,17 +1,17 @@
 /** Handlers that undo an update and let an operator choose the active copy. */
 
 import type { SetRow } from '../../api/volumes/undo-routes.ts';
-import { withJob, withoutJob } from '../../api/volumes/volume-jobs.ts';
-import { setText } from '../../api/volumes/volume-text.ts';
 import { SkepError } from '../../base/core/errors.ts';
 import { randomName } from '../../base/core/rng.ts';
 import { spanOf } from '../../base/core/words.ts';
 import type { Volume } from '../../model/volume.ts';
 import { latestEpoch } from '../../model/volume-disk.ts';
 import { isSameVolume, type VolumeId, volumeText } from '../../model/volume-use.ts';
+import { withJob, withoutJob } from '../../rules/volume-jobs.ts';
 import { discardKey, volumeKey } from '../../store/core/keys.ts';
 import type { ClusterState } from '../../store/core/state.ts';
 import { usersOf, volumeOf } from '../../store/core/volumes.ts';
+import { setText } from '../../wording/volumes/volume-text.ts';
 import { currentState, type Handler } from '../context.ts';
 import { refuseRemoved } from '../lookup.ts';
 import { type Found, foundSets, laterSet } from '../mounts/found.ts';

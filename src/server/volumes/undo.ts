@@ -3,7 +3,6 @@
  * changes the LRP's definition in the same transaction, so no version ever runs on another's data.
  */
 
-import { setName } from '../../api/volumes/volume-text.ts';
 import { SkepError } from '../../base/core/errors.ts';
 import { definedBy } from '../../model/definition.ts';
 import { type DesiredLrp, redefineLrp, withSnapshotWaiver } from '../../model/desired-lrp.ts';
@@ -16,6 +15,7 @@ import { snapshotBefore, volumesToRestore } from '../../store/core/changed-data.
 import { lrpAt } from '../../store/core/definitions.ts';
 import { desiredKey, rolloutKey } from '../../store/core/keys.ts';
 import { returnUpdate } from '../../store/core/updates.ts';
+import { setName } from '../../wording/volumes/volume-text.ts';
 import { askCell } from '../ask-cell.ts';
 import type { ApiContext } from '../context.ts';
 import { livingLrp } from '../lookup.ts';

@@ -1,16 +1,16 @@
 /** Volume details for `skep why`. */
 
-import { mirrorText } from '../../api/mirror/text.ts';
 import { atText } from '../../api/moments.ts';
 import type { Why } from '../../api/status/why-shapes.ts';
-import { standbyCopyOf } from '../../api/volumes/standby.ts';
 import { advice } from '../../base/core/advice.ts';
 import type { Refusal } from '../../model/actual-lrp.ts';
 import type { Millis, ProcessGuid } from '../../model/ids.ts';
 import { isMirrored } from '../../model/volume-protection.ts';
 import { volumeIdOf, volumesOf, volumeText } from '../../model/volume-use.ts';
+import { standbyCopyOf } from '../../rules/standby.ts';
 import type { ClusterState } from '../../store/core/state.ts';
 import { volumeOf } from '../../store/core/volumes.ts';
+import { mirrorText } from '../../wording/mirror/text.ts';
 import { waitAdvice } from '../outages/progress.ts';
 import { waysNow } from './problems.ts';
 

@@ -1,8 +1,6 @@
 /** Creates, lists, changes and removes LRPs. */
 
 import type { LrpView, RouteOutput } from '../../api/endpoints.ts';
-import { watchChanges } from '../../api/images/watch-text.ts';
-import { autoscaleChanges } from '../../api/workloads/autoscale-text.ts';
 import { SkepError } from '../../base/core/errors.ts';
 import { randomName } from '../../base/core/rng.ts';
 import {
@@ -22,6 +20,8 @@ import { desiredKey, strayEndKey } from '../../store/core/keys.ts';
 import { keepsStrays, straysOfLrp } from '../../store/core/restore-plan.ts';
 import type { ClusterState } from '../../store/core/state.ts';
 import { volumesKept } from '../../store/core/volumes.ts';
+import { watchChanges } from '../../wording/images/watch-text.ts';
+import { autoscaleChanges } from '../../wording/workloads/autoscale-text.ts';
 import { autoscaleNotes, withNotes } from '../autoscale/explain.ts';
 import { asKnown } from '../away-cells.ts';
 import { type ApiContext, type Call, currentState, type Handler, type HandlerInput } from '../context.ts';

@@ -14,7 +14,6 @@ import {
   withCommand,
   withFewLines,
 } from '../../api/status/problem.ts';
-import { definitionBefore } from '../../api/updates/definition-diff.ts';
 import type { Way } from '../../base/core/advice.ts';
 import { lookAt } from '../../base/core/advice.ts';
 import { plural } from '../../base/core/text.ts';
@@ -25,6 +24,7 @@ import { hasFailedLately, type Task } from '../../model/task.ts';
 import { parseKey } from '../../store/core/keys.ts';
 import { activeRollout } from '../../store/core/rollouts.ts';
 import type { ClusterState } from '../../store/core/state.ts';
+import { definitionBefore } from '../../wording/updates/definition-diff.ts';
 import type { LiveMetrics } from '../live-metrics.ts';
 import { crashTimes, crashWords, firstCrashAt, reasonOf, unhealthyInstances } from './unhealthy.ts';
 

@@ -4,7 +4,6 @@
  */
 
 import { validate } from '../../api/validation.ts';
-import { likeSidecar } from '../../api/workloads/sidecar-text.ts';
 import { SkepError } from '../../base/core/errors.ts';
 import type { ActualLrp } from '../../model/actual-lrp.ts';
 import { anonymousMounts } from '../../model/anonymous-volumes.ts';
@@ -20,6 +19,7 @@ import { unmounted } from '../../model/volume-use.ts';
 import { claimant } from '../../store/core/claims.ts';
 import { lrpOf, lrpToStart } from '../../store/core/definitions.ts';
 import type { ClusterState } from '../../store/core/state.ts';
+import { likeSidecar } from '../../wording/workloads/sidecar-text.ts';
 import { noSuchInstance, noSuchLrp, sidecarService } from '../lookup.ts';
 import { lastCellOf, localPlaces, onlyCell } from '../mounts/data-places.ts';
 import { refuseOlderTask } from './missed-starts.ts';

@@ -1,7 +1,6 @@
 /** The instances behind the problem of an LRP. It reads a bounded number of records, however large the LRP is. */
 
 import { firstFew, listedMax } from '../../api/status/problem.ts';
-import { crashText } from '../../api/workloads/crash-text.ts';
 import { times } from '../../base/core/words.ts';
 import type { ActualLrp } from '../../model/actual-lrp.ts';
 import { stepOn } from '../../model/cell.ts';
@@ -17,6 +16,7 @@ import {
 import { lastCrash } from '../../model/old-reason.ts';
 import { nextStartOf } from '../../model/restart-policy.ts';
 import type { ClusterState } from '../../store/core/state.ts';
+import { crashText } from '../../wording/workloads/crash-text.ts';
 import { valuesOf } from '../views/source.ts';
 
 export interface UnhealthyInstance extends IndexRecords {

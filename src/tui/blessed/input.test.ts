@@ -1,7 +1,7 @@
 import { describe, expect, test } from 'vitest';
 import { virtualClock } from '../../../test/kit/virtual-clock.ts';
 import { seededRng } from '../../base/core/rng.ts';
-import { actions } from '../core/actions.ts';
+import { actions } from '../core/actions/actions.ts';
 import { type InputEvent, pastePieceMaxLength } from '../core/screen/input-parser.ts';
 import type { Key } from '../core/screen/key.ts';
 import { createInput } from './input.ts';

@@ -1,9 +1,10 @@
 /** Formats the values of tables. The text is not escaped yet; the canvas does that. */
-import { briefly } from '../../api/status/event-text.ts';
+
 import type { ViewColumn } from '../../api/views/view-columns.ts';
 import type { Scalar } from '../../api/views/view-shapes.ts';
 import { formatMb, grouped } from '../../base/core/text.ts';
 import { roughSpan } from '../../base/core/words.ts';
+import { summarizeMessage } from '../../wording/status/event-text.ts';
 import type { Settings } from './page.ts';
 
 export type ColumnFormat = ViewColumn['format'];
@@ -29,7 +30,7 @@ export function valueText(
   if (isMoment === true && typeof value === 'number' && time.times === 'age')
     return formatMoment(value, time.now);
   if (id === 'image' && typeof value === 'string') return imageName(value);
-  if (id === 'message' && typeof value === 'string') return String(values['why'] || briefly(value));
+  if (id === 'message' && typeof value === 'string') return String(values['why'] || summarizeMessage(value));
   const whole = of === undefined ? undefined : values[of];
   if (typeof value === 'number' && typeof whole === 'number')
     // Hide the ratio when completed, so instances do not appear to be missing.

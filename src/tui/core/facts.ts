@@ -2,10 +2,10 @@
 
 import type { StatsSample } from '../../api/cells/stats-shapes.ts';
 import type { ViewMessage, ViewRow } from '../../api/views/view-shapes.ts';
-import { type ListedEvent, withEvents } from './details/event-lines.ts';
-import type { LogLine } from './logs/log-buffer.ts';
+import { problemText } from './actions/subject.ts';
+import { type ListedEvent, withEvents } from './event-lines.ts';
+import type { LogLine } from './log-buffer.ts';
 import type { Data, Want } from './page.ts';
-import { problemText } from './subject.ts';
 
 /** The latest response and error of each feed, keyed by want ID. */
 export interface Facts {

@@ -1,11 +1,11 @@
-import { lastCrashText } from '../../api/workloads/crash-text.ts';
 import type { ActualLrp } from '../../model/actual-lrp.ts';
 import { neverRan } from '../../model/crash-cause.ts';
 import { instanceName } from '../../model/instance-name.ts';
 import { lastCrash } from '../../model/old-reason.ts';
-import type { LogLine } from './logs/log-buffer.ts';
-import { type LogBuffer, linesOf } from './logs/log-buffer.ts';
-import { stateName } from './subject.ts';
+import { lastCrashText } from '../../wording/workloads/crash-text.ts';
+import { stateName } from './actions/subject.ts';
+import type { LogLine } from './log-buffer.ts';
+import { type LogBuffer, linesOf } from './log-buffer.ts';
 
 /** A log shows this line for an instance that has no container now: its state, and why. */
 export function instanceStateNote(instance: ActualLrp): string {

@@ -21,18 +21,18 @@ import type { ErrorBody } from '../../base/core/errors.ts';
 import type { PortPair } from '../../client/core/port-pair.ts';
 import type { ClusterEvent } from '../../model/event.ts';
 import type { Millis } from '../../model/ids.ts';
-import type { ActionId } from './actions.ts';
+import type { ActionId } from './actions/actions.ts';
+import type { PageKind, Subject } from './actions/subject.ts';
+import type { LogLine } from './log-buffer.ts';
 import type { LogRequest } from './log-request.ts';
-import type { LogLine } from './logs/log-buffer.ts';
 import type { StoredAnswer, StoredAsk } from './logs/stored-part.ts';
-import type { Resource } from './resources/resource.ts';
+import type { Resource } from './resource.ts';
+import type { EndedUpdate } from './running-updates.ts';
 import type { Canvas } from './screen/frame.ts';
 import type { Key, Size } from './screen/key.ts';
 import type { Mouse } from './screen/mouse.ts';
 import type { Role, Theme } from './screen/theme.ts';
-import type { PageKind, Subject } from './subject.ts';
 import type { TextLine } from './text-line.ts';
-import type { EndedUpdate } from './updates/running.ts';
 
 /**
  * A feed that a page needs. The feed runs as long as the page lists it in `wants`. `id` is the page's own name for it,

@@ -3,10 +3,10 @@
 import type { StoryQuestion } from '../../api/timeline/story-command.ts';
 import type { DefinitionView, RolloutView } from '../../api/updates/rollout-routes.ts';
 import type { ViewKind, ViewQuery } from '../../api/views/view-shapes.ts';
+import type { InstanceSubject, MetricSubject, Subject, Target } from './actions/subject.ts';
 import type { LogRequest } from './log-request.ts';
 import type { Page } from './page.ts';
-import type { Resource } from './resources/resource.ts';
-import type { InstanceSubject, MetricSubject, Subject, Target } from './subject.ts';
+import type { Resource } from './resource.ts';
 
 /** A list's initial query. */
 export interface ListRequest {

@@ -1,7 +1,7 @@
 /** The position in a list: the row of the cursor and the first visible row. */
 
 import { grouped } from '../../base/core/text.ts';
-import type { ActionId } from './actions.ts';
+import type { ActionId } from './actions/actions.ts';
 
 export interface Viewport {
   /** Zero-based index of the cursor row. */

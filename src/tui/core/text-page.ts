@@ -1,12 +1,12 @@
 /** A text page that scrolls, wraps, searches and filters. Its text is regenerated whenever new data arrives. */
 
-import { type ActionId, scrolling } from './actions.ts';
+import { type ActionId, scrollActions } from './actions/actions.ts';
+import { type PageKind } from './actions/subject.ts';
 import { type Facts, factsFor, factsWith, noFacts } from './facts.ts';
 import type { DrawContext, Effect, Page, PageContext, PageEvent, Turn, Want } from './page.ts';
-import type { Resource } from './resources/resource.ts';
+import type { Resource } from './resource.ts';
 import type { Canvas } from './screen/frame.ts';
 import { clip, glyphsOf, widthOf } from './screen/text.ts';
-import { type PageKind } from './subject.ts';
 import { type TextLine, wrapLine } from './text-line.ts';
 import { waitingText } from './waiting.ts';
 
@@ -79,7 +79,7 @@ const wantsOf = (spec: TextSpec, facts: Facts): readonly Want[] => [
 
 const textActions: readonly ActionId[] = [
   'escape',
-  ...scrolling,
+  ...scrollActions,
   'nextMatch',
   'previousMatch',
   'highlight',

@@ -1,11 +1,11 @@
 /** Describes the settings that services, sidecars and tasks have in common. */
 
-import { checkText, factsOf, fieldText } from '../../api/updates/definition-diff.ts';
-import { shownEnv } from '../../api/workloads/hidden-values.ts';
 import type { Defined } from '../../model/definition.ts';
 import { type DesiredLrp, desiredLrpSpecSchema } from '../../model/desired-lrp.ts';
 import { secretFacts } from '../../model/secret-use.ts';
 import { mountText } from '../../model/volume-use.ts';
+import { shownEnv } from '../../rules/hidden-values.ts';
+import { checkText, factsOf, fieldText } from '../updates/definition-diff.ts';
 import { type Description, type Fact, fact, present, section } from './description.ts';
 
 const alwaysShown = ['image', 'command', 'memory', 'disk', 'cores', 'CPU weight', 'processes'];

@@ -2,7 +2,6 @@
 
 import type { DrainView } from '../../api/cells/cell-shapes.ts';
 import type { CellView } from '../../api/endpoints.ts';
-import { offerFacts } from '../../api/workloads/option-facts.ts';
 import { formatMb, grouped, plural } from '../../base/core/text.ts';
 import { outerOf } from '../../model/address.ts';
 import type { CellPresence } from '../../model/cell.ts';
@@ -11,6 +10,7 @@ import type { CellSpec } from '../../model/cell-spec.ts';
 import { hostState, isHostDrained } from '../../model/display-state.ts';
 import { isPreparingDrain } from '../../model/pending-drain.ts';
 import { requiredTagsOf } from '../../model/rootless.ts';
+import { offerFacts } from '../workloads/option-facts.ts';
 import { type Description, type Fact, fact, present, section, type TimeFormat } from './description.ts';
 
 interface Extras {

@@ -1,8 +1,8 @@
 /** Describes a schedule: its job, when it runs and what keeps it from running. */
 
 import type { ScheduleView } from '../../api/schedules/schedule-routes.ts';
-import { jobText, nextText, rulesText, runText, timeIn } from '../../api/schedules/schedule-text.ts';
 import { lastBadRun } from '../../model/schedule.ts';
+import { jobText, nextText, rulesText, runText, timeIn } from '../schedules/schedule-text.ts';
 import { type Description, details, fact, section } from './description.ts';
 
 /** Times are in the schedule's own time zone. */

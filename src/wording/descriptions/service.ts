@@ -1,16 +1,16 @@
 /** Describes a service: its instances, its settings and its sidecars. */
 
 import type { LrpView } from '../../api/endpoints.ts';
-import { watchText } from '../../api/images/watch-text.ts';
-import { serviceDifferences } from '../../api/networking/service-diff.ts';
-import { rolloutText } from '../../api/updates/rollout-text.ts';
-import { asleepWords, autoscaleText, isAsleep } from '../../api/workloads/autoscale-text.ts';
-import { sidecarsText } from '../../api/workloads/sidecar-text.ts';
 import { formatMb, grouped } from '../../base/core/text.ts';
 import { reservedMb } from '../../model/resources.ts';
 import type { Sidecar } from '../../model/sidecar.ts';
 import { startText } from '../../model/sidecar-definition.ts';
 import { withoutSidecars } from '../../model/sidecar-use.ts';
+import { watchText } from '../images/watch-text.ts';
+import { serviceDifferences } from '../networking/service-diff.ts';
+import { rolloutText } from '../updates/rollout-text.ts';
+import { asleepWords, autoscaleText, isAsleep } from '../workloads/autoscale-text.ts';
+import { sidecarsText } from '../workloads/sidecar-text.ts';
 import { settingFacts, settingLists } from './container.ts';
 import { type Description, type Fact, fact, section, type TimeFormat } from './description.ts';
 

@@ -1,10 +1,10 @@
 /** A task's state and the reason for it. Kept apart from its description, so that lists do not load zod. */
 
-import { taskFailureText } from '../../api/workloads/crash-text.ts';
 import type { TaskView } from '../../api/workloads/row-shapes.ts';
 import { pullingWords } from '../../base/core/words.ts';
 import type { Task } from '../../model/task.ts';
 import { callbackProblem } from '../../model/task-callback.ts';
+import { taskFailureText } from '../workloads/crash-text.ts';
 
 /** The state in one lower-case word. */
 export function taskState(task: Task): string {

@@ -1,11 +1,11 @@
 /** Describes a volume: where it is, how it is protected and what uses it. */
 
-import { mirrorText } from '../../api/mirror/text.ts';
-import { protectionText } from '../../api/volumes/volume-copy-text.ts';
 import type { VolumeView } from '../../api/volumes/volume-routes.ts';
-import { volumeFacts } from '../../api/volumes/volume-text.ts';
 import { movedToPool } from '../../model/volume.ts';
 import { jobLabels } from '../../model/volume-job.ts';
+import { mirrorText } from '../mirror/text.ts';
+import { protectionText } from '../volumes/volume-copy-text.ts';
+import { volumeFacts } from '../volumes/volume-text.ts';
 import { type Description, details, type Fact, fact, section, type TimeFormat } from './description.ts';
 
 export function describeVolume(volume: VolumeView, time: TimeFormat): Description {

@@ -7,10 +7,10 @@ import { existsSync, mkdirSync, readdirSync, readFileSync, symlinkSync, writeFil
 import { join } from 'node:path';
 import { afterAll, describe, expect, it } from 'vitest';
 import { systemClock } from '../../../src/base/node/system-clock.ts';
-import type { Cli } from '../../../src/cli/cli.ts';
 import { install, upload } from '../../../src/cli/hosts/install.ts';
-import { openRemote } from '../../../src/cli/hosts/ssh.ts';
-import { sha256Of } from '../../../src/cli/upgrade/release-bytes.ts';
+import { sha256Of } from '../../../src/cli/hosts/release-bytes.ts';
+import type { Cli } from '../../../src/cli/session/cli.ts';
+import { openRemote } from '../../../src/cli/ssh/ssh.ts';
 import { run } from '../../kit/e2e-cluster.ts';
 import { sshHosts } from '../../kit/install/ssh-hosts.ts';
 import { skepProgram } from '../../kit/program.ts';

@@ -1,7 +1,7 @@
 /** Root empties a standby copy on real hosts, just before the volume's host is cut off. */
 import { expect, onTestFinished } from 'vitest';
-import { standbyCopyOf } from '../../../src/api/volumes/standby.ts';
 import type { VolumeView } from '../../../src/api/volumes/volume-routes.ts';
+import { standbyCopyOf } from '../../../src/rules/standby.ts';
 import { testImage } from '../../kit/e2e-cluster.ts';
 import { longTest } from '../../kit/long-run.ts';
 import { networkHosts } from '../../kit/networking/network-hosts.ts';

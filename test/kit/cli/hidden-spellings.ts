@@ -1,6 +1,6 @@
 /** Finds commands and flags that still work, but that a reader could not look up in the help. */
-import type { Command } from '../../../src/cli/command.ts';
-import { subcommandOf } from '../../../src/cli/usage.ts';
+import type { Command } from '../../../src/cli/parsing/command.ts';
+import { subcommandOf } from '../../../src/cli/parsing/usage.ts';
 
 /** Only Skep itself runs this command, so it has no documented spelling. */
 const internalCommand = 'hand-back-step';

@@ -1,14 +1,14 @@
 /** Parses a command line as `skep` does, without running it. */
 
-import { type Command } from '../../../src/cli/command.ts';
-import type { Host } from '../../../src/cli/io.ts';
+import { type Command } from '../../../src/cli/parsing/command.ts';
+import { allCommands, commandWords } from '../../../src/cli/parsing/usage.ts';
 import { verbs } from '../../../src/cli/run/all-verbs.ts';
 import { buildProgram, checkVerb, sortWords } from '../../../src/cli/run/program.ts';
-import { allCommands, wordsOf } from '../../../src/cli/usage.ts';
+import type { CliProcess } from '../../../src/cli/terminal/io.ts';
 import { wordsOf as shellWords } from '../../../src/tui/core/app/shell-language.ts';
 
 const silent = { write: () => true };
-const host = { io: { env: {}, version: '0', stdout: silent, stderr: silent } } as unknown as Host;
+const host = { io: { env: {}, version: '0', stdout: silent, stderr: silent } } as unknown as CliProcess;
 
 export const wholeProgram = (): Promise<Command> =>
   buildProgram(
@@ -39,5 +39,5 @@ export async function parsedLine(argv: readonly string[]) {
       acting = command;
     });
   await program.parseAsync(words, { from: 'user' });
-  return { command: wordsOf(acting), args: acting.processedArgs as unknown[], flags: acting.opts() };
+  return { command: commandWords(acting), args: acting.processedArgs as unknown[], flags: acting.opts() };
 }

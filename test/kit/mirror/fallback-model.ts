@@ -3,12 +3,12 @@
  * follower b. Crashes, partitions and late requests can happen at every step. failover-model.ts covers the fencing.
  */
 
-import { withFallback, withMirror, withRetiredSettled } from '../../../src/api/mirror/fallback.ts';
-import { copiesGivenUp } from '../../../src/api/volumes/volume-jobs.ts';
 import type { CellId } from '../../../src/model/ids.ts';
 import type { Volume } from '../../../src/model/volume.ts';
 import type { FailoverPair } from '../../../src/model/volume-failover.ts';
 import { newMirror } from '../../../src/model/volume-mirror.ts';
+import { withFallback, withMirror, withRetiredSettled } from '../../../src/rules/mirror-fallback.ts';
+import { droppedCopies } from '../../../src/rules/volume-jobs.ts';
 import { buildVolume } from '../volumes/volume-play.ts';
 import { cloneOf } from './fake-postgres.ts';
 import type { Extension, World } from './mirror-model.ts';
@@ -59,7 +59,7 @@ function store(world: World, change: (volume: Volume) => Volume, fields: Partial
 
   const { held = 0, copied = 0 } = copiesOf(world);
   const wasInSync = before.mirror?.pairedWith !== undefined || before.fallback?.retired !== undefined;
-  const isDeleted = copiesGivenUp(before, after).some(({ id }) => id === 'a');
+  const isDeleted = droppedCopies(before, after).some(({ id }) => id === 'a');
   if (wasInSync && isDeleted && (held > copied || world.hasDiverged))
     world.violation = 'the last copy is lost';
 }

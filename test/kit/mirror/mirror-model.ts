@@ -5,9 +5,9 @@
 
 import { nextPrimaryStep } from '../../../src/agent/mirror/core/primary-step.ts';
 import type { MirrorRequest } from '../../../src/api/mirror/protocol.ts';
-import { mayPromote, mayRejoin, mirrorAfterRequest } from '../../../src/api/mirror/rules.ts';
 import type { CellId } from '../../../src/model/ids.ts';
 import { type Mirror, mirrorAfterRestore, withoutFollowers } from '../../../src/model/volume-mirror.ts';
+import { mayPromote, mayRejoin, mirrorAfterRequest } from '../../../src/rules/mirror.ts';
 import { cloneOf, type FakeFollower, type FakePrimary, fakePostgres, newPrimary } from './fake-postgres.ts';
 
 /** The production decision functions, plus flags for the rules that the I/O code enforces. */

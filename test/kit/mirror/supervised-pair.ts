@@ -24,12 +24,12 @@ import {
   type MirrorRequest,
   primaryStatusSchema,
 } from '../../../src/api/mirror/protocol.ts';
-import { mirrorAfterRequest } from '../../../src/api/mirror/rules.ts';
 import { silentLog } from '../../../src/base/log.ts';
 import { systemClock as clock } from '../../../src/base/node/system-clock.ts';
 import { PrimaryDirectories } from '../../../src/daemon/mirror.ts';
 import type { CellId } from '../../../src/model/ids.ts';
 import { type Mirror, newMirror } from '../../../src/model/volume-mirror.ts';
+import { mirrorAfterRequest } from '../../../src/rules/mirror.ts';
 import { eventually } from '../wait.ts';
 import { docker } from './pairs.ts';
 

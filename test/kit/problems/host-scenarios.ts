@@ -205,7 +205,8 @@ export const hostScenarios = {
     advises: ['host reboot a', 'host undrain a'],
   },
   'cell.unsupported': {
-    prepare: ({ dispatcher }) => Object.assign(dispatcher, { refusedHosts: () => new Map([['b', '0.4.0']]) }),
+    prepare: ({ context }) =>
+      Object.assign(context.dispatcher, { refusedHosts: () => new Map([['b', '0.4.0']]) }),
   },
   'host.unreachable': { prepare: unreached, advises: ['doctor'] },
   'engine.down': { records: [{ cells: [buildCell('a', { engine: { ok: false, name: 'docker' } })] }] },

@@ -109,13 +109,6 @@ const channelFails = (reason: string) => [
   raw(keyOf('alertState', {}), { alerts: [], health: { c1: { failure: { since: 0, reason } } } }),
 ];
 
-const sink = raw(keyOf('sink', { name: 'loki' }), {
-  ...added,
-  name: 'loki',
-  id: 's1',
-  version: 1,
-  kind: 'loki',
-});
 const sinkSays = (progress: object): Scenario => ({
   async prepare({ context, client, replica, signal }) {
     await client.call('addSink', { body: { name: 'loki', url: 'https://loki.test' } }, { signal });

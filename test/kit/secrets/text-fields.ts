@@ -3,11 +3,11 @@
  * two lists.
  */
 import type { z } from 'zod';
-import { grantKinds } from '../../../src/api/auth/grant-flags.ts';
 import { applicationNameSchema } from '../../../src/model/application.ts';
 import { cellIdSchema, domainNameSchema, processGuidSchema, taskGuidSchema } from '../../../src/model/ids.ts';
 import { secretNameSchema } from '../../../src/model/secret.ts';
 import { drawnIdSchema, volumeNameSchema } from '../../../src/model/volume.ts';
+import { grantKinds } from '../../../src/wording/auth/grant-flags.ts';
 import { allTargets, type Target } from '../../attack/targets.ts';
 
 const words = (groups: Readonly<Record<string, string>>): string[] =>

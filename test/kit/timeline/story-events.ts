@@ -1,11 +1,11 @@
 /** One night's events, and the page that `skep why --at` builds from them. */
 import type { Series } from '../../../src/api/metrics/history-shapes.ts';
-import { storyPage } from '../../../src/api/timeline/story-page.ts';
 import { storySchema } from '../../../src/api/timeline/story-shapes.ts';
 import type { ClusterEvent, EventType } from '../../../src/model/event.ts';
 import { composeStory, type Evidence } from '../../../src/server/timeline/core/compose.ts';
 import { kindOf, type Question, storyContextOf } from '../../../src/server/timeline/core/context.ts';
 import type { ClusterState } from '../../../src/store/core/state.ts';
+import { storyPage } from '../../../src/wording/timeline/story-page.ts';
 import { buildState } from '../builders.ts';
 
 export const at = (time: string): number => Date.parse(`2026-03-01T${time}Z`);

@@ -3,7 +3,7 @@
 import { usageEveryMs, usageValuesMax } from '../../../src/api/cells/usage-shapes.ts';
 import type { Why } from '../../../src/api/status/why-shapes.ts';
 import type { ViewQuery, ViewRow } from '../../../src/api/views/view-shapes.ts';
-import type { LogLine } from '../../../src/tui/core/logs/log-buffer.ts';
+import type { LogLine } from '../../../src/tui/core/log-buffer.ts';
 import type { Data, Want } from '../../../src/tui/core/page.ts';
 import { buildActual } from '../builders.ts';
 import { clusterNow, clusterRows, type Situation } from './tui-cluster.ts';

@@ -13,7 +13,7 @@ import type { ActualLrp, Refusal } from '../../../src/model/actual-lrp.ts';
 import type { CellId, ProcessGuid } from '../../../src/model/ids.ts';
 import { placementSchema } from '../../../src/model/placement.ts';
 import { traceService } from '../../../src/server/networking/core/service-trace.ts';
-import type { LogLine } from '../../../src/tui/core/logs/log-buffer.ts';
+import type { LogLine } from '../../../src/tui/core/log-buffer.ts';
 import type { Data, Want } from '../../../src/tui/core/page.ts';
 import { buildActual, buildCell, buildDesired, buildTask } from '../builders.ts';
 import { now } from './tui-data.ts';

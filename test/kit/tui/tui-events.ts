@@ -1,6 +1,6 @@
 /** A fixed event log for the cluster in tui-data.ts, for terminal UI tests. */
 import type { EventType } from '../../../src/model/event.ts';
-import type { ListedEvent } from '../../../src/tui/core/details/event-lines.ts';
+import type { ListedEvent } from '../../../src/tui/core/event-lines.ts';
 import { now } from './tui-data.ts';
 
 const minute = 60_000;

@@ -2,11 +2,11 @@
 
 import type { HostDisks, HostProcess } from '../../../src/api/cells/host-inspection.ts';
 import type { RouteName } from '../../../src/api/endpoints.ts';
-import { firstLine } from '../../../src/api/status/first-line.ts';
 import { problemList } from '../../../src/api/status/problem.ts';
 import { diskProblems } from '../../../src/server/hosts/core/host-problems.ts';
 import type { Data, Want } from '../../../src/tui/core/page.ts';
 import type { Size } from '../../../src/tui/core/screen/key.ts';
+import { firstLine } from '../../../src/wording/status/first-line.ts';
 import type { TuiApp } from './tui-app.ts';
 import { driveTui } from './tui-app.ts';
 import { clusterNow, clusterStatusOf } from './tui-cluster.ts';

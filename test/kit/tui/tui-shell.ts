@@ -4,12 +4,12 @@
  */
 
 import { seededRng } from '../../../src/base/core/rng.ts';
-import { parse, stringify } from '../../../src/cli/yaml.ts';
+import { parse, stringify } from '../../../src/cli/session/yaml.ts';
 import type { Client } from '../../../src/client/client.ts';
 import { createConsoles } from '../../../src/tui/consoles.ts';
+import { keymapOf } from '../../../src/tui/core/actions/keymap.ts';
 import { allPages } from '../../../src/tui/core/app/all-pages.ts';
 import { appParts } from '../../../src/tui/core/app/app-parts.ts';
-import { keymapOf } from '../../../src/tui/core/keymap.ts';
 import { openLogs } from '../../../src/tui/log-feed.ts';
 import { runTui, type TuiOptions } from '../../../src/tui/run.ts';
 import { paneEmulator } from '../../../src/tui/terminal/emulator.ts';

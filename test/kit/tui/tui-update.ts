@@ -6,13 +6,13 @@
 import type { LrpView } from '../../../src/api/endpoints.ts';
 import type { Plan } from '../../../src/api/status/plan-shapes.ts';
 import type { Status } from '../../../src/api/status/status-shapes.ts';
-import { differencesOf } from '../../../src/api/updates/definition-diff.ts';
 import type { DefinitionView, RolloutView } from '../../../src/api/updates/rollout-routes.ts';
 import type { ViewRow } from '../../../src/api/views/view-shapes.ts';
 import { type Defined, definedBy } from '../../../src/model/definition.ts';
 import type { CellId, ProcessGuid } from '../../../src/model/ids.ts';
-import type { LogLine } from '../../../src/tui/core/logs/log-buffer.ts';
+import type { LogLine } from '../../../src/tui/core/log-buffer.ts';
 import type { Data, Want } from '../../../src/tui/core/page.ts';
+import { differencesOf } from '../../../src/wording/updates/definition-diff.ts';
 import { buildDesired } from '../builders.ts';
 import { clusterNow, clusterStatusOf } from './tui-cluster.ts';
 

@@ -2,9 +2,10 @@
  * An exhaustive model of one failover pair, driven by the real rules. All times are relative to the present, so equal
  * states merge and the search needs no time limit.
  */
-import type * as realRules from '../../../src/api/failover/rules.ts';
-import { type Permit, renewEveryMs, type Watch } from '../../../src/api/failover/rules.ts';
+
 import type { Failover, FailoverPair } from '../../../src/model/volume-failover.ts';
+import type * as realRules from '../../../src/rules/failover.ts';
+import { type Permit, renewEveryMs, type Watch } from '../../../src/rules/failover.ts';
 
 export type Rules = typeof realRules;
 
@@ -216,9 +217,10 @@ function runLeader(world: World, rules: Rules): void {
   for (const at of [-stepMs / 2, 0].filter((time) => time >= world.watch.grantedAt)) reportSilence(at);
 
   const copy = { ageMs: world.knowsAge ? world.copyAgeMs : undefined, maxLossMs };
-  if (rules.consent(world.watch, copy, silentMs, 0) !== 'ready') return;
+  if (rules.standbyConsent(world.watch, copy, silentMs, 0) !== 'ready') return;
 
-  world.hasResumed = rules.consent({ ...world.watch, outage: undefined }, copy, silentMs, 0) !== 'ready';
+  world.hasResumed =
+    rules.standbyConsent({ ...world.watch, outage: undefined }, copy, silentMs, 0) !== 'ready';
   world.watch = { ...world.watch, hasConsented: true };
   const late = { lateSwitch: stored(world), delaysSwitch: false };
   Object.assign(world, world.delaysSwitch ? late : applySwitch(world, rules, stored(world)));

@@ -59,7 +59,7 @@ const forBoth = (all: Record<string, Event>, names: readonly string[]) =>
 function passTime(group: Group, rules: GroupRules): Partial<Group> {
   const volumes = [...group.volumes];
   const decisions = [...group.decisions];
-  const waiting: Rules = { ...rules, consent: () => 'waiting' };
+  const waiting: Rules = { ...rules, standbyConsent: () => 'waiting' };
 
   for (const members of unitsOf(group)) {
     const before = group.volumes.filter((_, at) => members.includes(at));

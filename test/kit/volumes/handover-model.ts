@@ -1,9 +1,10 @@
 /** An exhaustive model of a handover and a manual takeover, driven by the real rules and the real `HomeRole`. */
 import { HomeRole } from '../../../src/agent/failover/home-role.ts';
 import { fencedInstances, type SavedFailover } from '../../../src/agent/failover/ports.ts';
-import * as handover from '../../../src/api/failover/handover.ts';
-import { type PairVerdict, pairVerdict } from '../../../src/api/failover/rules.ts';
+import type { HandoverState, PairVerdict } from '../../../src/api/failover/verdicts.ts';
 import type { FailoverPair } from '../../../src/model/volume-failover.ts';
+import { pairVerdict } from '../../../src/rules/failover.ts';
+import * as handover from '../../../src/rules/handover.ts';
 
 export const handoverRules = { ...handover, pairVerdict, HomeRole, fencedInstances };
 export type HandoverRules = typeof handoverRules;
@@ -59,7 +60,7 @@ function changeRole(world: World, rules: HandoverRules, change: (role: HomeRole)
 const blocks = (homes: Homes, id: number): boolean =>
   homes.some((one) => one.pair.id === `${id}` && one.isBlocked);
 
-function answerFor(pair: number, world: World, rules: HandoverRules): handover.HandoverState {
+function answerFor(pair: number, world: World, rules: HandoverRules): HandoverState {
   if (!blocks(world.homes, pair)) return 'waiting';
   return rules.stateOfBlock({ ...world, isSaved: blocks(world.savedHomes, pair) });
 }

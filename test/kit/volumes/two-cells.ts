@@ -10,13 +10,13 @@ import type { Runtime } from '../../../src/agent/runtime.ts';
 import { CellCopies } from '../../../src/agent/volumes/cell-copies.ts';
 import { CellVolumes } from '../../../src/agent/volumes/cell-volumes.ts';
 import type { ReceiveAsk, SendAsk } from '../../../src/api/volumes/copy-asks.ts';
-import { refreshed, standbyCopyOf } from '../../../src/api/volumes/standby.ts';
 import { silentLog as log } from '../../../src/base/log.ts';
 import { directSockets } from '../../../src/base/node/direct-sockets.ts';
 import { systemClock as clock } from '../../../src/base/node/system-clock.ts';
 import { systemRng as rng } from '../../../src/base/node/system-rng.ts';
 import type { CellId } from '../../../src/model/ids.ts';
 import type { Volume } from '../../../src/model/volume.ts';
+import { standbyCopyOf, withNewStandbyCopy } from '../../../src/rules/standby.ts';
 import { withTransfer } from '../../../src/server/volumes/transfer.ts';
 import { buildState } from '../builders.ts';
 import { socketPair } from '../socket-pair.ts';
@@ -92,7 +92,7 @@ export async function twoCells(disk = tmpdir(), engine: Partial<Runtime> = {}, s
       await between(cells.b.folders.pathOf(volume.spares?.at(-1)?.id ?? ''));
       const arrival = await transfer.last(isMove ? undefined : limitMs);
       if (!('setOf' in arrival)) throw arrival;
-      volume = refreshed(volume, arrival.setOf(volume), 0);
+      volume = withNewStandbyCopy(volume, arrival.setOf(volume), 0);
     }).then(
       () => undefined,
       (error: unknown) => error,

@@ -2,7 +2,7 @@
 
 import { systemClock } from '../../../src/base/node/system-clock.ts';
 import { wsDial } from '../../../src/base/node/ws-socket.ts';
-import { tlsOf } from '../../../src/cli/contexts.ts';
+import { tlsOf } from '../../../src/cli/session/contexts.ts';
 import { createClient } from '../../../src/client/client.ts';
 import { CountedReads, type Shown } from '../../kit/store/counted-reads.ts';
 import { servers } from '../hosts/cluster.ts';

@@ -3,7 +3,7 @@
 import { request } from 'node:https';
 import type { Socket as TcpSocket } from 'node:net';
 import { tlsConnection } from '../../../src/base/certificates.ts';
-import { tlsOf } from '../../../src/cli/contexts.ts';
+import { tlsOf } from '../../../src/cli/session/contexts.ts';
 import { run } from '../../kit/e2e-cluster.ts';
 import { eventually } from '../../kit/wait.ts';
 import { hosts, servers, startAgent, stopAgent } from '../hosts/cluster.ts';

@@ -1,7 +1,7 @@
 /** An application stays within its loss limit when the hosts' clocks disagree or jump. */
 import { describe, expect, test } from 'vitest';
-import { standbyCopyOf } from '../../../src/api/volumes/standby.ts';
 import { standbyHostOf } from '../../../src/model/volume.ts';
+import { standbyCopyOf } from '../../../src/rules/standby.ts';
 import { data, filesOf, openGroupedShop, recordOf } from './grouped-shop.ts';
 import type { Shop } from './shop.ts';
 import { maxLossMs } from './write-checker.ts';

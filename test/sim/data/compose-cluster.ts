@@ -3,12 +3,12 @@
 import { whyUnsupportedVersion } from '../../../src/agent/mirror/postgres/core/qualify.ts';
 import { packFrame } from '../../../src/api/cells/stream-frames.ts';
 import type { MirrorAsk, PrimaryStatus } from '../../../src/api/mirror/protocol.ts';
-import { mirrorAfterRequest } from '../../../src/api/mirror/rules.ts';
 import type { ApplicationSpec } from '../../../src/model/application.ts';
 import { isWithin } from '../../../src/model/host-mounts.ts';
 import type { Volume } from '../../../src/model/volume.ts';
 import { wrongCommandText } from '../../../src/model/volume-mirror.ts';
 import { volumesOf } from '../../../src/model/volume-use.ts';
+import { mirrorAfterRequest } from '../../../src/rules/mirror.ts';
 import { changeVolumes } from '../../../src/server/volumes/change.ts';
 import { failoverTarget } from '../../../src/store/core/failover.ts';
 import { lrpsMounting, volumesIn } from '../../../src/store/core/volumes.ts';

@@ -3,8 +3,8 @@
  * later must survive a power cut. `DATA_SEEDS=100-199` selects the seeds.
  */
 import { expect, test } from 'vitest';
-import { standbyCopyOf } from '../../../src/api/volumes/standby.ts';
 import { intBetween, type Rng, seededRng } from '../../../src/base/core/rng.ts';
+import { standbyCopyOf } from '../../../src/rules/standby.ts';
 import { isLongRun } from '../../kit/long-run.ts';
 import { allTamperings, tamperings } from '../../kit/volumes/tampering.ts';
 import { type CopyScene, copyScene, detectionMs } from './copy-scene.ts';

@@ -1,8 +1,8 @@
 /** A protected volume whose directories root can change behind Skep's back. */
 import { expect } from 'vitest';
-import { standbyCopyOf } from '../../../src/api/volumes/standby.ts';
 import type { DataSet, Volume } from '../../../src/model/volume.ts';
 import { volumeIdOf } from '../../../src/model/volume-use.ts';
+import { standbyCopyOf } from '../../../src/rules/standby.ts';
 import type { FakeSet } from '../../kit/volumes/fake-volume-directories.ts';
 import { data, side, untilGrouped } from './grouped-shop.ts';
 import { Shop } from './shop.ts';

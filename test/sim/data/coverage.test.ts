@@ -1,10 +1,10 @@
 /** What the single line `failover: 15m` protects. */
 
 import { expect, test } from 'vitest';
-import { standbyCopyOf } from '../../../src/api/volumes/standby.ts';
 import { SkepError } from '../../../src/base/core/errors.ts';
 import { applicationSpecSchema } from '../../../src/model/application.ts';
 import { protectionOf } from '../../../src/model/volume-protection.ts';
+import { standbyCopyOf } from '../../../src/rules/standby.ts';
 import { buildService, buildShop } from '../../kit/applications/application-world.ts';
 import { specOf, translated } from '../../kit/applications/compose-apps.ts';
 import { ComposeCluster } from './compose-cluster.ts';

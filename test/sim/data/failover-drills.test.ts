@@ -1,6 +1,6 @@
 /** `skep app drill` with real servers and agents. Mirrors are covered in test/e2e/volumes/handover.test.ts. */
 import { expect, test, vi } from 'vitest';
-import { standbyCopyOf } from '../../../src/api/volumes/standby.ts';
+import { standbyCopyOf } from '../../../src/rules/standby.ts';
 import { openChain } from './chain.ts';
 import { runSkep } from './shop-cli.ts';
 import { service } from './shop-file.ts';

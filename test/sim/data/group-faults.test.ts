@@ -1,10 +1,10 @@
 /** A recovery group gains or loses a volume, with a fault at every step: in the model, and with real servers and agents. */
 
 import { expect, test } from 'vitest';
-import * as exported from '../../../src/api/failover/rules.ts';
 import { defaults } from '../../../src/model/defaults.ts';
 import { standbyHostOf } from '../../../src/model/volume.ts';
 import { volumeIdOf } from '../../../src/model/volume-use.ts';
+import * as exported from '../../../src/rules/failover.ts';
 import { isLongRun, longTest } from '../../kit/long-run.ts';
 import { exploreGroup, type GroupRules } from '../../kit/volumes/group-model.ts';
 import { data, groupOf, openGroupedShop, recordOf, side, untilGrouped } from './grouped-shop.ts';

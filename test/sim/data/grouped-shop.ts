@@ -1,9 +1,9 @@
 /** A shop with failover whose two services' volumes form a recovery group. */
 
 import { expect } from 'vitest';
-import { standbyCopyOf } from '../../../src/api/volumes/standby.ts';
 import type { ApplicationInput } from '../../../src/model/application.ts';
 import type { Volume } from '../../../src/model/volume.ts';
+import { standbyCopyOf } from '../../../src/rules/standby.ts';
 import { failoverGroupOf } from '../../../src/store/core/recovery-groups.ts';
 import { login, passphrase, target } from '../../kit/volumes/backup-world.ts';
 import { Shop } from './shop.ts';

@@ -1,6 +1,6 @@
 /** Syncs of a recovery group that nothing writes to. test/contract/volumes/idle-syncs.test.ts covers real disks. */
 import { expect, test, vi } from 'vitest';
-import { standbyCopyOf } from '../../../src/api/volumes/standby.ts';
+import { standbyCopyOf } from '../../../src/rules/standby.ts';
 import { blogScene, blogSpec, withVolume } from './blog-scene.ts';
 
 test('an idle group stays protected without pauses or events, and a write to one member pauses them all', async () => {

@@ -1,9 +1,9 @@
 /** What the status, `skep why` and alerts say while a host or its Docker is down. */
 
 import { describe, expect, test } from 'vitest';
-import { fixCost } from '../../../src/api/status/fix-costs.ts';
-import { problemGroups } from '../../../src/api/status/problem-groups.ts';
 import type { CellId } from '../../../src/model/ids.ts';
+import { fixCost } from '../../../src/wording/status/fix-costs.ts';
+import { problemGroups } from '../../../src/wording/status/problem-groups.ts';
 import { type SimHost } from '../host.ts';
 import { blogScene, blogSpec, withVolume } from './blog-scene.ts';
 import { runSkep } from './shop-cli.ts';

@@ -1,6 +1,6 @@
 /** A storage pool that fills up, with the real servers and agents. Each fake disk has 100 GiB. */
 import { expect, test } from 'vitest';
-import { standbyCopyOf } from '../../../src/api/volumes/standby.ts';
+import { standbyCopyOf } from '../../../src/rules/standby.ts';
 import type { SimHost } from '../host.ts';
 import { blogScene, blogSpec, withVolume } from './blog-scene.ts';
 

@@ -1,9 +1,9 @@
 /** What a standby host prepares in advance, and what users notice of a sync. */
 import { describe, expect, test } from 'vitest';
-import { standbyCopyOf } from '../../../src/api/volumes/standby.ts';
 import { SkepError } from '../../../src/base/core/errors.ts';
 import type { ProcessGuid } from '../../../src/model/ids.ts';
 import { volumeIdOf } from '../../../src/model/volume-use.ts';
+import { standbyCopyOf } from '../../../src/rules/standby.ts';
 import type { SimHost } from '../host.ts';
 import { openGroupedShop } from './grouped-shop.ts';
 import { Shop } from './shop.ts';

@@ -4,9 +4,9 @@
  */
 
 import { longPauseText } from '../../../api/volumes/backup-asks.ts';
-import { secondsText } from '../../../api/volumes/standby.ts';
 import { wayText } from '../../../base/core/advice.ts';
 import { SkepError } from '../../../base/core/errors.ts';
+import { secondsText } from '../../../rules/standby.ts';
 import type { Container } from '../../runtime.ts';
 import { cannotFit } from '../core/copy-runs.ts';
 import type { Listing } from '../core/listing.ts';

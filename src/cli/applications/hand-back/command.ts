@@ -3,13 +3,13 @@
 import { someOf } from '../../../base/core/text.ts';
 import { refusal } from '../../../compose/hand-back/sources.ts';
 import { isHandedBack, type Migration } from '../../../model/migration.ts';
-import { type Cli, isData, printData, runCli } from '../../cli.ts';
-import { Command, planOption } from '../../command.ts';
 import { exitCodes } from '../../core/exit-codes.ts';
-import { withGlobals } from '../../flags.ts';
-import type { Host } from '../../io.ts';
-import { confirm } from '../../prompt.ts';
-import { requireApplicationHere } from '../here.ts';
+import { requireApplicationHere } from '../../names/application-here.ts';
+import { Command, planOption } from '../../parsing/command.ts';
+import { withGlobals } from '../../parsing/flags.ts';
+import { type Cli, isMachineOutput, printData, runCli } from '../../session/cli.ts';
+import { confirm } from '../../session/prompt.ts';
+import type { CliProcess } from '../../terminal/io.ts';
 import { type OriginalHost, openOriginalHost, sshOption } from './original-host.ts';
 import { copyData, startCompose, stopApplication } from './phases.ts';
 import { type DataPlan, describePlan, planData, planLines } from './plan.ts';
@@ -33,7 +33,7 @@ interface Flags {
   readonly allowChanges?: boolean;
 }
 
-export function appHandBackCommand(host: Host): Command {
+export function appHandBackCommand(host: CliProcess): Command {
   const command: Command = new Command('hand-back')
     .summary('return a migrated application to Docker Compose')
     .description('Returns an application to Docker Compose, with the data written under Skep.')
@@ -55,7 +55,7 @@ export async function handBack(cli: Cli, name: string, flags: Flags): Promise<nu
   const { migration, changes, obstacles } = await cli.client.call('getMigration', { params: { name } }, cli);
   const isResumed = isHandedBack(migration);
   const report = async (phase: string | undefined, text: string): Promise<number> => {
-    if (isData(cli)) await printData(cli, { name, host: migration.host, phase });
+    if (isMachineOutput(cli)) await printData(cli, { name, host: migration.host, phase });
     else cli.print(text);
     return exitCodes.done;
   };
@@ -104,7 +104,7 @@ async function prepareRecreation(
   const { name } = migration;
   const next = `run 'docker compose create' in the project's directory on ${migration.host}, and then this command again`;
   const plan = `Compose has to recreate ${someOf(blocked, 3)}, which needs the Docker volumes that ${name} is using. Skep first takes ${name} down. It stays down until you ${next}.`;
-  if (flags.plan && isData(cli)) await printData(cli, { name, host: migration.host, blocked });
+  if (flags.plan && isMachineOutput(cli)) await printData(cli, { name, host: migration.host, blocked });
   else (flags.plan ? cli.print : cli.note)(plan);
   if (flags.plan) return exitCodes.done;
 
@@ -118,7 +118,7 @@ async function prepareRecreation(
 /** Shows the plan and, unless only the plan was requested, asks for confirmation. */
 async function review(cli: Cli, migration: Migration, data: DataPlan, flags: Flags): Promise<void> {
   const plan = describePlan(migration, data);
-  if (flags.plan && isData(cli)) await printData(cli, plan);
+  if (flags.plan && isMachineOutput(cli)) await printData(cli, plan);
   else for (const line of planLines(plan)) (flags.plan ? cli.print : cli.note)(line);
 
   if (plan.changes.length > 0 && !flags.allowChanges)

@@ -2,13 +2,13 @@
 
 import { refusal } from '../../../compose/hand-back/sources.ts';
 import type { Leftovers } from '../../../compose/hand-back/steps.ts';
-import { type Cli, isData, printData, runCli } from '../../cli.ts';
-import { Command, planOption } from '../../command.ts';
 import { exitCodes } from '../../core/exit-codes.ts';
-import { withGlobals } from '../../flags.ts';
-import type { Host } from '../../io.ts';
-import { confirm } from '../../prompt.ts';
-import { requireApplicationHere } from '../here.ts';
+import { requireApplicationHere } from '../../names/application-here.ts';
+import { Command, planOption } from '../../parsing/command.ts';
+import { withGlobals } from '../../parsing/flags.ts';
+import { type Cli, isMachineOutput, printData, runCli } from '../../session/cli.ts';
+import { confirm } from '../../session/prompt.ts';
+import type { CliProcess } from '../../terminal/io.ts';
 import { openOriginalHost, sshOption } from './original-host.ts';
 
 const manual = `
@@ -25,7 +25,7 @@ interface Flags {
   readonly ssh?: string;
 }
 
-export function appFinishMigrationCommand(host: Host): Command {
+export function appFinishMigrationCommand(host: CliProcess): Command {
   const command: Command = new Command('finish-migration')
     .summary('remove the containers and data that a migration left behind')
     .description(
@@ -62,7 +62,7 @@ const planLines = ({ containers, deleted, kept }: Leftovers): string[] => [
 async function finish(cli: Cli, name: string, flags: Flags): Promise<number> {
   const { migration, step } = await readMigration(cli, name);
   const report = async (leftovers: Leftovers, lines: readonly string[]): Promise<number> => {
-    if (isData(cli)) await printData(cli, { name, host: migration.host, ...leftovers });
+    if (isMachineOutput(cli)) await printData(cli, { name, host: migration.host, ...leftovers });
     else for (const line of lines) cli.print(line);
     return exitCodes.done;
   };

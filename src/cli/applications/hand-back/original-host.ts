@@ -16,11 +16,11 @@ import {
 import { outerOf } from '../../../model/address.ts';
 import type { MigratedMount, Migration } from '../../../model/migration.ts';
 import type { VolumeId } from '../../../model/volume-use.ts';
-import type { Cli } from '../../cli.ts';
-import { Option } from '../../command.ts';
 import { script } from '../../hosts/core/scripts.ts';
 import { loginsOf } from '../../hosts/logins.ts';
-import { openLocal, openRemote, type Remote } from '../../hosts/ssh.ts';
+import { Option } from '../../parsing/command.ts';
+import type { Cli } from '../../session/cli.ts';
+import { openLocal, openRemote, type Remote } from '../../ssh/ssh.ts';
 import { readExport } from '../../volumes/archive.ts';
 
 /** Exports and the steps' own waits have shorter timeouts. */

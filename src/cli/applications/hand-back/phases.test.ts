@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import type { Cli } from '../../cli.ts';
+import type { Cli } from '../../session/cli.ts';
 import { stopApplication } from './phases.ts';
 
 test("disables the application's schedules and failover before taking it down", async () => {

@@ -3,9 +3,9 @@
 import { copiedSources, refusal } from '../../../compose/hand-back/sources.ts';
 import type { HandBackPhase, Migration } from '../../../model/migration.ts';
 import { serviceOf } from '../../../model/schedule.ts';
-import type { Cli } from '../../cli.ts';
 import { exitCodes } from '../../core/exit-codes.ts';
-import { applicationIfAny } from '../find.ts';
+import { applicationIfAny } from '../../names/find-application.ts';
+import type { Cli } from '../../session/cli.ts';
 import { followApply } from '../follow.ts';
 import { applyTimeoutMs } from '../follow-flags.ts';
 import type { OriginalHost } from './original-host.ts';

@@ -1,10 +1,10 @@
 /** Works out what a hand-back would do, and describes it. */
 
 import type { VolumeView } from '../../../api/volumes/volume-routes.ts';
-import { sizeText } from '../../../api/volumes/volume-text.ts';
 import { mountsOf, refusal, sourcesOf } from '../../../compose/hand-back/sources.ts';
 import type { Migration } from '../../../model/migration.ts';
-import type { Cli } from '../../cli.ts';
+import { sizeText } from '../../../wording/volumes/volume-text.ts';
+import type { Cli } from '../../session/cli.ts';
 import type { OriginalHost } from './original-host.ts';
 
 export interface DataPlan {

@@ -3,7 +3,6 @@ import { statSync } from 'node:fs';
 import { basename, join } from 'node:path';
 import { json } from 'node:stream/consumers';
 import { type CheckoutAnswer, type CheckoutJob, pathInCheckout } from '../../../api/gitops/checkout.ts';
-import { ignoredFilesText } from '../../../api/gitops/follow-text.ts';
 import { messageOf } from '../../../base/core/errors.ts';
 import {
   marksFor,
@@ -21,6 +20,7 @@ import { routingOf } from '../../../compose/traefik/traefik.ts';
 import { type Disk, type DiskItem, pathsOf } from '../../../compose/translate/disk.ts';
 import { Location } from '../../../compose/translate/location.ts';
 import { type Translation, translate, withoutStored } from '../../../compose/translate/translate.ts';
+import { ignoredFilesText } from '../../../wording/gitops/follow-text.ts';
 import { itemAt } from '../../applications/disk.ts';
 import { textAt } from '../../applications/project-files.ts';
 

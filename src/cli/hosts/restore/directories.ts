@@ -4,7 +4,7 @@ import { messageOf } from '../../../base/core/errors.ts';
 import { shellWord } from '../../../base/core/text.ts';
 import { directoryText } from '../../../model/backup-manifest.ts';
 import { isWithin } from '../../../model/host-mounts.ts';
-import type { Cli } from '../../cli.ts';
+import type { Cli } from '../../session/cli.ts';
 import type { Visits } from '../members.ts';
 import type { RestorePlan } from './core/plan.ts';
 import { runStep } from './host-steps.ts';

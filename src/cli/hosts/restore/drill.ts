@@ -2,13 +2,13 @@
  * Finishes `skep host add --restore --drill`: saves a separate context, prints the report and offers to wipe the hosts.
  */
 
-import { type Cli, isData, printData } from '../../cli.ts';
 import { exitCodes } from '../../core/exit-codes.ts';
+import { type Cli, isMachineOutput, printData } from '../../session/cli.ts';
+import type { Remote } from '../../ssh/ssh.ts';
 import type { HostPlan } from '../core/plan.ts';
 import { patiently } from '../install.ts';
 import { statusOf, type Visits } from '../members.ts';
 import { saveAndTestContext, saveContext } from '../save-context.ts';
-import type { Remote } from '../ssh.ts';
 import { drillFaultLines, drillReportLines } from './core/drill-prose.ts';
 import type { Outcome } from './core/prose.ts';
 import { type Prepared, planData } from './prepare.ts';
@@ -48,7 +48,8 @@ export async function endDrill(
   const { tookMs, context } = drilled;
   const faults = drillFaultLines(saved, plan, drilled, context);
   const isWhole = faults.length === 0;
-  if (isData(cli)) await printData(cli, { ...planData(prepared), isWhole, left: faults, tookMs, context });
+  if (isMachineOutput(cli))
+    await printData(cli, { ...planData(prepared), isWhole, left: faults, tookMs, context });
   else for (const line of drillReportLines(saved, { ...drilled, faults })) cli.print(line);
   const code = await offerWipe(
     cli,

@@ -2,10 +2,10 @@
 
 import { SkepError } from '../../../base/core/errors.ts';
 import { backupIdSchema } from '../../../model/volume-backup.ts';
-import type { Cli } from '../../cli.ts';
-import { type Command, Option } from '../../command.ts';
 import { parseTime } from '../../core/period.ts';
-import { type PassphraseFlags, readPassphrase, readPassphraseFile } from '../../passphrase.ts';
+import { type Command, Option } from '../../parsing/command.ts';
+import type { Cli } from '../../session/cli.ts';
+import { type PassphraseFlags, readPassphrase, readPassphraseFile } from '../../session/passphrase.ts';
 import { checkedTarget, type KeyFlags, keysOf, withKeyFlags } from '../../volumes/backup-flags.ts';
 import type { AddOptions } from '../survey.ts';
 import type { Moment, Source } from './core/saved.ts';

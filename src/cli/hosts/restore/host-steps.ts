@@ -5,9 +5,9 @@ import { type RecoveryView, recoveryViewSchema } from '../../../api/recovery/rec
 import { SkepError } from '../../../base/core/errors.ts';
 import { readJson } from '../../../base/core/read-json.ts';
 import type { Move } from '../../../model/recovery.ts';
-import type { Cli } from '../../cli.ts';
+import type { Cli } from '../../session/cli.ts';
+import type { Remote } from '../../ssh/ssh.ts';
 import { awaitInstaller, patiently } from '../install.ts';
-import type { Remote } from '../ssh.ts';
 import { receiveStoreScript, startStoreScript, stepScript } from './core/scripts.ts';
 import { refuseLiving, type Step } from './core/steps.ts';
 import type { OldCluster, OpenedBackup } from './ports.ts';

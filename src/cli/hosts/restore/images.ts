@@ -5,7 +5,7 @@
 
 import { messageOf } from '../../../base/core/errors.ts';
 import { isExact } from '../../../model/image-name.ts';
-import type { Cli } from '../../cli.ts';
+import type { Cli } from '../../session/cli.ts';
 import type { Visits } from '../members.ts';
 import type { RestorePlan } from './core/plan.ts';
 import { runStep } from './host-steps.ts';

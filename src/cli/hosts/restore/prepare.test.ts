@@ -2,11 +2,11 @@
 import { expect, test } from 'vitest';
 import { holderOf, testCaSet } from '../../../../test/kit/tls-server.ts';
 import type { RecoveryView } from '../../../api/recovery/recovery-routes.ts';
-import type { Cli } from '../../cli.ts';
 import { type Line, shownText } from '../../core/escape.ts';
+import type { Cli } from '../../session/cli.ts';
+import type { Remote } from '../../ssh/ssh.ts';
 import { parseFacts } from '../core/facts.ts';
 import type { Visited } from '../members.ts';
-import type { Remote } from '../ssh.ts';
 import { stepSchema } from './core/steps.ts';
 import { progressOn } from './prepare.ts';
 

@@ -7,7 +7,7 @@ import { SkepError } from '../../../base/core/errors.ts';
 import { shellWord } from '../../../base/core/text.ts';
 import { identityOfNames } from '../../../model/identity.ts';
 import { hasRecoveryMark, isDrill as isDrillCluster, isSignedSince } from '../../../model/recovery.ts';
-import type { Cli } from '../../cli.ts';
+import type { Cli } from '../../session/cli.ts';
 import type { Facts } from '../core/facts.ts';
 import type { AddPlan } from '../core/plan.ts';
 import { awaitInstaller } from '../install.ts';

@@ -7,9 +7,10 @@ import type { RecoveryView } from '../../../api/recovery/recovery-routes.ts';
 import { allEnded } from '../../../base/all-ended.ts';
 import { messageOf, SkepError } from '../../../base/core/errors.ts';
 import { plural, someOf } from '../../../base/core/text.ts';
-import { type Cli, isData, printData } from '../../cli.ts';
 import { exitCodes } from '../../core/exit-codes.ts';
-import { confirm } from '../../prompt.ts';
+import { type Cli, isMachineOutput, printData } from '../../session/cli.ts';
+import { confirm } from '../../session/prompt.ts';
+import type { Remote } from '../../ssh/ssh.ts';
 import { finish } from '../finish.ts';
 import { install } from '../install.ts';
 import type { Visits } from '../members.ts';
@@ -18,7 +19,6 @@ import { runInTempDirectory } from '../release.ts';
 import { refuseTakenName } from '../save-context.ts';
 import { setUp } from '../set-up.ts';
 import { showPlan } from '../show-plan.ts';
-import type { Remote } from '../ssh.ts';
 import { printRefusals } from '../survey.ts';
 import { addressesFor } from './core/addresses.ts';
 import { drillConsequenceLines } from './core/drill-prose.ts';
@@ -56,7 +56,7 @@ export const restoreCluster = (
     refuseTakenName(cli, ends.name, options.isDrill ? begun?.clusterId : backup.saved.clusterId);
     showRestorePlan(cli, prepared);
     if (ends.plan === true) {
-      if (isData(cli)) await printData(cli, planData(prepared));
+      if (isMachineOutput(cli)) await printData(cli, planData(prepared));
       return exitCodes.done;
     }
     const hosts = plural(found.plan.hosts.length, 'host');
@@ -132,7 +132,7 @@ async function startServices(
 }
 
 function showRestorePlan(cli: Cli, { backup: { saved }, found, plan, begun }: Prepared): void {
-  const print = isData(cli) ? cli.note : cli.print;
+  const print = isMachineOutput(cli) ? cli.note : cli.print;
   const isDrill = plan.move.drillOf !== undefined;
   const begunOn = `The ${isDrill ? 'drill' : 'restore'} has already started on these hosts:`;
   showPlan(cli, found, begun === undefined ? 'New hosts:' : begunOn);
@@ -228,7 +228,8 @@ async function report(cli: Cli, prepared: Prepared, outcome: Outcome): Promise<b
   const { backup, plan } = prepared;
   const faults = faultLines(backup.saved, plan, outcome);
   const left = [...faults, ...choreLines(backup.saved, plan, outcome)];
-  if (isData(cli)) await printData(cli, { ...planData(prepared), isWhole: faults.length === 0, left });
+  if (isMachineOutput(cli))
+    await printData(cli, { ...planData(prepared), isWhole: faults.length === 0, left });
   else {
     cli.print(
       faults.length === 0

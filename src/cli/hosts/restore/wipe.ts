@@ -3,13 +3,13 @@
 import { SkepError } from '../../../base/core/errors.ts';
 import { plural, shellWord, someOf } from '../../../base/core/text.ts';
 import { isDrill } from '../../../model/recovery.ts';
-import { type Cli, runCli } from '../../cli.ts';
-import { Command } from '../../command.ts';
 import { exitCodes } from '../../core/exit-codes.ts';
-import { withGlobals } from '../../flags.ts';
-import type { Host } from '../../io.ts';
-import { confirm, mayAsk } from '../../prompt.ts';
-import { checkDestination } from '../core/ssh-words.ts';
+import { Command } from '../../parsing/command.ts';
+import { withGlobals } from '../../parsing/flags.ts';
+import { type Cli, runCli } from '../../session/cli.ts';
+import { confirm, mayAsk } from '../../session/prompt.ts';
+import { checkDestination } from '../../ssh/core/ssh-words.ts';
+import type { CliProcess } from '../../terminal/io.ts';
 import { type Visited, type Visits, withVisits } from '../members.ts';
 import { contextOf } from '../save-context.ts';
 import { forHosts, printRefusals } from '../survey.ts';
@@ -26,7 +26,7 @@ something else uses it. The command refuses to wipe a host that belongs to a rea
 Example:
   $ skep host wipe root@spare-a root@spare-b`;
 
-export function hostWipeCommand(host: Host): Command {
+export function hostWipeCommand(host: CliProcess): Command {
   const command = new Command('wipe')
     .summary('clean up hosts after a restore drill')
     .description('Removes a restore drill and all its data from hosts over SSH.')

@@ -3,12 +3,12 @@
 import { certificateText, type RouteCertificateView } from '../../../api/routes/certificate-view.ts';
 import { SkepError } from '../../../base/core/errors.ts';
 import { roughSpan } from '../../../base/core/words.ts';
-import { type Cli, isData, printData, printListing, runCli } from '../../cli.ts';
-import { Command, Option } from '../../command.ts';
-import { withGlobals } from '../../flags.ts';
-import { edgeInForce } from '../../in-force.ts';
-import type { Host } from '../../io.ts';
-import { confirm } from '../../prompt.ts';
+import { Command, Option } from '../../parsing/command.ts';
+import { withGlobals } from '../../parsing/flags.ts';
+import { edgeInForce } from '../../progress/in-force.ts';
+import { type Cli, isMachineOutput, printData, printListing, runCli } from '../../session/cli.ts';
+import { confirm } from '../../session/prompt.ts';
+import type { CliProcess } from '../../terminal/io.ts';
 import { dnsCommand } from './dns.ts';
 import { importCommand } from './import.ts';
 import { readPemFile } from './pem-file.ts';
@@ -25,7 +25,7 @@ Examples:
   $ skep https import acme.json
   $ skep https root > skep-root.crt`;
 
-export function httpsCommand(host: Host): Command {
+export function httpsCommand(host: CliProcess): Command {
   const ls: Command = new Command('ls')
     .alias('list')
     .summary('list certificates')
@@ -104,7 +104,7 @@ async function list(cli: Cli): Promise<undefined> {
     nameOf: (row) => row.name,
     none: 'No certificates. Skep obtains one when you add a route: skep route add HOST SERVICE',
   });
-  const told = isData(cli) ? [] : rows.filter(({ reason }) => reason !== undefined);
+  const told = isMachineOutput(cli) ? [] : rows.filter(({ reason }) => reason !== undefined);
   // Limit the warnings, since hundreds of certificates may be pending at once.
   const untold = new Set(told.filter(({ state }) => state === 'pending').slice(pendingToldMax));
   for (const row of told)
@@ -125,7 +125,7 @@ async function save(cli: Cli, paths: readonly string[], force: boolean): Promise
     });
   }
   const saved = await client.call('addRouteCertificate', { body: { certificate, key, force } }, { signal });
-  if (isData(cli)) await printData(cli, saved);
+  if (isMachineOutput(cli)) await printData(cli, saved);
   cli.note(`Saved ${saved.name}. It is valid for ${saved.hosts.join(', ')} until ${dateOf(saved.notAfter)}.`);
   if (saved.lacksIssuer)
     cli.warn(
@@ -140,7 +140,7 @@ async function save(cli: Cli, paths: readonly string[], force: boolean): Promise
 
 async function askAgain(cli: Cli, name: string): Promise<undefined> {
   const answer = await cli.client.call('renewRouteCertificate', { params: { name } }, { signal: cli.signal });
-  if (isData(cli)) await printData(cli, answer);
+  if (isMachineOutput(cli)) await printData(cli, answer);
   cli.note(`Requesting a new certificate for ${name}. To check the result: skep https ls`);
 }
 
@@ -158,7 +158,7 @@ async function remove(cli: Cli, name: string): Promise<number> {
     { params: { name } },
     { signal: cli.signal },
   );
-  if (isData(cli)) await printData(cli, answer);
+  if (isMachineOutput(cli)) await printData(cli, answer);
   cli.note(`Deleted certificate ${name}.`);
   return await edgeInForce(cli, { revokes: row?.notAfter !== undefined && row.hosts.length > 0 });
 }

@@ -2,11 +2,11 @@
 
 import type { DnsProvider } from '../../../api/routes/dns-provider.ts';
 import { SkepError } from '../../../base/core/errors.ts';
-import { type Cli, isData, printData, runCli } from '../../cli.ts';
-import { Command } from '../../command.ts';
-import { withGlobals } from '../../flags.ts';
-import type { Host } from '../../io.ts';
-import { confirm, mayAsk, readPassword } from '../../prompt.ts';
+import { Command } from '../../parsing/command.ts';
+import { withGlobals } from '../../parsing/flags.ts';
+import { type Cli, isMachineOutput, printData, runCli } from '../../session/cli.ts';
+import { confirm, mayAsk, readPassword } from '../../session/prompt.ts';
+import type { CliProcess } from '../../terminal/io.ts';
 
 const manual = `
 Every server needs lego. Install a release from github.com/go-acme/lego in /usr/local/bin,
@@ -27,7 +27,7 @@ interface Flags {
   readonly dnsCheck: boolean;
 }
 
-export function dnsCommand(host: Host): Command {
+export function dnsCommand(host: CliProcess): Command {
   const command: Command = new Command('dns')
     .summary('set the DNS provider for wildcard certificates')
     .description(
@@ -96,7 +96,7 @@ async function save(cli: Cli, dns: DnsProvider): Promise<undefined> {
     { body: { dns } },
     { signal: cli.signal, deadlineMs },
   );
-  if (isData(cli)) await printData(cli, settings);
+  if (isMachineOutput(cli)) await printData(cli, settings);
   cli.note(
     `Saved. Skep will use DNS challenges via ${dns.name} for wildcards, and for other hostnames if the HTTP challenge fails.`,
   );
@@ -115,6 +115,6 @@ async function remove(cli: Cli): Promise<undefined> {
     { body: { dns: null } },
     { signal: cli.signal },
   );
-  if (isData(cli)) await printData(cli, settings);
+  if (isMachineOutput(cli)) await printData(cli, settings);
   cli.note('Deleted the DNS provider and its variables.');
 }

@@ -1,14 +1,14 @@
 /** `skep https import`: imports certificates from Traefik. */
 
 import { SkepError } from '../../../base/core/errors.ts';
-import { type Cli, isData, printData, runCli } from '../../cli.ts';
-import { Command } from '../../command.ts';
-import { withGlobals } from '../../flags.ts';
-import { edgeInForce } from '../../in-force.ts';
-import type { Host } from '../../io.ts';
+import { Command } from '../../parsing/command.ts';
+import { withGlobals } from '../../parsing/flags.ts';
+import { edgeInForce } from '../../progress/in-force.ts';
+import { type Cli, isMachineOutput, printData, runCli } from '../../session/cli.ts';
+import type { CliProcess } from '../../terminal/io.ts';
 import { readAcmeJson, type StoredCertificate } from './acme-json.ts';
 
-export function importCommand(host: Host): Command {
+export function importCommand(host: CliProcess): Command {
   const command: Command = new Command('import')
     .summary("import Traefik's certificates")
     .description(
@@ -31,7 +31,7 @@ interface Outcome {
 async function importFile(cli: Cli, path: string): Promise<number> {
   const rows: Outcome[] = [];
   for (const stored of await readAcmeJson(path, cli.signal)) rows.push(await importOne(cli, stored));
-  if (isData(cli)) await printData(cli, { rows });
+  if (isMachineOutput(cli)) await printData(cli, { rows });
   if (rows.every(({ reason }) => reason !== undefined))
     throw new SkepError('InvalidRequest', `no usable certificates found in ${path}`, {
       hint: 'Skep obtains a certificate for each route once its hostname points to an edge host',

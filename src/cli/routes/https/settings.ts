@@ -2,12 +2,12 @@
 import { domainToASCII } from 'node:url';
 import { SkepError } from '../../../base/core/errors.ts';
 import type { HttpsSettings } from '../../../model/route-certificate.ts';
-import { type Cli, isData, printData, runCli } from '../../cli.ts';
-import { Command } from '../../command.ts';
 import { escapeLines, verbatim } from '../../core/escape.ts';
-import { withGlobals } from '../../flags.ts';
-import type { Host } from '../../io.ts';
-import { confirm } from '../../prompt.ts';
+import { Command } from '../../parsing/command.ts';
+import { withGlobals } from '../../parsing/flags.ts';
+import { type Cli, isMachineOutput, printData, runCli } from '../../session/cli.ts';
+import { confirm } from '../../session/prompt.ts';
+import type { CliProcess } from '../../terminal/io.ts';
 import { readPemFile } from './pem-file.ts';
 
 type Flags = Partial<
@@ -18,7 +18,7 @@ type Flags = Partial<
 export const asciiName = (text: string): string => domainToASCII(text.replace(/^\.|\.$/g, '')) || text;
 const more = (text: string, before?: string[]): string[] => [...(before || []), asciiName(text)];
 
-export function setCommand(host: Host): Command {
+export function setCommand(host: CliProcess): Command {
   const command = new Command('set')
     .summary('show or change certificate issuer settings')
     .description(
@@ -64,7 +64,7 @@ async function set(cli: Cli, flags: Flags): Promise<undefined> {
   const settings = Object.values(body).some((value) => value !== undefined)
     ? (await client.call('setHttpsSettings', { body }, { signal })).settings
     : await client.call('getHttpsSettings', {}, { signal });
-  if (isData(cli)) await printData(cli, settings);
+  if (isMachineOutput(cli)) await printData(cli, settings);
   else for (const line of settingLines(settings)) cli.print(line);
 }
 
@@ -87,7 +87,7 @@ const settingLines = ({
     dns: dnsProvider,
   }).map(([name, value]) => `${name.padEnd(14)}${value || '-'}`);
 
-export function rootCommand(host: Host): Command {
+export function rootCommand(host: CliProcess): Command {
   const command = new Command('root')
     .summary('print the root certificate for internal hostnames')
     .description(
@@ -106,7 +106,7 @@ async function printRoot(cli: Cli): Promise<undefined> {
       hint: 'the CA is created when you add the first route with an internal hostname: skep route add wiki.internal SERVICE',
     });
   }
-  if (isData(cli)) await printData(cli, { root });
+  if (isMachineOutput(cli)) await printData(cli, { root });
   else cli.print(verbatim(escapeLines(root.trim())));
 }
 

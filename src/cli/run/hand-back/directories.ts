@@ -8,7 +8,6 @@ import { lstat, mkdir, open, readdir, readFile, readlink, realpath, statfs } fro
 import { basename, dirname, join } from 'node:path';
 import { parseMounts } from '../../../agent/core/mount-table.ts';
 import { unpack } from '../../../agent/host/tar-import.ts';
-import { sizeText } from '../../../api/volumes/volume-text.ts';
 import type { Clock } from '../../../base/clock.ts';
 import { errnoOf } from '../../../base/core/errno.ts';
 import { renameDurably, syncFileSystem } from '../../../base/durable.ts';
@@ -16,6 +15,7 @@ import { runProgram } from '../../../base/run-program.ts';
 import { refusal } from '../../../compose/hand-back/sources.ts';
 import { isWithin } from '../../../model/host-mounts.ts';
 import type { MigratedMount } from '../../../model/migration.ts';
+import { sizeText } from '../../../wording/volumes/volume-text.ts';
 
 interface Call {
   readonly clock: Clock;

@@ -9,14 +9,14 @@ import { readJson } from '../../../base/core/read-json.ts';
 import { silentLog } from '../../../base/log.ts';
 import { type StepReply, stepRequestSchema } from '../../../compose/hand-back/steps.ts';
 import { loadStartedConfig } from '../../../daemon/agent-config-file.ts';
-import { ifAny } from '../../applications/find.ts';
 import { readStoppedVolume } from '../../applications/hand-back/original-host.ts';
-import { type Cli, runCli } from '../../cli.ts';
-import { Command } from '../../command.ts';
 import { verbatim } from '../../core/escape.ts';
 import { exitCodes } from '../../core/exit-codes.ts';
-import { withGlobals } from '../../flags.ts';
-import type { Host } from '../../io.ts';
+import { unlessNotFound } from '../../names/find-application.ts';
+import { Command } from '../../parsing/command.ts';
+import { withGlobals } from '../../parsing/flags.ts';
+import { type Cli, runCli } from '../../session/cli.ts';
+import type { CliProcess } from '../../terminal/io.ts';
 import type { HostEngine, InspectedContainer } from './containers.ts';
 import { runStep } from './steps.ts';
 
@@ -24,7 +24,7 @@ const requestMaxBytes = 4 * 2 ** 20;
 /** A volume may have millions of files. */
 const removalMs = 3_600_000;
 
-export function handBackStepCommand(host: Host): Command {
+export function handBackStepCommand(host: CliProcess): Command {
   const command = new Command('hand-back-step')
     .summary('run one step of a hand-back on this host')
     .description("Runs one step of 'skep app hand-back' on this host. For internal use only.")
@@ -89,7 +89,9 @@ function hostEngine({ io: { env, clock }, signal }: Cli): HostEngine {
   return {
     async inspect(name) {
       const call = { what: `inspect container ${name}`, signal };
-      const found = await ifAny(engine.getJson<InspectedContainer>(call, `/containers/${name}/json`));
+      const found = await unlessNotFound(
+        engine.getJson<InspectedContainer>(call, `/containers/${name}/json`),
+      );
       return (await resolveBoundVolumes(found ? [found] : [], () => engine.getJson(call, '/volumes')))[0];
     },
     running: () => foreign.containers(undefined, signal),

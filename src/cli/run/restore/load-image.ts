@@ -9,8 +9,8 @@ import { silentLog } from '../../../base/log.ts';
 import { systemRng } from '../../../base/node/system-rng.ts';
 import type { AgentConfig } from '../../../daemon/core/agent-config.ts';
 import { imageFile } from '../../../model/backup-manifest.ts';
-import type { Cli } from '../../cli.ts';
 import type { Step } from '../../hosts/restore/core/steps.ts';
+import type { Cli } from '../../session/cli.ts';
 
 export async function loadImage(
   cli: Cli,

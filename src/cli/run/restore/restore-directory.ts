@@ -5,8 +5,8 @@ import { resticRepositories } from '../../../agent/host/restic.ts';
 import { resticOptions } from '../../../agent/host/restic-program.ts';
 import { systemRng } from '../../../base/node/system-rng.ts';
 import type { AgentConfig } from '../../../daemon/core/agent-config.ts';
-import type { Cli } from '../../cli.ts';
 import type { Step } from '../../hosts/restore/core/steps.ts';
+import type { Cli } from '../../session/cli.ts';
 
 export async function restoreDirectory(
   { io: { clock }, print, signal }: Cli,

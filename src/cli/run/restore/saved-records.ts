@@ -1,7 +1,6 @@
 /** Extracts the information for a restore plan from a store backup. */
 
 import { z } from 'zod';
-import { revertedSettings } from '../../../api/volumes/backup-text.ts';
 import { SkepError } from '../../../base/core/errors.ts';
 import { readJson } from '../../../base/core/read-json.ts';
 import { splitPort, withPort } from '../../../model/address.ts';
@@ -34,6 +33,7 @@ import {
 } from '../../../store/core/keys.ts';
 import type { Kind, RecordOf } from '../../../store/core/kinds.ts';
 import { hadData } from '../../../store/core/new-hosts.ts';
+import { revertedSettings } from '../../../wording/volumes/backup-text.ts';
 import type { Saved, SavedWork } from '../../hosts/restore/core/saved.ts';
 
 export class SavedRecords {

@@ -7,12 +7,12 @@ import type { RecoveryView } from '../../../api/recovery/recovery-routes.ts';
 import { SkepError } from '../../../base/core/errors.ts';
 import { readJson } from '../../../base/core/read-json.ts';
 import type { AgentConfig } from '../../../daemon/core/agent-config.ts';
-import { type Cli, runCli } from '../../cli.ts';
-import { Command } from '../../command.ts';
 import { verbatim } from '../../core/escape.ts';
-import { withGlobals } from '../../flags.ts';
 import { type Step, stepSchema } from '../../hosts/restore/core/steps.ts';
-import type { Host } from '../../io.ts';
+import { Command } from '../../parsing/command.ts';
+import { withGlobals } from '../../parsing/flags.ts';
+import { type Cli, runCli } from '../../session/cli.ts';
+import type { CliProcess } from '../../terminal/io.ts';
 import { answering } from './answering.ts';
 
 const pollMs = 100;
@@ -23,7 +23,7 @@ const targetDeadlineMs = 10 * 60_000;
 
 type StepOf<S extends Step['step']> = Extract<Step, { step: S }>;
 
-export function stepCommand(host: Host): Command {
+export function stepCommand(host: CliProcess): Command {
   const command = new Command('step')
     .summary('run one step of a cluster restore on this host')
     .description("Runs one step of 'skep host add --restore' on this host. For internal use only.")

@@ -3,8 +3,8 @@
  * presence.
  */
 import { type EdgeGap, edgeGapsMax, notShownYet } from '../../../api/routes/edge-shapes.ts';
-import { hostProblemText } from '../../../api/status/status-text.ts';
 import type { HostProblem } from '../../../model/host-problem.ts';
+import { hostProblemText } from '../../../wording/status/status-text.ts';
 
 export interface ProxyFaults {
   /** Why the latest list could not be applied at all. */

@@ -1,10 +1,11 @@
 /** Checks an application's needs against its grants and rejects those not covered. */
-import { grantFlags } from '../../../api/auth/grant-flags.ts';
+
 import { SkepError } from '../../../base/core/errors.ts';
 import { shellWord } from '../../../base/core/text.ts';
 import type { GrantKind, GrantLists } from '../../../model/grants.ts';
 import { coversPath, grantedPath, isWithin } from '../../../model/host-mounts.ts';
 import { fullImageName, repositoryOf } from '../../../model/image-name.ts';
+import { grantFlags } from '../../../wording/auth/grant-flags.ts';
 
 export interface Need {
   readonly kind: GrantKind;

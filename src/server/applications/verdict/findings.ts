@@ -1,6 +1,5 @@
 /** What would keep an application from recovering if certain hosts were lost. */
 
-import { standbyCopyOf } from '../../../api/volumes/standby.ts';
 import { convertibleBinds } from '../../../model/convertible-binds.ts';
 import { dataPlaces, writtenOnCell } from '../../../model/data-places.ts';
 import type { DesiredLrp } from '../../../model/desired-lrp.ts';
@@ -12,6 +11,7 @@ import type { Volume } from '../../../model/volume.ts';
 import type { FailoverObstacle } from '../../../model/volume-failover.ts';
 import { isAutomatic, protectionOf } from '../../../model/volume-protection.ts';
 import { isSameVolume, volumesOf, volumeText } from '../../../model/volume-use.ts';
+import { standbyCopyOf } from '../../../rules/standby.ts';
 import { edgeHosts } from '../../../store/core/edge-hosts.ts';
 import { failoverTarget } from '../../../store/core/failover.ts';
 import { whySeparate } from '../../../store/core/recovery-groups.ts';

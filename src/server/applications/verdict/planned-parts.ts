@@ -1,9 +1,9 @@
 /** The parts of an application as a deployment would leave them. */
 
-import { withFailover } from '../../../api/failover/setting.ts';
 import type { Plan } from '../../../api/status/plan-shapes.ts';
 import { routeName } from '../../../model/route.ts';
 import { newMirror } from '../../../model/volume-mirror.ts';
+import { withFailover } from '../../../rules/failover-setting.ts';
 import type { DatabasePlan } from '../../failover/mirror/eligibility.ts';
 import { withVolumeFailover } from '../failover.ts';
 import type { Prepared } from '../prepare.ts';

@@ -3,9 +3,9 @@
  * complete metrics. So an unresponsive host or a new leader can delay a scale-down, but never cause one.
  */
 
-import { waitText } from '../../../api/workloads/autoscale-text.ts';
 import { type Autoscale, downBelow, upAbove, withinRange } from '../../../model/autoscale.ts';
 import type { Millis } from '../../../model/ids.ts';
+import { waitText } from '../../../wording/workloads/autoscale-text.ts';
 
 export const lookEveryMs = 2_000;
 /** The number of samples that the load is averaged over. */

@@ -1,7 +1,6 @@
 /** Asks the hosts where bind-mounted directories are, and how large. */
 
 import { z } from 'zod';
-import { directorySizeText } from '../../../api/backups/directory-text.ts';
 import { type DirectoryFacts, directoryFactsSchema } from '../../../api/volumes/backup-asks.ts';
 import { withDeadline } from '../../../base/clock.ts';
 import { messageOf, SkepError } from '../../../base/core/errors.ts';
@@ -10,6 +9,7 @@ import type { Gap, ManifestDirectory } from '../../../model/backup-manifest.ts';
 import type { DataUser } from '../../../model/data-places.ts';
 import type { CellId } from '../../../model/ids.ts';
 import type { ClusterState } from '../../../store/core/state.ts';
+import { directorySizeText } from '../../../wording/backups/directory-text.ts';
 import type { ApiContext, Call } from '../../context.ts';
 import { askAboutBackups } from '../../volumes/backup-asks.ts';
 import {

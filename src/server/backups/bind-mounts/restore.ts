@@ -2,7 +2,6 @@
 
 import { z } from 'zod';
 import { authorize } from '../../../api/access.ts';
-import { sizeText } from '../../../api/volumes/volume-text.ts';
 import { messageOf, SkepError } from '../../../base/core/errors.ts';
 import { shellWord } from '../../../base/core/text.ts';
 import {
@@ -14,6 +13,7 @@ import {
 import { isWithin } from '../../../model/host-mounts.ts';
 import type { CellId } from '../../../model/ids.ts';
 import { clipReason } from '../../../model/workload.ts';
+import { sizeText } from '../../../wording/volumes/volume-text.ts';
 import { type ApiContext, type Call, currentState, type Handler } from '../../context.ts';
 import { askAboutBackups } from '../../volumes/backup-asks.ts';
 import { putEvent, write } from '../../write.ts';

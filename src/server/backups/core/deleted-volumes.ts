@@ -1,10 +1,10 @@
 /** The record lists the deleted volumes that have backups, so that a deployment can warn without reading the target. */
 
-import { restorableWarning } from '../../../api/volumes/backup-text.ts';
 import type { ClusterBackup } from '../../../model/cluster-backup.ts';
 import type { VolumeId } from '../../../model/volume-use.ts';
 import { volumeText } from '../../../model/volume-use.ts';
 import type { ClusterState } from '../../../store/core/state.ts';
+import { restorableWarning } from '../../../wording/volumes/backup-text.ts';
 
 const namesMax = 200;
 

@@ -1,7 +1,7 @@
 /** Extends a backup to the application's other volumes on the host, so that a restore gets them from one instant. */
 
-import { standbyCopyOf } from '../../../api/volumes/standby.ts';
 import type { Volume } from '../../../model/volume.ts';
+import { standbyCopyOf } from '../../../rules/standby.ts';
 import { type MountSet, mountSetOf } from '../../../store/core/recovery-groups.ts';
 import type { ClusterState } from '../../../store/core/state.ts';
 import { volumesOn } from '../../../store/core/volumes.ts';

@@ -3,9 +3,6 @@
 import { z } from 'zod';
 import { reportsDamage } from '../../../api/backups/damage.ts';
 import { type BackupPart, LostStream, type Made, madeSchema } from '../../../api/volumes/backup-asks.ts';
-import { keepFlag } from '../../../api/volumes/backup-text.ts';
-import { jobEnded } from '../../../api/volumes/volume-jobs.ts';
-import { sizeText } from '../../../api/volumes/volume-text.ts';
 import { messageOf, SkepError } from '../../../base/core/errors.ts';
 import { randomName } from '../../../base/core/rng.ts';
 import { someOf } from '../../../base/core/text.ts';
@@ -20,9 +17,12 @@ import { type BackupSettings, backupSchema, type VolumeBackup } from '../../../m
 import type { JobEnd } from '../../../model/volume-job.ts';
 import { volumeText } from '../../../model/volume-use.ts';
 import { clipReason } from '../../../model/workload.ts';
+import { jobEnded } from '../../../rules/volume-jobs.ts';
 import { lrpOf } from '../../../store/core/definitions.ts';
 import type { ClusterState } from '../../../store/core/state.ts';
 import { containersMounting, mountersOf, usersOf, volumeOf } from '../../../store/core/volumes.ts';
+import { keepFlag } from '../../../wording/volumes/backup-text.ts';
+import { sizeText } from '../../../wording/volumes/volume-text.ts';
 import type { ApiContext } from '../../context.ts';
 import { sidecarService } from '../../lookup.ts';
 import { askAboutBackups } from '../../volumes/backup-asks.ts';

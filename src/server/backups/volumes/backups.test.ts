@@ -4,18 +4,18 @@ import { expect, test } from 'vitest';
 import { buildDesired, buildState } from '../../../../test/kit/builders.ts';
 import { buildVolume, mountOf, volumeCell, volumeTexts } from '../../../../test/kit/volumes/volume-play.ts';
 import { nextRun } from '../../../api/schedules/calendar.ts';
-import {
-  chosenBackup,
-  imageWarnings,
-  oldCopyText,
-  restoreBehindCrash,
-  targetWarning,
-} from '../../../api/volumes/backup-text.ts';
 import { proposalFor } from '../../../api/volumes/dump-commands.ts';
-import { withoutValues } from '../../../api/workloads/hidden-values.ts';
 import type { CellId } from '../../../model/ids.ts';
 import type { Volume } from '../../../model/volume.ts';
 import { backupDefaults, type VolumeBackup } from '../../../model/volume-backup.ts';
+import { withoutValues } from '../../../rules/hidden-values.ts';
+import {
+  chosenBackup,
+  crashAfterRestoreAdvice,
+  imageWarnings,
+  oldCopyText,
+  targetWarning,
+} from '../../../wording/volumes/backup-text.ts';
 import type { ApiContext } from '../../context.ts';
 import { prepareExport } from './archives.ts';
 import { setVolumeBackup } from './handlers.ts';
@@ -130,7 +130,7 @@ test('the restore prompt mentions the affected period, a host that may still be 
 test('suspects a restore of causing crashes while its data is active, for a day or while the image differs', () => {
   const volume = volumeWith({}, { restored: { at: 0, epoch: 2, backup } });
   const isSuspect = (one: Volume, image: string, now: number) =>
-    restoreBehindCrash(one, 'db', [writer(image)], now) !== undefined;
+    crashAfterRestoreAdvice(one, 'db', [writer(image)], now) !== undefined;
   expect(isSuspect(volume, 'postgres:17', 1_000)).toBe(true);
   expect(isSuspect(volume, 'postgres:17', since)).toBe(false);
   expect(isSuspect(volume, 'postgres:15', since)).toBe(true);

@@ -7,10 +7,10 @@ import { backedUp, backUpVolume, data, shop } from '../../../../test/kit/volumes
 import type { BackupWorld } from '../../../../test/kit/volumes/backup-world.ts';
 import type { Caller } from '../../../api/access.ts';
 import type { RouteInput } from '../../../api/endpoints.ts';
-import { withFailover } from '../../../api/failover/setting.ts';
 import { pointText } from '../../../api/volumes/restore-points.ts';
 import type { CellId } from '../../../model/ids.ts';
 import { switchData } from '../../../model/volume.ts';
+import { withFailover } from '../../../rules/failover-setting.ts';
 import { presenceKey, root, rosterKey, volumeKey } from '../../../store/core/keys.ts';
 import { waysWithoutHome } from '../../../store/core/volume-ways.ts';
 import { restorableWarnings } from '../core/deleted-volumes.ts';

@@ -1,14 +1,6 @@
 /** Plans and starts restores: of one volume or a group, in place or into a new volume. */
 
-import {
-  backupCaveats,
-  chosenBackup,
-  emptiedText,
-  groupWarnings,
-  imageWarnings,
-} from '../../../api/volumes/backup-text.ts';
 import { namedCopy, type RestorePoint, searchWarnings } from '../../../api/volumes/restore-points.ts';
-import { withoutJob } from '../../../api/volumes/volume-jobs.ts';
 import { SkepError } from '../../../base/core/errors.ts';
 import { randomName } from '../../../base/core/rng.ts';
 import { volumePath } from '../../../model/backup-manifest.ts';
@@ -19,10 +11,18 @@ import type { Volume } from '../../../model/volume.ts';
 import type { JobOf } from '../../../model/volume-job.ts';
 import type { VolumeId } from '../../../model/volume-use.ts';
 import { volumeText } from '../../../model/volume-use.ts';
+import { withoutJob } from '../../../rules/volume-jobs.ts';
 import { backupKeysKey } from '../../../store/core/keys.ts';
 import type { Put } from '../../../store/core/records.ts';
 import type { ClusterState } from '../../../store/core/state.ts';
 import { linkedVolumes, usersOf, volumeOf } from '../../../store/core/volumes.ts';
+import {
+  backupCaveats,
+  chosenBackup,
+  emptiedText,
+  groupWarnings,
+  imageWarnings,
+} from '../../../wording/volumes/backup-text.ts';
 import type { ApiContext, Call, Handler, HandlerInput } from '../../context.ts';
 import { currentState } from '../../context.ts';
 import { foundSets } from '../../mounts/found.ts';

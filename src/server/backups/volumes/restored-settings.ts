@@ -1,12 +1,12 @@
 /** Without a cluster target, a restored state may have outdated backup settings, so the user must confirm them. */
 
-import { keepFlag, settingsSummary } from '../../../api/volumes/backup-text.ts';
 import type { VolumeProblem } from '../../../api/volumes/volume-routes.ts';
 import { advice } from '../../../base/core/advice.ts';
 import type { Volume } from '../../../model/volume.ts';
 import type { VolumeBackup } from '../../../model/volume-backup.ts';
 import { volumeText } from '../../../model/volume-use.ts';
 import type { ClusterState } from '../../../store/core/state.ts';
+import { keepFlag, settingsSummary } from '../../../wording/volumes/backup-text.ts';
 
 /** `setBy` comes from `writerOf`, which ends with the time of the last restore. Older releases do not set it. */
 export const isUnconfirmed = (

@@ -1,8 +1,6 @@
 /** Which volumes get a mirror, and what prevents one. */
 
-import { allowsFallback } from '../../../api/mirror/fallback.ts';
 import type { PrimaryStatus } from '../../../api/mirror/protocol.ts';
-import { fallbackText, noNetworkingText, otherDataText } from '../../../api/mirror/text.ts';
 import { SkepError } from '../../../base/core/errors.ts';
 import { slugOf } from '../../../model/application-names.ts';
 import type { DesiredLrp, DesiredLrpSpec } from '../../../model/desired-lrp.ts';
@@ -22,9 +20,11 @@ import {
   volumeText,
   type WithMounts,
 } from '../../../model/volume-use.ts';
+import { allowsFallback } from '../../../rules/mirror-fallback.ts';
 import type { ClusterState } from '../../../store/core/state.ts';
 import { isUpgraded } from '../../../store/core/version-gate.ts';
 import { lrpsMounting } from '../../../store/core/volumes.ts';
+import { fallbackText, noNetworkingText, otherDataText } from '../../../wording/mirror/text.ts';
 import { askCell } from '../../ask-cell.ts';
 import type { ApiContext, Call } from '../../context.ts';
 import type { Workload } from '../../mounts/fencing.ts';

@@ -1,11 +1,11 @@
 /** Drops followers whose data has diverged from the primary's, and records why. */
 
-import { withoutRetired } from '../../../api/mirror/fallback.ts';
 import type { Exclusion, FollowerStatus } from '../../../api/mirror/protocol.ts';
-import { mirrorAfterExclusion } from '../../../api/mirror/rules.ts';
-import { alteredText } from '../../../api/mirror/text.ts';
 import type { Volume } from '../../../model/volume.ts';
 import { type MirrorFollower, withoutFollower } from '../../../model/volume-mirror.ts';
+import { mirrorAfterExclusion } from '../../../rules/mirror.ts';
+import { withoutRetired } from '../../../rules/mirror-fallback.ts';
+import { alteredText } from '../../../wording/mirror/text.ts';
 import type { ApiContext, Call } from '../../context.ts';
 import { changeVolumes } from '../../volumes/change.ts';
 import { askFollower } from './switchover.ts';

@@ -1,10 +1,10 @@
 import { describe, expect, test } from 'vitest';
 import { databaseSpec, MirrorWorld } from '../../../../test/kit/mirror/mirror-world.ts';
-import { withRetiredSettled } from '../../../api/mirror/fallback.ts';
-import { copiesGivenUp } from '../../../api/volumes/volume-jobs.ts';
 import { serverWords } from '../../../model/host-features.ts';
 import type { FailoverPair } from '../../../model/volume-failover.ts';
 import { protectionOf } from '../../../model/volume-protection.ts';
+import { withRetiredSettled } from '../../../rules/mirror-fallback.ts';
+import { droppedCopies } from '../../../rules/volume-jobs.ts';
 import { incidentsOf } from '../../incidents/incidents.ts';
 import { findProblems } from '../../status/problems.ts';
 import { mirrorNotes } from '../../volumes/failover-problems.ts';
@@ -115,7 +115,7 @@ describe('the last follower', () => {
     const deleted = (set: object, status: object, isInPrimary?: boolean) => {
       const failover = { maxLossMs: 900_000, pair: {} as FailoverPair, isReady: true, ...status };
       const volume = { ...world.volume, failover, sets: [{ ...copy, ...set }] };
-      return copiesGivenUp(volume, withRetiredSettled(volume, isInPrimary)).map(({ id }) => id);
+      return droppedCopies(volume, withRetiredSettled(volume, isInPrimary)).map(({ id }) => id);
     };
 
     expect([app.state.volumes.discards.size, deleted({}, {}, true)]).toEqual([0, [follower]]);

@@ -1,14 +1,14 @@
 /** Falls back to periodic copies for a database that cannot be mirrored, and manages its last follower. */
 
-import { allowsFallback, withFallback, withRetiredSettled } from '../../../api/mirror/fallback.ts';
 import type { PrimaryStatus } from '../../../api/mirror/protocol.ts';
-import { fallbackText } from '../../../api/mirror/text.ts';
-import { standbyCopyOf } from '../../../api/volumes/standby.ts';
 import { messageOf } from '../../../base/core/errors.ts';
 import type { CellId } from '../../../model/ids.ts';
 import type { Volume } from '../../../model/volume.ts';
 import { volumeText } from '../../../model/volume-use.ts';
+import { allowsFallback, withFallback, withRetiredSettled } from '../../../rules/mirror-fallback.ts';
+import { standbyCopyOf } from '../../../rules/standby.ts';
 import { lrpsMounting } from '../../../store/core/volumes.ts';
+import { fallbackText } from '../../../wording/mirror/text.ts';
 import type { ApiContext, Call } from '../../context.ts';
 import { hasSet } from '../../volumes/targets.ts';
 import { askPrimary, Conditions, saveFinding } from './checks.ts';

@@ -2,8 +2,8 @@
  * Seals the copy of a database that is missing from the primary. Its host then reports it for an operator to decide.
  */
 
-import { withoutRetired } from '../../../api/mirror/fallback.ts';
 import type { Volume } from '../../../model/volume.ts';
+import { withoutRetired } from '../../../rules/mirror-fallback.ts';
 import type { ApiContext, Call } from '../../context.ts';
 import { saveFinding } from './checks.ts';
 import { awaitSeal } from './exclusions.ts';

@@ -1,10 +1,7 @@
 /** The leader's side of one mirror: places its followers, records its status, and fails over when the primary is lost. */
 
 import { routes } from '../../../api/endpoints.ts';
-import { rebootDelayMs } from '../../../api/failover/rules.ts';
-import { withMirror } from '../../../api/mirror/fallback.ts';
 import type { FollowerStatus, PrimaryStatus } from '../../../api/mirror/protocol.ts';
-import { isPrimaryLost } from '../../../api/mirror/rules.ts';
 import { exactBackoffMs } from '../../../base/core/backoff.ts';
 import { messageOf } from '../../../base/core/errors.ts';
 import { randomName } from '../../../base/core/rng.ts';
@@ -20,6 +17,9 @@ import {
 } from '../../../model/volume-failover.ts';
 import { type Mirror, pairedFollower, withFollowersRetired } from '../../../model/volume-mirror.ts';
 import { volumeText } from '../../../model/volume-use.ts';
+import { rebootDelayMs } from '../../../rules/failover.ts';
+import { isPrimaryLost } from '../../../rules/mirror.ts';
+import { withMirror } from '../../../rules/mirror-fallback.ts';
 import { failoverTarget, switchesOver } from '../../../store/core/failover.ts';
 import type { ClusterState } from '../../../store/core/state.ts';
 import { askCell, askCells, toEach } from '../../ask-cell.ts';

@@ -3,7 +3,6 @@
  * its database gets a mirror by default only if there is no other data for it to disagree with.
  */
 
-import { otherDataText } from '../../../api/mirror/text.ts';
 import { fileListSchema } from '../../../api/volumes/restore-points.ts';
 import { withDeadline } from '../../../base/clock.ts';
 import { SkepError } from '../../../base/core/errors.ts';
@@ -17,6 +16,7 @@ import { type VolumeId, volumeMounts } from '../../../model/volume-use.ts';
 import type { ClusterState } from '../../../store/core/state.ts';
 import { isUpgraded } from '../../../store/core/version-gate.ts';
 import { lrpsMounting, volumeOf } from '../../../store/core/volumes.ts';
+import { otherDataText } from '../../../wording/mirror/text.ts';
 import type { ApiContext } from '../../context.ts';
 import { askAboutBackups } from '../../volumes/backup-asks.ts';
 

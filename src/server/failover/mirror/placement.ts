@@ -1,10 +1,10 @@
 /** Decides which host has a volume's mirror. */
 
-import { rebootDelayMs } from '../../../api/failover/rules.ts';
-import { rankCells } from '../../../api/volumes/standby.ts';
 import type { CellId } from '../../../model/ids.ts';
 import type { Volume } from '../../../model/volume.ts';
 import { type Mirror, pairedFollower } from '../../../model/volume-mirror.ts';
+import { rebootDelayMs } from '../../../rules/failover.ts';
+import { rankCells } from '../../../rules/standby.ts';
 import { companionHosts } from '../../../store/core/recovery-groups.ts';
 import type { ClusterState } from '../../../store/core/state.ts';
 import type { ApiContext } from '../../context.ts';

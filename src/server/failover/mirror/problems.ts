@@ -1,12 +1,12 @@
 /** The problems of a mirrored database, apart from those that prevent a failover. */
 
-import { fallbackText } from '../../../api/mirror/text.ts';
 import type { VolumeView } from '../../../api/volumes/volume-routes.ts';
 import { shellWord } from '../../../base/core/text.ts';
 import { exactSpan } from '../../../base/core/words.ts';
 import type { Volume } from '../../../model/volume.ts';
 import { volumeText } from '../../../model/volume-use.ts';
 import type { ClusterState } from '../../../store/core/state.ts';
+import { fallbackText } from '../../../wording/mirror/text.ts';
 import { databaseService } from './eligibility.ts';
 
 type Problems = VolumeView['problems'];

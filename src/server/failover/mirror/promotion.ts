@@ -1,13 +1,13 @@
 /** Makes a follower the active copy, in a failover or a switchover. It is always sealed first. */
 
-import { withoutRetired } from '../../../api/mirror/fallback.ts';
-import { mayPromote } from '../../../api/mirror/rules.ts';
-import { standbyCopyOf } from '../../../api/volumes/standby.ts';
-import { jobEnded } from '../../../api/volumes/volume-jobs.ts';
 import { SkepError } from '../../../base/core/errors.ts';
 import { switchData, type Volume } from '../../../model/volume.ts';
 import { type MirrorFollower, outdatedFollower, withoutFollowers } from '../../../model/volume-mirror.ts';
 import { volumeText } from '../../../model/volume-use.ts';
+import { mayPromote } from '../../../rules/mirror.ts';
+import { withoutRetired } from '../../../rules/mirror-fallback.ts';
+import { standbyCopyOf } from '../../../rules/standby.ts';
+import { jobEnded } from '../../../rules/volume-jobs.ts';
 import { askCell } from '../../ask-cell.ts';
 import { whileHostIsUp } from '../../away-cells.ts';
 import type { ApiContext, Call } from '../../context.ts';

@@ -2,10 +2,10 @@
 
 import type { CellRequestParams, CellRequestResult } from '../../../api/cells/cell-protocol.ts';
 import type { MirrorRequest } from '../../../api/mirror/protocol.ts';
-import { mirrorAfterRequest } from '../../../api/mirror/rules.ts';
 import { SkepError } from '../../../base/core/errors.ts';
 import { type Mirror, pairedFollower } from '../../../model/volume-mirror.ts';
 import { volumeText } from '../../../model/volume-use.ts';
+import { mirrorAfterRequest } from '../../../rules/mirror.ts';
 import { type CellContext, eventPuts } from '../../cell-report.ts';
 import { settleVolume } from '../../volumes/cell-requests.ts';
 import { discardGivenUp } from '../../volumes/change.ts';

@@ -1,6 +1,5 @@
 /** Turns what a mirror's hosts report into its record, and into the reason why it could not fail over. */
 
-import { allowsFallback } from '../../../api/mirror/fallback.ts';
 import type { FollowerStatus, PrimaryStatus } from '../../../api/mirror/protocol.ts';
 import { exactSpan } from '../../../base/core/words.ts';
 import { imageToRun } from '../../../model/image-name.ts';
@@ -13,6 +12,7 @@ import {
   withFollowersRetired,
 } from '../../../model/volume-mirror.ts';
 import { volumeText } from '../../../model/volume-use.ts';
+import { allowsFallback } from '../../../rules/mirror-fallback.ts';
 import { activeRollout } from '../../../store/core/rollouts.ts';
 import type { ClusterState } from '../../../store/core/state.ts';
 import { lrpsMounting, mountersOf } from '../../../store/core/volumes.ts';

@@ -1,11 +1,11 @@
 /** Moves a mirrored database by promoting its follower, so that the downtime does not depend on its size. */
 
 import type { FollowerStatus, PrimaryStatus } from '../../../api/mirror/protocol.ts';
-import { mayRejoin } from '../../../api/mirror/rules.ts';
 import { SkepError } from '../../../base/core/errors.ts';
 import { randomName } from '../../../base/core/rng.ts';
 import type { Volume } from '../../../model/volume.ts';
 import { type MirrorFollower, pairedFollower } from '../../../model/volume-mirror.ts';
+import { mayRejoin } from '../../../rules/mirror.ts';
 import { askCell } from '../../ask-cell.ts';
 import { whileHostIsUp } from '../../away-cells.ts';
 import type { ApiContext } from '../../context.ts';

@@ -1,11 +1,11 @@
 /** Reports problems with Git deployments. */
 
-import { awaitsRehearsal, headNews, pauseText } from '../../../api/gitops/follow-text.ts';
 import { type FoundProblem, problem } from '../../../api/status/problem.ts';
 import { advice, lookAt } from '../../../base/core/advice.ts';
 import type { Follow } from '../../../model/follow.ts';
 import type { Millis } from '../../../model/ids.ts';
 import type { ClusterState } from '../../../store/core/state.ts';
+import { awaitsRehearsal, headMessage, pauseText } from '../../../wording/gitops/follow-text.ts';
 
 /** Hides transient failures, such as a Git server restart or a network outage. */
 export const failureShownAfterMs = 5 * 60_000;
@@ -45,7 +45,7 @@ function problemsOf(follow: Follow, now: Millis): FoundProblem[] {
       }),
     );
   }
-  const news = headNews(follow);
+  const news = headMessage(follow);
   const draft = { ...about, since: head?.since, text: `${name}: ${news.text}` };
   const isHeld = awaitsRehearsal(head) && now - (head?.since ?? now) >= failureShownAfterMs;
   if (isHeld && found.length === 0)

@@ -1,6 +1,5 @@
 /** Builds the API view of a tracked repository, including manual changes to its application. */
 import type { FollowView } from '../../../api/gitops/follow-shapes.ts';
-import { personOf } from '../../../api/status/event-text.ts';
 import { someOf } from '../../../base/core/text.ts';
 import type { Application } from '../../../model/application-record.ts';
 import type { DesiredLrp } from '../../../model/desired-lrp.ts';
@@ -13,6 +12,7 @@ import { mapUses } from '../../../model/secret-use.ts';
 import { historyOf, lrpAt } from '../../../store/core/definitions.ts';
 import { activeRollout } from '../../../store/core/rollouts.ts';
 import type { ClusterState } from '../../../store/core/state.ts';
+import { personOf } from '../../../wording/status/event-text.ts';
 
 function lrpsOf(state: ClusterState, { name, services }: Application): Map<string, DesiredLrp> {
   return new Map(

@@ -1,6 +1,5 @@
 /** Derives the progress of a drain's volume moves from the volume records. */
 
-import { progressText } from '../../../api/volumes/volume-copy-text.ts';
 import type { DrainMove } from '../../../model/cell-spec.ts';
 import type { CellId } from '../../../model/ids.ts';
 import { type Volume, wasActive } from '../../../model/volume.ts';
@@ -8,6 +7,7 @@ import { isMirrored } from '../../../model/volume-protection.ts';
 import { volumeIdOf, volumeText } from '../../../model/volume-use.ts';
 import type { ClusterState } from '../../../store/core/state.ts';
 import { volumeOf } from '../../../store/core/volumes.ts';
+import { progressText } from '../../../wording/volumes/volume-copy-text.ts';
 
 export interface MoveProgress {
   readonly phase: 'queued' | 'moving' | 'failed' | 'protecting' | 'done';

@@ -2,10 +2,10 @@
 
 import { diskBadPercent, diskWarnPercent } from '../../../api/cells/host-inspection.ts';
 import { type FoundProblem, problem, sharingLine, someNames } from '../../../api/status/problem.ts';
-import { hostProblemText, type UnhealthyHost } from '../../../api/status/status-text.ts';
 import type { Way } from '../../../base/core/advice.ts';
 import { advice, justRun } from '../../../base/core/advice.ts';
 import { type HostProblem, type HostProblemCode, hostProblemCodes } from '../../../model/host-problem.ts';
+import { hostProblemText, type UnhealthyHost } from '../../../wording/status/status-text.ts';
 
 const network = 'has a network problem';
 

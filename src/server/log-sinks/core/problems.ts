@@ -1,11 +1,11 @@
 /** Reports problems with log sinks. */
 
 import type { SinkView } from '../../../api/log-sinks/sink-routes.ts';
-import { cellsText, lossesOf } from '../../../api/log-sinks/sink-text.ts';
 import { type FoundProblem, problem } from '../../../api/status/problem.ts';
 import { justRun, lookAt } from '../../../base/core/advice.ts';
 import { spanOf } from '../../../base/core/words.ts';
 import type { Millis } from '../../../model/ids.ts';
+import { cellsText, lossesOf } from '../../../wording/log-sinks/sink-text.ts';
 
 export const behindMaxMs = 15 * 60_000;
 /** Lost lines cannot be recovered, so the problem simply expires. */

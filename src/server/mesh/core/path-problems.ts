@@ -1,11 +1,11 @@
 /** The problems of the mesh. A host that is blocked or down is one problem, not one for each of its paths. */
 
 import type { MeshPath } from '../../../api/mesh/path-routes.ts';
-import { isNarrow, pathName } from '../../../api/mesh/path-text.ts';
 import { type FoundProblem, problem, withFewLines } from '../../../api/status/problem.ts';
 import type { ProblemCode } from '../../../api/status/problem-codes.ts';
 import { advice, lookAt } from '../../../base/core/advice.ts';
 import type { CellId } from '../../../model/ids.ts';
+import { isNarrow, pathName } from '../../../wording/mesh/path-text.ts';
 import type { Fault, PathMap } from './paths.ts';
 
 const linesMax = 3;

@@ -1,7 +1,7 @@
 /** Describes the mesh paths to a set of hosts as steps for `skep why`. */
 import type { MeshPath } from '../../../api/mesh/path-routes.ts';
-import { fewPaths, morePathsText, pathSeverity, pathText } from '../../../api/mesh/path-text.ts';
 import type { TraceStep } from '../../../api/networking/service-shapes.ts';
+import { fewPaths, morePathsText, pathSeverity, pathText } from '../../../wording/mesh/path-text.ts';
 
 /** @param from the hosts where connections originate */
 export function pathSteps(

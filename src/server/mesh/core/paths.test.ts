@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { type MeshFixture, noAnswer, pathMap, through } from '../../../../test/kit/mesh-paths.ts';
-import { fewPaths, pathText } from '../../../api/mesh/path-text.ts';
 import type { CellId } from '../../../model/ids.ts';
+import { fewPaths, pathText } from '../../../wording/mesh/path-text.ts';
 import { pathProblems, withoutCutOffAskers } from './path-problems.ts';
 import { pathSteps } from './path-steps.ts';
 

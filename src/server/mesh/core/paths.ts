@@ -1,10 +1,10 @@
 /** Combines the reports from both ends of each path, and diagnoses why a direct path is missing. */
 import { type HeardReport, type PeerReport, reportFreshMs } from '../../../api/mesh/mesh-report.ts';
 import type { MeshPath } from '../../../api/mesh/path-routes.ts';
-import { isNarrow } from '../../../api/mesh/path-text.ts';
 import { someNames } from '../../../api/status/problem.ts';
 import { splitPort } from '../../../model/address.ts';
 import { type MeshHost, meshMtu } from '../../../model/mesh.ts';
+import { isNarrow } from '../../../wording/mesh/path-text.ts';
 
 export type Fault = NonNullable<MeshPath['fault']>;
 type Host = Pick<MeshHost, 'name' | 'endpoint'>;

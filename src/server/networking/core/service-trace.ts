@@ -3,12 +3,12 @@
 import { networkOwners, withoutDockerParts } from '../../../api/networking/network-names.ts';
 import type { ListedInstance } from '../../../api/networking/service-list.ts';
 import type { ServiceTrace, ServiceView, TraceStep } from '../../../api/networking/service-shapes.ts';
-import { hostProblemText } from '../../../api/status/status-text.ts';
 import type { HostProblem } from '../../../model/host-problem.ts';
 import type { CellId } from '../../../model/ids.ts';
 import { instanceName } from '../../../model/instance-name.ts';
 import { tcpMappingOf } from '../../../model/port-alias.ts';
 import { applicationZone, networkZone, type Protocol, serviceZone } from '../../../model/service.ts';
+import { hostProblemText } from '../../../wording/status/status-text.ts';
 
 export interface Dialled {
   /** `db`, `db.shop`, `0.db.shop.skep.internal` or an address. */

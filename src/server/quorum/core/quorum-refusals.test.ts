@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { lastChangeLine, quorumLine } from '../../../api/status/status-text.ts';
+import { lastChangeLine, quorumLine } from '../../../wording/status/status-text.ts';
 import { refuseAdding, refuseCuttingOff, refuseRemoving, refuseWhileChanging } from './quorum-refusals.ts';
 
 const voters = (...answers: boolean[]) =>

@@ -1,7 +1,6 @@
 /** Restores one application from a cluster backup: in place through a deployment, or as a copy through a rehearsal. */
 
 import { authorize } from '../../../api/access.ts';
-import { rebuildWarnings } from '../../../api/mirror/text.ts';
 import { SkepError } from '../../../base/core/errors.ts';
 import { withParts } from '../../../base/core/with-parts.ts';
 import { defaultDomain } from '../../../model/defaults.ts';
@@ -11,6 +10,7 @@ import type { Volume } from '../../../model/volume.ts';
 import { volumeKey } from '../../../store/core/keys.ts';
 import { secretOf } from '../../../store/core/secrets.ts';
 import type { ClusterState } from '../../../store/core/state.ts';
+import { rebuildWarnings } from '../../../wording/mirror/text.ts';
 import { hasCompleted } from '../../applications/completed.ts';
 import { planAnswer } from '../../applications/plan.ts';
 import type { Prepared } from '../../applications/prepare.ts';

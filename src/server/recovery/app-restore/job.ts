@@ -1,8 +1,8 @@
 /** The leader restores an application's volumes and deploys it in one job, so the CLI can disconnect at any time. */
 
-import { jobEnded } from '../../../api/volumes/volume-jobs.ts';
 import { messageOf } from '../../../base/core/errors.ts';
 import type { Volume } from '../../../model/volume.ts';
+import { jobEnded } from '../../../rules/volume-jobs.ts';
 import { volumeOf } from '../../../store/core/volumes.ts';
 import { fetchVolumes, prepareSwitch, restoreJob } from '../../backups/volumes/restore-job.ts';
 import { stopServices } from '../../backups/volumes/stop-services.ts';

@@ -1,6 +1,5 @@
 /** The volumes and images that an application gets from a cluster backup. */
 
-import { imageWarnings } from '../../../api/volumes/backup-text.ts';
 import { SkepError } from '../../../base/core/errors.ts';
 import { plural, someOf } from '../../../base/core/text.ts';
 import type { Gap, ManifestVolume } from '../../../model/backup-manifest.ts';
@@ -11,6 +10,7 @@ import type { Volume } from '../../../model/volume.ts';
 import { volumeKey } from '../../../store/core/keys.ts';
 import type { ClusterState } from '../../../store/core/state.ts';
 import { volumeOf } from '../../../store/core/volumes.ts';
+import { imageWarnings } from '../../../wording/volumes/backup-text.ts';
 import { readContents } from '../../backups/check.ts';
 import { withoutBackups } from '../../backups/core/coverage.ts';
 import { shortName } from '../../backups/images.ts';

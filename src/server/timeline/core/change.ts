@@ -1,7 +1,5 @@
 /** Finds the last change before the requested time. Retained definitions have the values, while events last longer. */
 import type { Change } from '../../../api/timeline/story-shapes.ts';
-import { definitionBefore, differencesOf } from '../../../api/updates/definition-diff.ts';
-import { shownDifferences, shownDifferencesMax } from '../../../api/updates/shown-differences.ts';
 import { type Definition, definitionsKept } from '../../../model/definition.ts';
 import { type ClusterEvent, isAbout } from '../../../model/event.ts';
 import { eventFacts } from '../../../model/event-facts.ts';
@@ -9,6 +7,8 @@ import type { ProcessGuid } from '../../../model/ids.ts';
 import { hidden } from '../../../model/shown-command.ts';
 import { historyOf } from '../../../store/core/definitions.ts';
 import type { ClusterState } from '../../../store/core/state.ts';
+import { definitionBefore, differencesOf } from '../../../wording/updates/definition-diff.ts';
+import { shownDifferences, shownDifferencesMax } from '../../../wording/updates/shown-differences.ts';
 import { type StoryContext } from './context.ts';
 import { isGoodEnd } from './later-events.ts';
 

@@ -1,12 +1,12 @@
 /** Reports who replaced a service's data, so that a takeover is not mistaken for a lossless failover. */
 import { atText } from '../../../api/moments.ts';
-import { personOf } from '../../../api/status/event-text.ts';
 import type { ClusterEvent, EventType } from '../../../model/event.ts';
 import { eventFacts, sourceOf } from '../../../model/event-facts.ts';
 import type { Millis, ProcessGuid } from '../../../model/ids.ts';
 import { volumeText } from '../../../model/volume-use.ts';
 import type { ClusterState } from '../../../store/core/state.ts';
 import { volumesKept } from '../../../store/core/volumes.ts';
+import { personOf } from '../../../wording/status/event-text.ts';
 import { beforeMs, type StoryContext } from './context.ts';
 import { endOf } from './later-events.ts';
 import { recoveryTime } from './outage.ts';

@@ -1,6 +1,5 @@
 /** The summary of `skep why --at`. It states the order of events and never claims causation. */
 import { atText, sinceText } from '../../../api/moments.ts';
-import { eventText, personOf } from '../../../api/status/event-text.ts';
 import type { Change, Story } from '../../../api/timeline/story-shapes.ts';
 import { clipped, plural, someOf } from '../../../base/core/text.ts';
 import { naturalKey, spanOf, times } from '../../../base/core/words.ts';
@@ -12,6 +11,7 @@ import type { CellId, ProcessGuid } from '../../../model/ids.ts';
 import { serves } from '../../../model/instance-problem.ts';
 import { type MoveCause, moveText } from '../../../model/move-cause.ts';
 import type { ClusterState } from '../../../store/core/state.ts';
+import { eventText, personOf } from '../../../wording/status/event-text.ts';
 import { afterMs, beforeMs, gapIn, isBeforeEvents, isRestore, type StoryContext } from './context.ts';
 import { endOf, nextLoss } from './later-events.ts';
 import { replacedDataTexts } from './replaced-data.ts';

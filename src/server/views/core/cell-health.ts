@@ -1,12 +1,12 @@
 /** Determines a cell's health and the reason shown in its row. */
 
 import { diskBadPercent, diskWarnPercent } from '../../../api/cells/host-inspection.ts';
-import { hostProblemText } from '../../../api/status/status-text.ts';
-import { noAnswer, type RowHealth } from '../../../api/workloads/row-health.ts';
 import { andMore } from '../../../base/core/text.ts';
 import type { CellPresence } from '../../../model/cell.ts';
 import type { CellSpec } from '../../../model/cell-spec.ts';
 import { noNewContainers } from '../../../model/new-containers.ts';
+import { hostProblemText } from '../../../wording/status/status-text.ts';
+import { noAnswer, type RowHealth } from '../../../wording/workloads/row-health.ts';
 
 export interface CellSituation {
   /** The cell's display state, one of those in view-columns.ts. */

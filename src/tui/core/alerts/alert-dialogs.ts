@@ -1,8 +1,8 @@
 /** Dialogs for testing or removing a channel and for muting or unmuting alerts. */
 import type { ChannelView } from '../../../api/alerts/alert-routes.ts';
-import { mutedText, noChannelText, reachesNobody } from '../../../api/alerts/alert-text.ts';
 import { shellWord } from '../../../base/core/text.ts';
 import type { Mute } from '../../../model/alert.ts';
+import { hasNoAlertChannel, mutedText, noChannelText } from '../../../wording/alerts/alert-text.ts';
 import { actionDialog } from '../dialogs/action-dialog.ts';
 import { askFirst, refusalPage } from '../dialogs/ask-first.ts';
 import { deadlineOf } from '../dialogs/drain-dialog.ts';
@@ -25,7 +25,7 @@ export function testDialog(name: string): Page {
 }
 
 export function removeDialog({ name, shown, kind }: ChannelView, all: readonly ChannelView[]): Page {
-  const isLast = kind !== 'heartbeat' && reachesNobody(all.filter((one) => one.name !== name));
+  const isLast = kind !== 'heartbeat' && hasNoAlertChannel(all.filter((one) => one.name !== name));
   return actionDialog({
     title: `Remove channel ${name}`,
     verb: 'Remove',

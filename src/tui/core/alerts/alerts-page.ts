@@ -1,24 +1,24 @@
 /** A single list of firing alerts, channels and mute rules. */
 
 import type { AlertView, ChannelView } from '../../../api/alerts/alert-routes.ts';
+import type { RouteOutput } from '../../../api/endpoints.ts';
+import { calmSpan } from '../../../base/core/words.ts';
+import type { Mute } from '../../../model/alert.ts';
 import {
   deliveryText,
   filterText,
+  hasNoAlertChannel,
   healthText,
   mutedText,
   noChannelText,
-  reachesNobody,
-} from '../../../api/alerts/alert-text.ts';
-import type { RouteOutput } from '../../../api/endpoints.ts';
-import { personOf } from '../../../api/status/event-text.ts';
-import { calmSpan } from '../../../base/core/words.ts';
-import type { Mute } from '../../../model/alert.ts';
-import type { Command } from '../app/command-settings.ts';
-import { withLocalTimes } from '../details/lines.ts';
+} from '../../../wording/alerts/alert-text.ts';
+import { personOf } from '../../../wording/status/event-text.ts';
+import { withLocalTimes } from '../answer-lines.ts';
+import type { Command } from '../command.ts';
 import { asks, copies } from '../keys.ts';
 import { brokenFirst } from '../lists/local-rows.ts';
+import { rowsPage } from '../lists/rows-page.ts';
 import { type Keys, type Page, type PageContext, poll, type Row } from '../page.ts';
-import { rowsPage } from '../rows-page.ts';
 import { localColumn } from '../table.ts';
 import type { TextLine } from '../text-line.ts';
 import { muteDialog, removeDialog, testDialog, unmuteDialog } from './alert-dialogs.ts';
@@ -112,7 +112,7 @@ export const alertsPage = (filter: string): Page =>
           ...channels.map((channel) => channelRow(channel, channels, context)),
           ...mutes.map((mute) => muteRow(mute, context)),
         ].sort(brokenFirst);
-        const needsAdvice = rows.length > 0 && reachesNobody(channels);
+        const needsAdvice = rows.length > 0 && hasNoAlertChannel(channels);
         return {
           above: needsAdvice ? [{ text: advice, role: 'warn' }] : [],
           columns,

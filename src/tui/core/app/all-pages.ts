@@ -2,6 +2,7 @@
 
 import type { CompileLinear } from '../../../base/core/expression.ts';
 import type { Yaml } from '../../../client/core/edit-text.ts';
+import { type Subject, subjectName } from '../actions/subject.ts';
 import { applicationPage } from '../applications/application-pages.ts';
 import { consolesPage } from '../consoles/consoles-page.ts';
 import { cellPage } from '../details/cell-page.ts';
@@ -29,10 +30,9 @@ import { brainPage } from '../pages/brain-page.ts';
 import { imagesPage } from '../pages/images-page.ts';
 import type { PageFactories } from '../pages.ts';
 import { orAway } from '../problems/problems-page.ts';
+import { resourceOf } from '../resource.ts';
 import { reasonText } from '../resources/reasons.ts';
-import { resourceOf } from '../resources/resource.ts';
 import { routesPage } from '../routes/routes-page.ts';
-import { type Subject, subjectName } from '../subject.ts';
 import { textPage } from '../text-page.ts';
 import { timedPage } from '../timed-page.ts';
 import { definitionPage } from '../updates/definition-page.ts';

@@ -1,19 +1,19 @@
 /** The bottom line of key hints, which starts the same at every width. A prompt or message replaces it. */
 
-import { type ActionId, actions, scrolling, sorting } from '../actions.ts';
+import { type ActionId, actions, scrollActions, sortActions } from '../actions/actions.ts';
+import { problemText } from '../actions/subject.ts';
 import type { Canvas } from '../screen/frame.ts';
 import { keyFromLabel, keyName } from '../screen/key.ts';
 import { drawLine } from '../screen/line-editor.ts';
 import { clip, widthOf } from '../screen/text.ts';
 import type { Theme } from '../screen/theme.ts';
-import { problemText } from '../subject.ts';
 import { type AppModel, type Message, type Prompt, topOf } from './app-model.ts';
 import { hintWord, type Offers } from './offers.ts';
 
 /** Familiar keys get no hint. Neither does the pane shell, since `S` opens a shell on every row. */
 const quiet: ReadonlySet<ActionId> = new Set<ActionId>([
-  ...scrolling,
-  ...sorting,
+  ...scrollActions,
+  ...sortActions,
   'shell',
   'hostShell',
   'markRange',

@@ -7,7 +7,7 @@ import type { Status } from '../../../api/status/status-shapes.ts';
 import type { ErrorBody } from '../../../base/core/errors.ts';
 import type { Role } from '../../../model/identity.ts';
 import type { Millis } from '../../../model/ids.ts';
-import type { ActionId } from '../actions.ts';
+import type { ActionId } from '../actions/actions.ts';
 import {
   closePane,
   type PaneId,
@@ -17,11 +17,11 @@ import {
 } from '../consoles/workspace.ts';
 import type { Connection, Data, Effect, FlashLevel, Page, PageContext, Settings, Want } from '../page.ts';
 import type { PageFactories } from '../pages.ts';
+import type { EndedUpdate } from '../running-updates.ts';
 import type { Rect } from '../screen/frame.ts';
 import type { Key, Size } from '../screen/key.ts';
 import type { LineEditor } from '../screen/line-editor.ts';
 import type { Mouse } from '../screen/mouse.ts';
-import type { EndedUpdate } from '../updates/running.ts';
 
 /** Below this size, the UI shows only a message with the minimum size. */
 export const smallest: Size = { columns: 40, rows: 10 };

@@ -1,6 +1,6 @@
 /** Builds the `AppParts` that give app.ts access to pages, keys and commands. */
 
-import type { Keymap } from '../keymap.ts';
+import type { Keymap } from '../actions/keymap.ts';
 import type { PageFactories } from '../pages.ts';
 import { type AppParts, pageOf } from './app-model.ts';
 import { commandLanguage } from './commands.ts';

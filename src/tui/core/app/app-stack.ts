@@ -1,9 +1,9 @@
 /** The page stack for back and forward navigation, and the tabs. */
 
-import type { ActionId } from '../actions.ts';
+import type { ActionId } from '../actions/actions.ts';
 import type { Page } from '../page.ts';
+import { isResult } from '../running-updates.ts';
 import { keyName } from '../screen/key.ts';
-import { isResult } from '../updates/running.ts';
 import { type AppModel, type AppParts, type Entry, flashed, pageOf, stackMax } from './app-model.ts';
 
 export interface Tab {

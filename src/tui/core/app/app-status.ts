@@ -1,6 +1,6 @@
 /** Applies the latest cluster status and records the outcomes of finished updates. */
 
-import { endedAfter, seenAt } from '../updates/running.ts';
+import { endedAfter, seenAt } from '../running-updates.ts';
 import { type AppMessage, type AppModel, type AppParts, pageOf } from './app-model.ts';
 
 export function withStatus(

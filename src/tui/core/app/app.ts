@@ -3,7 +3,7 @@
  * then to the consoles if they are showing, and otherwise through the keymap to the top page or dialog.
  */
 
-import type { ActionId } from '../actions.ts';
+import type { ActionId } from '../actions/actions.ts';
 import { emptyWorkspace, focusSession, workspacePaste, workspaceTick } from '../consoles/workspace.ts';
 import { perform } from '../keys.ts';
 import type { Effect, Page, PageEvent } from '../page.ts';

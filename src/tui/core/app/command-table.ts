@@ -4,23 +4,24 @@
  */
 
 import type { ViewKind } from '../../../api/views/view-shapes.ts';
-import { actionIds, actions } from '../actions.ts';
+import { actionIds, actions } from '../actions/actions.ts';
+import type { Subject } from '../actions/subject.ts';
 import { alertsCommand } from '../alerts/alerts-page.ts';
 import { applicationsCommand } from '../applications/application-pages.ts';
+import { type Command, type CommandInput } from '../command.ts';
 import { forwardCommands } from '../forwards/forward-pages.ts';
 import { warn } from '../keys.ts';
 import { pathsCommand } from '../mesh/paths-page.ts';
 import type { Effect, Page } from '../page.ts';
 import type { ListRequest } from '../pages.ts';
 import { problemsCommand } from '../problems/problems-page.ts';
-import { lrpsOf } from '../resources/resource.ts';
+import { lrpsOf } from '../resource.ts';
 import { schedulesCommand } from '../schedules/schedule-pages.ts';
 import { secretsCommand } from '../secrets/secrets-page.ts';
-import type { Subject } from '../subject.ts';
 import { updateCommands } from '../updates/update-commands.ts';
 import { volumesCommand } from '../volumes/volume-pages.ts';
 import type { AppModel } from './app-model.ts';
-import { type Command, type CommandInput, settingCommands } from './command-settings.ts';
+import { settingCommands } from './command-settings.ts';
 import { pagesCommand } from './help-page.ts';
 import { withResources } from './named-resources.ts';
 import { resourceCommands } from './resource-commands.ts';

@@ -2,7 +2,7 @@
 import { describe, expect, test } from 'vitest';
 import { driveTui, type TuiApp, testShell } from '../../../../test/kit/tui/tui-app.ts';
 import { now, viewData } from '../../../../test/kit/tui/tui-data.ts';
-import { actionIds, actions } from '../actions.ts';
+import { actionIds, actions } from '../actions/actions.ts';
 import { focusedPane } from '../consoles/workspace-model.ts';
 import type { ListRequest } from '../pages.ts';
 import { frameText } from '../screen/frame.ts';

@@ -4,11 +4,11 @@
  */
 
 import { didYouMean } from '../../../base/core/words.ts';
+import type { Command } from '../command.ts';
 import { warn } from '../keys.ts';
 import type { Effect } from '../page.ts';
 import type { PageFactories } from '../pages.ts';
 import type { AppModel, AppParts } from './app-model.ts';
-import type { Command } from './command-settings.ts';
 import { commands } from './command-table.ts';
 import { lockOf } from './read-only.ts';
 import { isReading, type ShellLanguage, verbWords, wordsOf } from './shell-language.ts';

@@ -1,8 +1,8 @@
 /** The status line: the cluster name and its problems, worst first, followed by a count of any that do not fit. */
 
-import { isFailingOver } from '../../../api/status/problem-groups.ts';
 import type { Headline } from '../../../api/status/status-shapes.ts';
 import { roughSpan } from '../../../base/core/words.ts';
+import { isFailingOver } from '../../../wording/status/problem-groups.ts';
 import { formatClock, formatTime } from '../columns-format.ts';
 import type { Canvas } from '../screen/frame.ts';
 import { keyName } from '../screen/key.ts';

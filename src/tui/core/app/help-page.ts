@@ -1,14 +1,14 @@
 /** The help page, row menu and page list. Enter runs the selected action on the previous page. */
 
 import { someOf } from '../../../base/core/text.ts';
-import { type ActionId, actions, scrolling, tabling } from '../actions.ts';
+import { type ActionId, actions, scrollActions, tableActions } from '../actions/actions.ts';
+import type { Command } from '../command.ts';
 import { opens } from '../keys.ts';
 import type { Content } from '../lists/list-spec.ts';
+import { rowsPage } from '../lists/rows-page.ts';
 import type { Does, Page, Row } from '../page.ts';
-import { rowsPage } from '../rows-page.ts';
 import { keyTitle } from '../screen/key.ts';
 import { localColumn } from '../table.ts';
-import type { Command } from './command-settings.ts';
 import { hintWord, type Offers } from './offers.ts';
 
 export const actionGroups = ['this page', 'table', 'navigation', 'everywhere'] as const;
@@ -16,8 +16,8 @@ export type ActionGroup = (typeof actionGroups)[number];
 
 /** The heading an action appears under in help and the docs. */
 export function groupOf(action: ActionId): ActionGroup {
-  if (scrolling.includes(action)) return 'navigation';
-  if (tabling.includes(action)) return 'table';
+  if (scrollActions.includes(action)) return 'navigation';
+  if (tableActions.includes(action)) return 'table';
   return actions[action].pages === undefined ? 'everywhere' : 'this page';
 }
 

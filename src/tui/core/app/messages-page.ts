@@ -1,10 +1,10 @@
 /** Earlier messages, newest first, so that you can read an error after it has disappeared. */
 
 import type { Severity } from '../../../api/views/view-columns.ts';
+import { problemText } from '../actions/subject.ts';
 import { copies } from '../keys.ts';
+import { rowsPage } from '../lists/rows-page.ts';
 import type { FlashLevel, Page, Row } from '../page.ts';
-import { rowsPage } from '../rows-page.ts';
-import { problemText } from '../subject.ts';
 import { localColumn } from '../table.ts';
 import type { Message } from './app-model.ts';
 

@@ -4,7 +4,7 @@ import { type NameQuestion, partsOfName } from '../../../api/names.ts';
 import { isEscape, notePage, waiting } from '../dialogs/ask-first.ts';
 import { warn } from '../keys.ts';
 import type { Effect, Page, PageEvent } from '../page.ts';
-import { lrpsOf, type Resource, resourceNamed, sidecarResource } from '../resources/resource.ts';
+import { lrpsOf, type Resource, resourceNamed, sidecarResource } from '../resource.ts';
 import { type AppModel, pageOf } from './app-model.ts';
 
 /** The current page's application, whose services, volumes and schedules can use short names. */

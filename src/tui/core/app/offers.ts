@@ -1,11 +1,11 @@
 /** The currently available actions and their keys, shared by key handling, hints, help and the menu. */
-import { type ActionId, actionIds, actions, moving, tabling } from '../actions.ts';
-import { bind } from '../keymap.ts';
+import { type ActionId, actionIds, actions, cursorActions, tableActions } from '../actions/actions.ts';
+import { bind } from '../actions/keymap.ts';
+import { paneActions } from '../actions/pane-actions.ts';
 import type { Keys, Page } from '../page.ts';
 import { resourceHints } from '../resources/resource-actions.ts';
 import { kindsWith, notFor, pageKeys } from '../resources/resource-keys.ts';
 import { keyName } from '../screen/key.ts';
-import { paneActions } from '../split/pane-actions.ts';
 import { type AppModel, type AppParts, contextOf, flashed, topOf } from './app-model.ts';
 import { refusalOf } from './read-only.ts';
 
@@ -24,7 +24,7 @@ export interface Offers {
 const everywhere = actionIds.filter((id) => actions[id].pages === undefined);
 
 /** A row action with the same key takes precedence over these. */
-const general: ReadonlySet<string> = new Set([...tabling, ...Object.keys(paneActions)]);
+const general: ReadonlySet<string> = new Set([...tableActions, ...Object.keys(paneActions)]);
 
 export function offersOf(model: AppModel, { pages, keysOf }: Pick<AppParts, 'pages' | 'keysOf'>): Offers {
   const { page } = topOf(model);
@@ -58,7 +58,7 @@ export function offersOf(model: AppModel, { pages, keysOf }: Pick<AppParts, 'pag
 /** Fast path for navigation keys, the most frequent: the row is not inspected unless another action shares the key. */
 export function actionOfKey(model: AppModel, key: string, parts: AppParts): ActionId | undefined {
   const [only, other] = actionIds.filter((id) => parts.keysOf(id).includes(key));
-  const isMove = only !== undefined && other === undefined && moving.includes(only);
+  const isMove = only !== undefined && other === undefined && cursorActions.includes(only);
   return isMove ? only : offersOf(model, parts).actionOf(key);
 }
 

@@ -1,7 +1,7 @@
 /** Blocks all changes in read-only mode and while viewing historical data, from any key, page or command. */
 
 import { mayDo } from '../../../model/identity.ts';
-import { type ActionId, actions } from '../actions.ts';
+import { type ActionId, actions } from '../actions/actions.ts';
 import { isReadOnly, type PaneId, paneOf, typing, withMode } from '../consoles/workspace-model.ts';
 import type { ConsoleRequest, Settings } from '../page.ts';
 import { type AppModel, type AppParts, type AppStep, flashed, type ShellEffect } from './app-model.ts';

@@ -1,14 +1,14 @@
 /** Commands that apply row actions to a named resource. */
-import { type ActionId, actions } from '../actions.ts';
+import { type ActionId, actions } from '../actions/actions.ts';
+import { instanceNamed, type Subject } from '../actions/subject.ts';
+import type { Command, CommandInput } from '../command.ts';
 import { focusedPane } from '../consoles/workspace-model.ts';
 import { perform, warn } from '../keys.ts';
 import type { Effect } from '../page.ts';
-import { logRequestOf, type Resource, resourceOf } from '../resources/resource.ts';
+import { logRequestOf, type Resource, resourceOf } from '../resource.ts';
 import { resourceActions } from '../resources/resource-actions.ts';
 import { kindsWith, notFor, resourceKeys } from '../resources/resource-keys.ts';
-import { instanceNamed, type Subject } from '../subject.ts';
 import { type AppModel, contextOf, pageOf } from './app-model.ts';
-import type { Command, CommandInput } from './command-settings.ts';
 import { withResources } from './named-resources.ts';
 import { refusalOf } from './read-only.ts';
 

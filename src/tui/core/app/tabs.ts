@@ -5,10 +5,10 @@
 
 import type { Headline } from '../../../api/status/status-shapes.ts';
 import { formatClock } from '../columns-format.ts';
+import { changeText, isResult } from '../running-updates.ts';
 import type { Canvas } from '../screen/frame.ts';
 import { clip, widthOf } from '../screen/text.ts';
 import type { Role, Theme } from '../screen/theme.ts';
-import { changeText, isResult } from '../updates/running.ts';
 import { noticeMs } from '../waiting.ts';
 import { type AppModel, type AppParts, contextOf, pageOf } from './app-model.ts';
 import { hasSign, isChanging, isTabPage, openTab, shownTabs, tabName } from './app-stack.ts';

@@ -1,7 +1,6 @@
 /** Dialogs for editing, rolling back or taking down an application. */
 
 import type { ApplicationPlan, ApplicationRow } from '../../../api/applications/application-shapes.ts';
-import { planEntries, planQuestion } from '../../../api/applications/application-text.ts';
 import type { RouteInput } from '../../../api/endpoints.ts';
 import { errorBodyOf } from '../../../base/core/errors.ts';
 import { plural } from '../../../base/core/text.ts';
@@ -13,6 +12,8 @@ import {
   refusalsOf,
 } from '../../../compose/export/edited-file.ts';
 import type { RevisionFacts } from '../../../model/application-record.ts';
+import { planEntries, planQuestion } from '../../../wording/applications/application-text.ts';
+import { problemText } from '../actions/subject.ts';
 import { actionDialog } from '../dialogs/action-dialog.ts';
 import { lostLoginLines } from '../dialogs/action-spec.ts';
 import { type Asking, askFirst, askNow, refusalPage } from '../dialogs/ask-first.ts';
@@ -22,9 +23,8 @@ import { commandQuestion } from '../dialogs/question.ts';
 import { restartDialog } from '../dialogs/restart-dialog.ts';
 import { call, type Page } from '../page.ts';
 import type { PageFactories } from '../pages.ts';
-import { resourceOf } from '../resources/resource.ts';
+import { resourceOf } from '../resource.ts';
 import type { Role } from '../screen/theme.ts';
-import { problemText } from '../subject.ts';
 
 const warn = (text: string): Line => ({ text, role: 'warn' });
 const roles: Readonly<Record<string, Role>> = { '+': 'ok', '-': 'bad' };

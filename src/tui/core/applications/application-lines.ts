@@ -1,12 +1,12 @@
 /** Formats an application's details for pages and panes. */
 
 import type { ApplicationRow, ApplicationView } from '../../../api/applications/application-shapes.ts';
-import { stepWord } from '../../../api/applications/application-text.ts';
 import { verdictLines } from '../../../api/failover/verdict.ts';
-import { followLines } from '../../../api/gitops/follow-text.ts';
-import { personOf } from '../../../api/status/event-text.ts';
+import { stepWord } from '../../../wording/applications/application-text.ts';
+import { followLines } from '../../../wording/gitops/follow-text.ts';
+import { personOf } from '../../../wording/status/event-text.ts';
+import { timeText, withLocalTimes } from '../answer-lines.ts';
 import { imageName } from '../columns-format.ts';
-import { timeText, withLocalTimes } from '../details/lines.ts';
 import type { PageContext } from '../page.ts';
 import type { TextLine } from '../text-line.ts';
 

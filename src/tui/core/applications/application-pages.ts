@@ -2,14 +2,14 @@
 
 import type { ApplicationView } from '../../../api/applications/application-shapes.ts';
 import type { RouteOutput } from '../../../api/endpoints.ts';
-import { personOf } from '../../../api/status/event-text.ts';
-import type { Command } from '../app/command-settings.ts';
+import { personOf } from '../../../wording/status/event-text.ts';
+import type { Command } from '../command.ts';
 import { asks } from '../keys.ts';
 import type { Content, RowsContext } from '../lists/list-spec.ts';
+import { type RowsSpec, rowsPage } from '../lists/rows-page.ts';
 import { type Page, poll, type Row } from '../page.ts';
 import type { PageFactories } from '../pages.ts';
-import { applicationResource } from '../resources/resource.ts';
-import { type RowsSpec, rowsPage } from '../rows-page.ts';
+import { applicationResource } from '../resource.ts';
 import { localColumn } from '../table.ts';
 import { revisionDialog } from './application-dialogs.ts';
 import { gitLines, headLines, reasonLines, stepLines } from './application-lines.ts';

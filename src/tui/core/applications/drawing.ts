@@ -7,7 +7,7 @@ import type {
 import type { ViewColumn } from '../../../api/views/view-columns.ts';
 import type { Content, RowsContext } from '../lists/list-spec.ts';
 import type { Row } from '../page.ts';
-import { resourceOf } from '../resources/resource.ts';
+import { resourceOf } from '../resource.ts';
 import { widthOf } from '../screen/text.ts';
 import type { Glyphs } from '../screen/theme.ts';
 import { localColumn } from '../table.ts';

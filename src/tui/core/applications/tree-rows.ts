@@ -5,31 +5,31 @@ import type {
   ApplicationServiceView,
   ApplicationView,
 } from '../../../api/applications/application-shapes.ts';
-import { commitCell } from '../../../api/gitops/follow-text.ts';
-import { mirrorSummary } from '../../../api/mirror/text.ts';
-import { routeProblemText } from '../../../api/routes/route-text.ts';
-import { scheduleProblemText } from '../../../api/schedules/schedule-text.ts';
 import type { ViewRow } from '../../../api/views/view-shapes.ts';
-import { standbyCopyOf } from '../../../api/volumes/standby.ts';
-import { isRoutineSync } from '../../../api/volumes/volume-copy-text.ts';
-import { sidecarCounts } from '../../../api/workloads/sidecar-text.ts';
 import { instanceName } from '../../../model/instance-name.ts';
 import { withSidecarName } from '../../../model/sidecar-use.ts';
+import { standbyCopyOf } from '../../../rules/standby.ts';
+import { commitCell } from '../../../wording/gitops/follow-text.ts';
+import { mirrorSummary } from '../../../wording/mirror/text.ts';
+import { routeProblemText } from '../../../wording/routes/route-text.ts';
+import { scheduleProblemText } from '../../../wording/schedules/schedule-text.ts';
+import { isRoutineSync } from '../../../wording/volumes/volume-copy-text.ts';
+import { sidecarCounts } from '../../../wording/workloads/sidecar-text.ts';
+import { stateName } from '../actions/subject.ts';
+import { answerOf, withLocalTimes } from '../answer-lines.ts';
 import { formatCount, imageName } from '../columns-format.ts';
-import { answerOf, withLocalTimes } from '../details/lines.ts';
 import { type Facts, rowsOf } from '../facts.ts';
 import type { RowsContext } from '../lists/list-spec.ts';
 import { brokenFirst } from '../lists/local-rows.ts';
+import { updateNote } from '../lists/two-definitions.ts';
 import { byHealth, reasonOf, severityOf } from '../lists/view-state.ts';
 import { type PageContext, type Row, viewWant, type Want } from '../page.ts';
-import { applicationResource, lrpsOf, resourceOf, sidecarResource } from '../resources/resource.ts';
+import { applicationResource, lrpsOf, resourceOf, sidecarResource } from '../resource.ts';
 import { routesWant } from '../routes/route-page.ts';
 import { routeRow } from '../routes/routes-page.ts';
 import { failingPercent } from '../routes/traffic.ts';
 import { scheduleRow, schedulesWant } from '../schedules/schedule-pages.ts';
-import { stateName } from '../subject.ts';
 import { localColumn } from '../table.ts';
-import { updateNote } from '../updates/two-definitions.ts';
 import { volumeRow, volumesWant } from '../volumes/volume-pages.ts';
 import { instanceSeverity, readyText, signOf } from './service-facts.ts';
 

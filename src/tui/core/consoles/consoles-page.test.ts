@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import type { ConsoleInfo } from '../../../api/cells/console-shapes.ts';
-import type { ActionId } from '../actions.ts';
+import type { ActionId } from '../actions/actions.ts';
 import { perform } from '../keys.ts';
 import type { Effect, Page, PageContext, PageEvent } from '../page.ts';
 import { canvasOf, createFrame, frameText } from '../screen/frame.ts';

@@ -5,10 +5,10 @@
 import { type ConsoleInfo, consoleRuns } from '../../../api/cells/console-shapes.ts';
 import type { Severity } from '../../../api/views/view-columns.ts';
 import { andMore } from '../../../base/core/text.ts';
+import { type Subject, subjectName } from '../actions/subject.ts';
 import { asks, copies } from '../keys.ts';
+import { rowsPage } from '../lists/rows-page.ts';
 import type { ConsoleRequest, Data, Does, Page, Row } from '../page.ts';
-import { rowsPage } from '../rows-page.ts';
-import { type Subject, subjectName } from '../subject.ts';
 import { localColumn } from '../table.ts';
 import { endConsoleDialog } from './consoles-page-dialog.ts';
 

@@ -7,6 +7,8 @@ import { stateSeverity } from '../../../api/views/view-columns.ts';
 import { formatMb, grouped, plural } from '../../../base/core/text.ts';
 import { roughSpan } from '../../../base/core/words.ts';
 import { outerOf } from '../../../model/address.ts';
+import { answerOf } from '../answer-lines.ts';
+import { bar } from '../chart.ts';
 import { type Facts, samplesOf } from '../facts.ts';
 import { drawHostCharts, historyWant } from '../hosts/host-charts.ts';
 import { composeProjectsLine, composeProjectsWant, hostProblemLines } from '../hosts/host-summary.ts';
@@ -16,10 +18,8 @@ import { clip, widthOf } from '../screen/text.ts';
 import type { Role, Theme } from '../screen/theme.ts';
 import type { Shared } from '../split/with-part.ts';
 import { waitingText } from '../waiting.ts';
-import { bar } from './chart.ts';
 import { cellState } from './describe-cell.ts';
 import { progressOf, progressText } from './drain-page.ts';
-import { answerOf } from './lines.ts';
 
 export function cellHead(id: string, facts: Facts, context: PageContext): Shared {
   const { columns, rows } = context.size;

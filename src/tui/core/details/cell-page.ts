@@ -4,6 +4,9 @@ import { type ContainerSample, statsIntervalMs } from '../../../api/cells/stats-
 import { formatBytes } from '../../../base/core/text.ts';
 import type { CellId } from '../../../model/ids.ts';
 import { instanceName } from '../../../model/instance-name.ts';
+import { instanceNamed, subjectName } from '../actions/subject.ts';
+import { answerOf } from '../answer-lines.ts';
+import { formatPercent, formatRate } from '../chart.ts';
 import { type Facts, rowsOf, samplesOf } from '../facts.ts';
 import { disksContent } from '../hosts/disks-panel.ts';
 import { disksWant } from '../hosts/host-summary.ts';
@@ -12,22 +15,19 @@ import { processesContent, processesWant } from '../hosts/processes-panel.ts';
 import { opens } from '../keys.ts';
 import type { Content, RowsContext } from '../lists/list-spec.ts';
 import { cutRows } from '../lists/local-rows.ts';
+import { rowsPage } from '../lists/rows-page.ts';
 import { severityOf } from '../lists/view-state.ts';
 import type { Want } from '../page.ts';
 import { type Page, poll, type Row, viewWant } from '../page.ts';
 import type { PageFactories } from '../pages.ts';
-import { resourceOf } from '../resources/resource.ts';
-import { rowsPage } from '../rows-page.ts';
+import { resourceOf } from '../resource.ts';
 import { roleOfName } from '../screen/theme.ts';
 import { withPart } from '../split/with-part.ts';
-import { instanceNamed, subjectName } from '../subject.ts';
 import { localColumn } from '../table.ts';
 import { waitingText } from '../waiting.ts';
 import { cellHead } from './cell-head.ts';
-import { formatPercent, formatRate } from './chart.ts';
 import { cellState } from './describe-cell.ts';
 import { drainRowText, drainWant, progressText } from './drain-page.ts';
-import { answerOf } from './lines.ts';
 
 const columns = [
   localColumn('instance', 'INSTANCE', 1, [12, 52]),

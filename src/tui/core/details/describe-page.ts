@@ -5,19 +5,19 @@ import { taskListState } from '../../../model/display-state.ts';
 import { instanceName } from '../../../model/instance-name.ts';
 import { describeService } from '../../../wording/descriptions/service.ts';
 import { describeTask } from '../../../wording/descriptions/task.ts';
+import { type Subject, subjectName } from '../actions/subject.ts';
+import { answerOf, eventsOf, gap, heading, problemLines, whyLines } from '../answer-lines.ts';
+import { eventLines } from '../event-lines.ts';
 import { type Facts, rowsOf } from '../facts.ts';
 import { diskSummaryFacts, disksWant } from '../hosts/host-summary.ts';
 import type { Page, PageContext } from '../page.ts';
-import { type Resource, resourceOf } from '../resources/resource.ts';
-import { type Subject, subjectName } from '../subject.ts';
+import { type Resource, resourceOf } from '../resource.ts';
+import { eventsWant, largestWant, recordWants, whyWant } from '../subject-feeds.ts';
 import type { TextLine } from '../text-line.ts';
 import { type TextSpec, textPage } from '../text-page.ts';
 import { cannotLandLines, cellLines, cellState } from './describe-cell.ts';
 import { descriptionLines, timeFormatOf } from './description-lines.ts';
-import { eventLines } from './event-lines.ts';
 import { crashLines, factLines } from './instance-lines.ts';
-import { answerOf, eventsOf, gap, heading, problemLines, whyLines } from './lines.ts';
-import { eventsWant, largestWant, recordWants, whyWant } from './subject-feeds.ts';
 
 export const describePage = (subject: Subject): Page => textPage(describeText(subject));
 

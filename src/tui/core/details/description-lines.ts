@@ -2,9 +2,9 @@
 
 import { roughSpan } from '../../../base/core/words.ts';
 import type { Description, Fact, TimeFormat } from '../../../wording/descriptions/description.ts';
+import { gap, heading, timeText, withLocalTimes } from '../answer-lines.ts';
 import type { PageContext } from '../page.ts';
 import type { TextLine } from '../text-line.ts';
-import { gap, heading, timeText, withLocalTimes } from './lines.ts';
 
 export const timeFormatOf = (context: PageContext): TimeFormat => ({
   now: context.now,

@@ -4,7 +4,7 @@ import { clusterStatus, now, viewData } from '../../../../test/kit/tui/tui-data.
 import { detailData, planThatDoesNot } from '../../../../test/kit/tui/tui-details-data.ts';
 import { answerView } from '../../../../test/kit/tui/view-server.ts';
 import { seededRng } from '../../../base/core/rng.ts';
-import { actionIds } from '../actions.ts';
+import { actionIds } from '../actions/actions.ts';
 import { allPages } from '../app/all-pages.ts';
 import type { Data, DrawContext, Effect, Page, PageEvent, Want } from '../page.ts';
 import { canvasOf, createFrame } from '../screen/frame.ts';

@@ -7,12 +7,12 @@ import { grouped } from '../../../base/core/text.ts';
 import { roughSpan } from '../../../base/core/words.ts';
 import type { CellId } from '../../../model/ids.ts';
 import { instanceName } from '../../../model/instance-name.ts';
+import { answerOf, gap, problemLines, tableLines, timeText } from '../answer-lines.ts';
 import { type Page, type PageContext, poll, type Want } from '../page.ts';
 import type { PageFactories } from '../pages.ts';
 import type { Role } from '../screen/theme.ts';
 import type { TextLine } from '../text-line.ts';
 import { textPage } from '../text-page.ts';
-import { answerOf, gap, problemLines, tableLines, timeText } from './lines.ts';
 
 const everyMs = 1_000;
 const barColumns = 40;

@@ -2,16 +2,16 @@
 
 import { type ContainerSample } from '../../../api/cells/stats-shapes.ts';
 import type { InstanceView } from '../../../api/workloads/row-shapes.ts';
-import { endedSidecarsText } from '../../../api/workloads/sidecar-text.ts';
 import { formatBytes } from '../../../base/core/text.ts';
 import type { ActualLrp } from '../../../model/actual-lrp.ts';
 import { outerOf, withPort } from '../../../model/address.ts';
-import type { LogLine } from '../logs/log-buffer.ts';
+import { endedSidecarsText } from '../../../wording/workloads/sidecar-text.ts';
+import { stateName } from '../actions/subject.ts';
+import { fact, gap, heading, present, timeText } from '../answer-lines.ts';
+import type { LogLine } from '../log-buffer.ts';
 import type { PageContext } from '../page.ts';
-import { stateName } from '../subject.ts';
+import { updateOf } from '../running-updates.ts';
 import type { TextLine } from '../text-line.ts';
-import { updateOf } from '../updates/running.ts';
-import { fact, gap, heading, present, timeText } from './lines.ts';
 
 export function factLines(record: InstanceView, context: PageContext): readonly TextLine[] {
   const { state, presence, netInfo, retire } = record;

@@ -7,7 +7,7 @@ import { now } from '../../../../test/kit/tui/tui-data.ts';
 import { actualOf } from '../../../../test/kit/tui/tui-details-data.ts';
 import { sampleOf } from '../../../../test/kit/tui/tui-samples.ts';
 import type { ActualLrp } from '../../../model/actual-lrp.ts';
-import type { LogLine } from '../logs/log-buffer.ts';
+import type { LogLine } from '../log-buffer.ts';
 import { instancePage } from './instance-page.ts';
 
 const subject = { kind: 'instance', guid: 'payments-worker', index: 18 } as const;

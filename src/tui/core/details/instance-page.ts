@@ -4,19 +4,19 @@
  */
 
 import { type ContainerSample, statsIntervalMs } from '../../../api/cells/stats-shapes.ts';
+import { type InstanceSubject, subjectName } from '../actions/subject.ts';
+import { answerOf, eventsOf, gap, heading, problemLines, scoreLines, whyLines } from '../answer-lines.ts';
+import { chartsOf, drawCharts, sparkRows } from '../chart.ts';
+import { historyLines } from '../event-lines.ts';
 import { type Facts, logLines, samplesOf } from '../facts.ts';
 import { warn } from '../keys.ts';
 import { type Page, type PageContext, poll, type Want } from '../page.ts';
-import { resourceOf } from '../resources/resource.ts';
+import { resourceOf } from '../resource.ts';
 import { type Shared, withPart } from '../split/with-part.ts';
-import { type InstanceSubject, subjectName } from '../subject.ts';
+import { eventsWant, whyWant } from '../subject-feeds.ts';
 import type { TextLine } from '../text-line.ts';
 import { textPage } from '../text-page.ts';
-import { chartsOf, drawCharts, sparkRows } from './chart.ts';
-import { historyLines } from './event-lines.ts';
 import { containerLines, crashLines, factLines } from './instance-lines.ts';
-import { answerOf, eventsOf, gap, heading, problemLines, scoreLines, whyLines } from './lines.ts';
-import { eventsWant, whyWant } from './subject-feeds.ts';
 
 /** Number of log lines to show from the crashed container. */
 const lastLinesMax = 8;

@@ -3,21 +3,21 @@
  * tall screens get charts.
  */
 
-import { survivesText } from '../../../api/status/status-text.ts';
 import type { Severity } from '../../../api/views/view-columns.ts';
 import { grouped } from '../../../base/core/text.ts';
 import { roughSpan } from '../../../base/core/words.ts';
+import { survivesText } from '../../../wording/status/status-text.ts';
+import { stateName } from '../actions/subject.ts';
+import { eventsOf } from '../answer-lines.ts';
+import { drawArea, sparkline } from '../chart.ts';
 import { formatTime } from '../columns-format.ts';
+import { eventSentence, isProblem } from '../event-lines.ts';
 import { type Facts, viewOf } from '../facts.ts';
 import type { DrawContext } from '../page.ts';
 import type { Canvas } from '../screen/frame.ts';
 import { clip, fit, widthOf } from '../screen/text.ts';
 import type { Role, Theme } from '../screen/theme.ts';
-import { stateName } from '../subject.ts';
 import { waitingText } from '../waiting.ts';
-import { drawArea, sparkline } from './chart.ts';
-import { happened, isProblem } from './event-lines.ts';
-import { eventsOf } from './lines.ts';
 import { knownSeconds, type RateCounts, rateSeries, rates, secondsMax } from './pulse-rates.ts';
 import {
   type Part,
@@ -258,7 +258,7 @@ function drawEvents({ facts }: PulsesState, canvas: Canvas, context: DrawContext
     const { at, subject } = event;
     const when =
       settings.times === 'age' ? fit(roughSpan(now - at), 6, 'end') : formatTime(at, settings.times);
-    const text = `${when}  ${subject} ${happened(event)}`;
+    const text = `${when}  ${subject} ${eventSentence(event)}`;
     const role = isProblem(event) ? 'warn' : 'dim';
     canvas.text(0, y, clip(text, canvas.columns, theme.glyphs.more), theme.attr(role));
   }

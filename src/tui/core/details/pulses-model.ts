@@ -1,11 +1,11 @@
 /** The state of the pulses page, and how incoming data updates it. */
 import { type Severity, stateSeverity } from '../../../api/views/view-columns.ts';
 import type { ViewKind } from '../../../api/views/view-shapes.ts';
+import { eventsOf, problemLines } from '../answer-lines.ts';
+import { newEvents } from '../event-lines.ts';
 import { type Facts, factsWith, type viewOf } from '../facts.ts';
 import type { Data, PageContext } from '../page.ts';
 import type { PageFactories } from '../pages.ts';
-import { newEvents } from './event-lines.ts';
-import { eventsOf, problemLines } from './lines.ts';
 import { type RateCounts, withRates } from './pulse-rates.ts';
 
 export const pulseKinds = ['cells', 'lrps', 'instances', 'tasks'] as const satisfies readonly ViewKind[];

@@ -2,13 +2,13 @@
  * A one-screen cluster overview: problems, totals by state, leader, fault tolerance and recent events. It only requests
  * totals, so it costs the same for 5 instances as for 250,000.
  */
-import { survivesText } from '../../../api/status/status-text.ts';
-import type { ActionId } from '../actions.ts';
+import { survivesText } from '../../../wording/status/status-text.ts';
+import type { ActionId } from '../actions/actions.ts';
+import { eventsOf } from '../answer-lines.ts';
 import { noFacts, viewOf } from '../facts.ts';
 import { opens } from '../keys.ts';
 import { type Page, type PageContext, type PageEvent, type Turn, viewWant } from '../page.ts';
 import type { PageFactories } from '../pages.ts';
-import { eventsOf } from './lines.ts';
 import { noRates } from './pulse-rates.ts';
 import { drawPulses } from './pulses-draw.ts';
 import { type PulsesState, partsOf, problemsOf, pulseKinds, pulsesWithData } from './pulses-model.ts';

@@ -3,7 +3,7 @@ import { describe, expect, test } from 'vitest';
 import { drivePage } from '../../../../test/kit/tui/page-driver.ts';
 import { leadsTo, stubPages } from '../../../../test/kit/tui/stub-pages.ts';
 import { clusterStatus } from '../../../../test/kit/tui/tui-data.ts';
-import type { ListedEvent } from './event-lines.ts';
+import type { ListedEvent } from '../event-lines.ts';
 import { knownSeconds, noRates, rateSeries, withRates } from './pulse-rates.ts';
 import { pulsesPage } from './pulses-page.ts';
 

@@ -3,12 +3,12 @@
 import type { ListedInstance } from '../../../api/networking/service-list.ts';
 import type { TraceStep } from '../../../api/networking/service-shapes.ts';
 import { instanceName } from '../../../model/instance-name.ts';
+import type { Subject } from '../actions/subject.ts';
+import { answerOf, gap, heading, problemLines, tableLines } from '../answer-lines.ts';
 import { type Page, poll } from '../page.ts';
-import { resourceOf } from '../resources/resource.ts';
-import type { Subject } from '../subject.ts';
+import { resourceOf } from '../resource.ts';
 import type { TextLine } from '../text-line.ts';
 import { textPage } from '../text-page.ts';
-import { answerOf, gap, heading, problemLines, tableLines } from './lines.ts';
 
 const everyMs = 2_000;
 

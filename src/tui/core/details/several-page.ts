@@ -1,7 +1,8 @@
 /** Stacks the describe, raw or why output of several subjects on one page. */
+
+import { gap, heading } from '../answer-lines.ts';
 import { factsUnder } from '../facts.ts';
 import type { TextSpec } from '../text-page.ts';
-import { gap, heading } from './lines.ts';
 
 /** @param texts one for each subject, in the same order */
 export function severalText(what: string, names: readonly string[], texts: readonly TextSpec[]): TextSpec {

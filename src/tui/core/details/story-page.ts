@@ -1,12 +1,12 @@
 /** The page of `skep why --at`, for the time of an event. */
 
 import { type StoryQuestion, storyCommand, storyKinds } from '../../../api/timeline/story-command.ts';
-import { storyPage as pageLines } from '../../../api/timeline/story-page.ts';
 import type { ViewRow } from '../../../api/views/view-shapes.ts';
+import { storyPage as pageLines } from '../../../wording/timeline/story-page.ts';
+import { instanceNamed } from '../actions/subject.ts';
+import { answerOf, problemLines } from '../answer-lines.ts';
 import { type Page, poll } from '../page.ts';
-import { instanceNamed } from '../subject.ts';
 import { type TextSpec, textPage } from '../text-page.ts';
-import { answerOf, problemLines } from './lines.ts';
 
 /** Polls rarely: each request makes cells search their files, and history seldom changes. */
 const everyMs = 60_000;

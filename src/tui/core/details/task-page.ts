@@ -2,17 +2,17 @@
 
 import { plainText } from '../../../base/core/log-text.ts';
 import { describeTask } from '../../../wording/descriptions/task.ts';
+import type { Subject } from '../actions/subject.ts';
+import { answerOf, gap, heading, problemLines, whyLines } from '../answer-lines.ts';
 import type { Facts } from '../facts.ts';
+import type { LogLine } from '../log-buffer.ts';
 import type { LogRequest } from '../log-request.ts';
-import type { LogLine } from '../logs/log-buffer.ts';
 import type { Page } from '../page.ts';
-import type { Subject } from '../subject.ts';
+import { recordWants, whyWant } from '../subject-feeds.ts';
 import type { TextLine } from '../text-line.ts';
 import { textPage } from '../text-page.ts';
 import { resourceIn } from './describe-page.ts';
 import { descriptionLines, timeFormatOf } from './description-lines.ts';
-import { answerOf, gap, heading, problemLines, whyLines } from './lines.ts';
-import { recordWants, whyWant } from './subject-feeds.ts';
 
 export function taskPage(guid: string): Page {
   const subject: Subject = { kind: 'task', guid };

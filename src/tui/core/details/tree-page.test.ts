@@ -3,8 +3,8 @@ import { describe, expect, test } from 'vitest';
 import { drivePage } from '../../../../test/kit/tui/page-driver.ts';
 import { leadsTo } from '../../../../test/kit/tui/stub-pages.ts';
 import type { ViewRow } from '../../../api/views/view-shapes.ts';
+import type { Subject } from '../actions/subject.ts';
 import { unfoldedMax } from '../lists/view-events.ts';
-import type { Subject } from '../subject.ts';
 import { treePage } from './tree-page.ts';
 
 const rows = (want: string, all: readonly ViewRow[], matched = all.length) => {

@@ -1,13 +1,13 @@
 /** The cluster as a tree: LRPs with their instances, or a cell with its LRPs. */
 
 import type { ViewQuery, ViewRow } from '../../../api/views/view-shapes.ts';
+import { instanceNamed, type Subject, stateName, subjectName } from '../actions/subject.ts';
 import { type Facts, rowsOf } from '../facts.ts';
 import { cutRows } from '../lists/local-rows.ts';
+import { rowsPage } from '../lists/rows-page.ts';
 import { severityOf } from '../lists/view-state.ts';
 import { type Page, type Row, viewWant } from '../page.ts';
-import { resourceOf } from '../resources/resource.ts';
-import { rowsPage } from '../rows-page.ts';
-import { instanceNamed, type Subject, stateName, subjectName } from '../subject.ts';
+import { resourceOf } from '../resource.ts';
 import { localColumn } from '../table.ts';
 
 const columns = [

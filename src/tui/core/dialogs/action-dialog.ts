@@ -11,6 +11,7 @@ import type { ErrorBody } from '../../../base/core/errors.ts';
 import { wantedInstances } from '../../../model/desired-lrp.ts';
 import type { ProcessGuid } from '../../../model/ids.ts';
 import { instanceName } from '../../../model/instance-name.ts';
+import { problemText } from '../actions/subject.ts';
 import {
   type Data,
   type Page,
@@ -21,7 +22,6 @@ import {
   type Want,
 } from '../page.ts';
 import { lineEditor } from '../screen/line-editor.ts';
-import { problemText } from '../subject.ts';
 import { actionLines, drawAction } from './action-draw.ts';
 import { keyInAction, wrongField } from './action-keys.ts';
 import {

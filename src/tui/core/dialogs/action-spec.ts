@@ -1,10 +1,10 @@
 /** Defines the spec for a kind of change, and the state of its plan page. */
 import type { RouteView } from '../../../api/routes/edge-routes.ts';
-import { lostLoginTexts } from '../../../api/routes/route-text.ts';
 import type { Plan } from '../../../api/status/plan-shapes.ts';
 import type { Status } from '../../../api/status/status-shapes.ts';
 import type { RolloutView } from '../../../api/updates/rollout-routes.ts';
 import type { Millis } from '../../../model/ids.ts';
+import { lostLoginTexts } from '../../../wording/routes/route-text.ts';
 import type { CallEffect, Effect, Page, Want } from '../page.ts';
 import type { LineEditor } from '../screen/line-editor.ts';
 import type { Line, PlanParts } from './plan-lines.ts';

@@ -2,9 +2,9 @@
 
 import type { RouteInput, RouteName, RouteOutput } from '../../../api/endpoints.ts';
 import type { ErrorBody } from '../../../base/core/errors.ts';
+import { problemText } from '../actions/subject.ts';
 import { call, type Page, type PageContext, type PageEvent, type Turn } from '../page.ts';
 import { wrap } from '../screen/text.ts';
-import { problemText } from '../subject.ts';
 import { waitingText } from '../waiting.ts';
 import { dialogBase, drawBox } from './box.ts';
 import type { Line } from './plan-lines.ts';

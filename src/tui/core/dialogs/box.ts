@@ -2,10 +2,10 @@
 
 import { someOf } from '../../../base/core/text.ts';
 import type { ProcessGuid } from '../../../model/ids.ts';
+import { type Subject, subjectName, type Target } from '../actions/subject.ts';
 import type { Canvas, Rect } from '../screen/frame.ts';
 import { clip, widthOf } from '../screen/text.ts';
 import type { Theme } from '../screen/theme.ts';
-import { type Subject, subjectName, type Target } from '../subject.ts';
 import type { Line } from './plan-lines.ts';
 
 /** Maximum number of targets to list by name. The rest are shown as a count. */

@@ -2,8 +2,8 @@
 
 import { grouped, shellWord } from '../../../base/core/text.ts';
 import type { CellId } from '../../../model/ids.ts';
+import type { Target } from '../actions/subject.ts';
 import { call, type Page } from '../page.ts';
-import type { Target } from '../subject.ts';
 import { actionDialog } from './action-dialog.ts';
 import { reasonField } from './action-spec.ts';
 import { countOf, namesOf, targetLines, titleOf } from './box.ts';

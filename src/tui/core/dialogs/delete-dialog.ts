@@ -1,7 +1,7 @@
 /** Dialogs for removing LRPs, replacing instances, and cancelling or deleting tasks. */
 import type { TaskGuid } from '../../../model/ids.ts';
+import type { Target } from '../actions/subject.ts';
 import { type CallEffect, call, type Page } from '../page.ts';
-import type { Target } from '../subject.ts';
 import { actionDialog } from './action-dialog.ts';
 import { type ActionSpec, lostLoginLines, type Seen } from './action-spec.ts';
 import { guidOf, namesOf, targetLines, titleOf, typedFor } from './box.ts';

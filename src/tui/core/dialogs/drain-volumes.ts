@@ -1,7 +1,7 @@
 /** Describes what a drain does with the host's volumes. */
 
 import type { Plan } from '../../../api/status/plan-shapes.ts';
-import { sizeText } from '../../../api/volumes/volume-text.ts';
+import { sizeText } from '../../../wording/volumes/volume-text.ts';
 import { type Line, say } from './plan-lines.ts';
 
 export const movable = (plan: Plan | undefined) =>

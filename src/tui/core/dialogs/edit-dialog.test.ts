@@ -5,9 +5,9 @@ import { buildDesired } from '../../../../test/kit/builders.ts';
 import { drivePage } from '../../../../test/kit/tui/page-driver.ts';
 import { stubPages } from '../../../../test/kit/tui/stub-pages.ts';
 import { updatePlan } from '../../../../test/kit/tui/tui-update.ts';
-import { parse, stringify } from '../../../cli/yaml.ts';
+import { parse, stringify } from '../../../cli/session/yaml.ts';
+import type { Target } from '../actions/subject.ts';
 import type { Effect } from '../page.ts';
-import type { Target } from '../subject.ts';
 import { editDialog } from './edit-dialog.ts';
 
 const web: Target = { subject: { kind: 'lrp', guid: 'web' }, values: { desired: 3, running: 3 } };

@@ -1,9 +1,9 @@
 /** Edits an LRP's full definition, showing the diff and the plan before applying it. */
 
 import { changesNothing, editedText, readEdited, type Yaml } from '../../../client/core/edit-text.ts';
+import type { Target } from '../actions/subject.ts';
 import type { Page } from '../page.ts';
 import type { PageFactories } from '../pages.ts';
-import type { Target } from '../subject.ts';
 import { actionDialog } from './action-dialog.ts';
 import { changeSpec } from './edit-plan.ts';
 import { startEditing } from './editing.ts';

@@ -1,9 +1,9 @@
 import { expect, test } from 'vitest';
 import { drivePage } from '../../../../test/kit/tui/page-driver.ts';
 import type { ApplicationRow } from '../../../api/applications/application-shapes.ts';
+import type { Target } from '../actions/subject.ts';
 import { downDialog } from '../applications/application-dialogs.ts';
 import type { Page } from '../page.ts';
-import type { Target } from '../subject.ts';
 import { deleteDialog } from './delete-dialog.ts';
 import { scaleDialog, stopDialog } from './scale-dialog.ts';
 

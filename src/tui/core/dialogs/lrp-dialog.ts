@@ -1,8 +1,8 @@
 /** A dialog that loads an LRP's record first, then replaces itself with one built from that record. */
 
 import type { LrpView } from '../../../api/endpoints.ts';
+import { problemText, type Target } from '../actions/subject.ts';
 import { type Page, type PageEvent, poll, type Turn } from '../page.ts';
-import { problemText, type Target } from '../subject.ts';
 import { isEscape, notePage, waiting } from './ask-first.ts';
 import { guidOf } from './box.ts';
 

@@ -2,8 +2,8 @@
 
 import { grouped } from '../../../base/core/text.ts';
 import type { ProcessGuid } from '../../../model/ids.ts';
+import type { Target } from '../actions/subject.ts';
 import { call, type Page } from '../page.ts';
-import type { Target } from '../subject.ts';
 import { actionDialog } from './action-dialog.ts';
 import type { Values } from './action-spec.ts';
 import { countOf, guidOf, namesOf, targetLines, titleOf } from './box.ts';

@@ -1,7 +1,7 @@
 /** Dialogs for scaling LRPs (`5`, `+2`, `-1`, `x2`) and stopping them. */
 import { maxInstances } from '../../../model/instance-name.ts';
+import type { Target } from '../actions/subject.ts';
 import { type CallEffect, call, type Page } from '../page.ts';
-import type { Target } from '../subject.ts';
 import { actionDialog } from './action-dialog.ts';
 import { type ActionSpec, lostLoginLines, type Seen, type Values } from './action-spec.ts';
 import { countOf, guidOf, namesOf, targetLines, titleOf, typedFor } from './box.ts';

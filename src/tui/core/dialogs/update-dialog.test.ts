@@ -4,8 +4,8 @@ import { drivePage, type PageDriver } from '../../../../test/kit/tui/page-driver
 import { stubPages } from '../../../../test/kit/tui/stub-pages.ts';
 import { lrpView, rollout, updatePlan } from '../../../../test/kit/tui/tui-update.ts';
 import type { RolloutView } from '../../../api/updates/rollout-routes.ts';
+import type { Target } from '../actions/subject.ts';
 import type { Effect } from '../page.ts';
-import type { Target } from '../subject.ts';
 import { abortDialog, imageDialog, rollbackDialog } from './update-dialog.ts';
 
 const target: Target = { subject: { kind: 'lrp', guid: 'shop-api' }, values: {} };

@@ -1,17 +1,17 @@
 /** Dialogs that change what an LRP runs: a new image, an edited definition or a rollback. */
 
 import type { LrpView, RouteInput } from '../../../api/endpoints.ts';
-import { personOf } from '../../../api/status/event-text.ts';
 import type { Plan } from '../../../api/status/plan-shapes.ts';
-import { differenceText } from '../../../api/updates/definition-diff.ts';
 import type { RolloutView } from '../../../api/updates/rollout-routes.ts';
 import { plural } from '../../../base/core/text.ts';
 import type { ProcessGuid } from '../../../model/ids.ts';
 import { imageProblem } from '../../../model/image-reference.ts';
 import { instanceName } from '../../../model/instance-name.ts';
+import { personOf } from '../../../wording/status/event-text.ts';
+import { differenceText } from '../../../wording/updates/definition-diff.ts';
+import type { Target } from '../actions/subject.ts';
 import { type CallEffect, call, type Page } from '../page.ts';
 import type { PageFactories } from '../pages.ts';
-import type { Target } from '../subject.ts';
 import { isUpdateInProgress } from '../updates/update-facts.ts';
 import { actionDialog } from './action-dialog.ts';
 import type { ActionSpec, Seen, Values } from './action-spec.ts';

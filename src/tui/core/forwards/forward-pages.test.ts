@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import { drivePage } from '../../../../test/kit/tui/page-driver.ts';
-import type { Target } from '../subject.ts';
+import type { Target } from '../actions/subject.ts';
 import { forwardDialog, forwardsPage, type ShownForward, wholeTarget } from './forward-pages.ts';
 
 const dialogOf = (target: Target) => drivePage(forwardDialog(target));

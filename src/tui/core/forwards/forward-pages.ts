@@ -5,14 +5,14 @@ import { SkepError } from '../../../base/core/errors.ts';
 import { someOf } from '../../../base/core/text.ts';
 import { knownPorts, offeredPair, parsePortPair, portPairForms } from '../../../client/core/port-pair.ts';
 import { lrpNameOf } from '../../../model/application-names.ts';
-import type { Command } from '../app/command-settings.ts';
+import { subjectName, type Target } from '../actions/subject.ts';
+import type { Command } from '../command.ts';
 import { actionDialog } from '../dialogs/action-dialog.ts';
 import type { Field } from '../dialogs/action-spec.ts';
 import { say } from '../dialogs/plan-lines.ts';
 import { copies } from '../keys.ts';
+import { rowsPage } from '../lists/rows-page.ts';
 import { type Effect, type ForwardRequest, type Page, poll, type Row } from '../page.ts';
-import { rowsPage } from '../rows-page.ts';
-import { subjectName, type Target } from '../subject.ts';
 import { localColumn } from '../table.ts';
 
 /** An entry in the `forwards` feed. */

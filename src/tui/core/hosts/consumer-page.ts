@@ -4,7 +4,7 @@ import type { DiskConsumer, FileSystemUsage } from '../../../api/cells/host-insp
 import { fileSystemText, searchFromPercent, unlistedName } from '../../../api/cells/host-inspection.ts';
 import { formatBytes, shellWord } from '../../../base/core/text.ts';
 import type { Page } from '../page.ts';
-import { resourceOf } from '../resources/resource.ts';
+import { resourceOf } from '../resource.ts';
 import type { TextLine } from '../text-line.ts';
 import { textPage } from '../text-page.ts';
 

@@ -4,7 +4,8 @@ import type { DiskConsumer, FileSystemUsage } from '../../../api/cells/host-insp
 import { freeSpaceText, usedPercent } from '../../../api/cells/host-inspection.ts';
 import { formatBytes } from '../../../base/core/text.ts';
 import { volumeIdOf } from '../../../model/volume-use.ts';
-import { answerOf } from '../details/lines.ts';
+import { instanceNamed } from '../actions/subject.ts';
+import { answerOf } from '../answer-lines.ts';
 import { say } from '../dialogs/plan-lines.ts';
 import { commandQuestion } from '../dialogs/question.ts';
 import { asks, copies, opens } from '../keys.ts';
@@ -13,7 +14,6 @@ import type { Does, Row } from '../page.ts';
 import type { PageFactories } from '../pages.ts';
 import { levelRole } from '../screen/meter.ts';
 import type { Role } from '../screen/theme.ts';
-import { instanceNamed } from '../subject.ts';
 import { localColumn } from '../table.ts';
 import { volumePage } from '../volumes/volume-pages.ts';
 import { waitingText } from '../waiting.ts';

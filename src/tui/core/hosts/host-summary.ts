@@ -2,10 +2,10 @@
 
 import { composeProjectText } from '../../../api/applications/compose-projects.ts';
 import { diskSummary, usedPercent } from '../../../api/cells/host-inspection.ts';
-import { groupsOfHost, problemGroups, withOutages } from '../../../api/status/problem-groups.ts';
 import type { CellId } from '../../../model/ids.ts';
 import type { Fact } from '../../../wording/descriptions/description.ts';
-import { answerOf, withLocalTimes } from '../details/lines.ts';
+import { groupsOfHost, problemGroups, withOutages } from '../../../wording/status/problem-groups.ts';
+import { answerOf, withLocalTimes } from '../answer-lines.ts';
 import type { Facts } from '../facts.ts';
 import type { PageContext, Want } from '../page.ts';
 import { poll } from '../page.ts';

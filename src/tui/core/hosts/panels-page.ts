@@ -1,9 +1,9 @@
 /** Three lists on one page. Tab or a click moves the focus, and the focused list gets the keys. */
 
+import { drawBar } from '../bar.ts';
 import type { DrawContext, Effect, Page, PageContext, PageEvent, Turn } from '../page.ts';
 import type { Canvas, Rect } from '../screen/frame.ts';
 import type { Size } from '../screen/key.ts';
-import { drawBar } from '../split/bar.ts';
 
 const names = ['disks', 'instances', 'processes'] as const;
 type PanelName = (typeof names)[number];

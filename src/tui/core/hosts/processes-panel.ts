@@ -2,7 +2,7 @@
 
 import { formatBytes } from '../../../base/core/text.ts';
 import type { CellId } from '../../../model/ids.ts';
-import { answerOf } from '../details/lines.ts';
+import { answerOf } from '../answer-lines.ts';
 import { copies, inform } from '../keys.ts';
 import type { Content, RowsContext } from '../lists/list-spec.ts';
 import type { Want } from '../page.ts';

@@ -1,5 +1,5 @@
 /** Three getting-started commands, shown in the LRP list until the cluster has three LRPs. */
-import type { ActionId } from '../actions.ts';
+import type { ActionId } from '../actions/actions.ts';
 import type { Effect } from '../page.ts';
 import type { Canvas } from '../screen/frame.ts';
 import { clip, wrap } from '../screen/text.ts';

@@ -9,7 +9,7 @@ import type { ErrorBody } from '../../../base/core/errors.ts';
 import type { Facts } from '../facts.ts';
 import type { CallEffect, Keys, Page, PageContext, Row, Want } from '../page.ts';
 import type { ListRequest } from '../pages.ts';
-import type { Resource } from '../resources/resource.ts';
+import type { Resource } from '../resource.ts';
 import type { Glyphs } from '../screen/theme.ts';
 import type { TextLine } from '../text-line.ts';
 

@@ -1,9 +1,9 @@
 /** Stores the responses from which a list builds its rows locally. */
 
+import { problemText } from '../actions/subject.ts';
 import { type Facts, factsWith } from '../facts.ts';
 import type { CallEffect, Data, PageContext, PageEvent, Want } from '../page.ts';
 import { asciiGlyphs } from '../screen/theme.ts';
-import { problemText } from '../subject.ts';
 import type { Content, RowsContext, Source } from './list-spec.ts';
 
 export interface Answers {

@@ -4,7 +4,7 @@ import { expect, test } from 'vitest';
 import { stubPages } from '../../../../test/kit/tui/stub-pages.ts';
 import { driveTui } from '../../../../test/kit/tui/tui-app.ts';
 import { now, viewData } from '../../../../test/kit/tui/tui-data.ts';
-import type { ActionId } from '../actions.ts';
+import type { ActionId } from '../actions/actions.ts';
 import { contextOf, topOf } from '../app/app-model.ts';
 import { perform } from '../keys.ts';
 import type { Effect } from '../page.ts';

@@ -3,7 +3,7 @@
 import type { ViewRow } from '../../../api/views/view-shapes.ts';
 import { plural } from '../../../base/core/text.ts';
 import type { Millis } from '../../../model/ids.ts';
-import type { ActionId } from '../actions.ts';
+import type { ActionId } from '../actions/actions.ts';
 import { skipMax } from '../columns-layout.ts';
 import { factsFor, problemOf, viewOf } from '../facts.ts';
 import { warn } from '../keys.ts';

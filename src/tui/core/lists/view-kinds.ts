@@ -1,13 +1,13 @@
 /** The server-sorted lists: their titles, commands and row subjects. */
 
 import type { ViewKind, ViewRow } from '../../../api/views/view-shapes.ts';
+import { instanceNamed, type Subject } from '../actions/subject.ts';
 import { questionOfEvent } from '../details/story-page.ts';
 import { copies, opens } from '../keys.ts';
 import type { Keys, Page, Row } from '../page.ts';
 import type { ListRequest, PageFactories } from '../pages.ts';
-import { resourceOf } from '../resources/resource.ts';
+import { resourceOf } from '../resource.ts';
 import { splitPage } from '../split/split-page.ts';
-import { instanceNamed, type Subject } from '../subject.ts';
 import { listPage } from './view-page.ts';
 
 interface ListKind {

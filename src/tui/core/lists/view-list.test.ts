@@ -7,7 +7,7 @@ import { describe, expect, test } from 'vitest';
 import { answerView } from '../../../../test/kit/tui/view-server.ts';
 import type { ViewKind, ViewRow } from '../../../api/views/view-shapes.ts';
 import type { Millis } from '../../../model/ids.ts';
-import type { ActionId } from '../actions.ts';
+import type { ActionId } from '../actions/actions.ts';
 import {
   aged,
   anchorOf,

@@ -10,9 +10,9 @@ import {
   windowRowsMax,
 } from '../../../api/views/view-shapes.ts';
 import type { Millis } from '../../../model/ids.ts';
-import type { ActionId } from '../actions.ts';
+import type { ActionId } from '../actions/actions.ts';
+import type { PageKind } from '../actions/subject.ts';
 import type { Row } from '../page.ts';
-import type { PageKind } from '../subject.ts';
 import { moved, settled } from '../table-cursor.ts';
 
 export interface ViewList {

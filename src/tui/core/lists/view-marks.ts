@@ -1,6 +1,6 @@
 /** Marks rows of a list by key, so that new data, filters and sorting do not change the marks. */
 import type { ViewRow } from '../../../api/views/view-shapes.ts';
-import type { ActionId } from '../actions.ts';
+import type { ActionId } from '../actions/actions.ts';
 import { warn } from '../keys.ts';
 import { cursorRow, wentTo } from './view-list.ts';
 import { marksMax, type ViewState, type ViewStep } from './view-state.ts';

@@ -7,7 +7,7 @@ import { now, viewData } from '../../../../test/kit/tui/tui-data.ts';
 import { answerView } from '../../../../test/kit/tui/view-server.ts';
 import { type ViewKind, type ViewMessage, type ViewRow, viewKinds } from '../../../api/views/view-shapes.ts';
 import type { Millis } from '../../../model/ids.ts';
-import { actionIds, actions } from '../actions.ts';
+import { actionIds, actions } from '../actions/actions.ts';
 import { wantsOf } from '../app/app.ts';
 import { contextOf } from '../app/app-model.ts';
 import type { Want } from '../page.ts';

@@ -2,7 +2,7 @@
 
 import { plural } from '../../../base/core/text.ts';
 import type { Millis } from '../../../model/ids.ts';
-import { type ActionId, actions, moving, scrolling, tabling } from '../actions.ts';
+import { type ActionId, actions, cursorActions, scrollActions, tableActions } from '../actions/actions.ts';
 import { valueText } from '../columns-format.ts';
 import { copies, perform, takesOneRow } from '../keys.ts';
 import type { DrawContext, Keys, Page, PageContext, Row } from '../page.ts';
@@ -12,11 +12,11 @@ import type { Theme } from '../screen/theme.ts';
 import { drawTable } from '../table.ts';
 import { positionText } from '../table-cursor.ts';
 import type { TextLine } from '../text-line.ts';
-import { updateNote, withoutDefinition } from '../updates/two-definitions.ts';
 import { waitingText } from '../waiting.ts';
 import { drawFirstCommands, tutorialRows } from './first-commands.ts';
 import type { ListSpec } from './list-spec.ts';
 import { sourceWants } from './local-source.ts';
+import { updateNote, withoutDefinition } from './two-definitions.ts';
 import { remade, viewEvent } from './view-events.ts';
 import { cursorRow, rowAt } from './view-list.ts';
 import {
@@ -57,7 +57,7 @@ function pageOf(state: ViewState): Page {
         ? sourceWants(source, state)
         : [],
     actions: () => (isEmpty ? lessonActions : actionsOf(spec)),
-    quiet: source && [...tabling, 'fold'],
+    quiet: source && [...tableActions, 'fold'],
     // Marking advances the cursor, possibly to a row of another kind.
     resource: resources[0] && resources[0].kind !== here?.kind ? resources[0] : here,
     marked: resources,
@@ -107,10 +107,10 @@ function rowKeys(keys: Keys, marked: readonly Row[]): Keys {
 }
 
 function actionsOf({ request, source }: ListSpec): readonly ActionId[] {
-  if (source?.isDrawing) return moving;
+  if (source?.isDrawing) return cursorActions;
   const lacking: readonly ActionId[] =
     request === undefined ? ['columns'] : hasStates(request.kind) ? [] : ['faults', 'sortState'];
-  return [...scrolling, 'fold', ...tabling.filter((id) => !lacking.includes(id))];
+  return [...scrollActions, 'fold', ...tableActions.filter((id) => !lacking.includes(id))];
 }
 
 /** Counts the header, the rows, a blank line and the tutorial if it is shown. */

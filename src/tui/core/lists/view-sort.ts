@@ -1,7 +1,7 @@
 /** Sorts a list by any column. The choice also applies to later lists of the same kind. */
 
 import type { ViewColumn } from '../../../api/views/view-columns.ts';
-import type { ActionId } from '../actions.ts';
+import type { ActionId } from '../actions/actions.ts';
 import { warn } from '../keys.ts';
 import type { PageContext } from '../page.ts';
 import type { Sort } from '../table.ts';

@@ -8,8 +8,8 @@ import {
   viewColumns,
 } from '../../../api/views/view-columns.ts';
 import type { ViewKind, ViewQuery, ViewRow } from '../../../api/views/view-shapes.ts';
-import { timedWhy } from '../../../api/workloads/row-health.ts';
 import type { Millis } from '../../../model/ids.ts';
+import { reasonWithTimes } from '../../../wording/workloads/row-health.ts';
 import { columnsFor, formatClock } from '../columns-format.ts';
 import { noFacts } from '../facts.ts';
 import type { Effect, PageContext } from '../page.ts';
@@ -17,10 +17,10 @@ import type { ListRequest } from '../pages.ts';
 import { type Sort, visibleRows } from '../table.ts';
 import { positionText } from '../table-cursor.ts';
 import type { TextLine } from '../text-line.ts';
-import { withDefinitions } from '../updates/two-definitions.ts';
 import { tutorialLrpsMax } from './first-commands.ts';
 import type { Content, ListSpec } from './list-spec.ts';
 import type { Answers } from './local-source.ts';
+import { withDefinitions } from './two-definitions.ts';
 import { anchorOf, emptyList, type RowsMessage, type ViewList } from './view-list.ts';
 
 export interface ViewState {
@@ -160,7 +160,7 @@ export function severityOf(kind: ViewKind, { values }: ViewRow): Severity | unde
 
 /** The reason that a row shows. Some rows have only a short reason or a state. */
 export function reasonOf(kind: ViewKind, row: ViewRow, now: Millis): string {
-  const text = timedWhy(row.values, now);
+  const text = reasonWithTimes(row.values, now);
   if (text !== '' || severityOf(kind, row) === 'ok') return text;
   return String(row.values['reason'] || (row.values['state'] ?? ''));
 }

@@ -3,8 +3,8 @@
 import type { LogSearch } from '../../../api/logs/log-search.ts';
 import { type CompileLinear, expressionOf } from '../../../base/core/expression.ts';
 import { plainText } from '../../../base/core/log-text.ts';
-import type { LogLine } from './log-buffer.ts';
-import { chunkIndex, firstLine, type LogBuffer, type LogChunk } from './log-buffer.ts';
+import type { LogLine } from '../log-buffer.ts';
+import { chunkIndex, firstLine, type LogBuffer, type LogChunk } from '../log-buffer.ts';
 import { fieldExpression } from './structured.ts';
 
 /** Only this much of a line is searched. A line of megabytes must not block the screen. */

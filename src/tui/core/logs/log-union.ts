@@ -1,5 +1,5 @@
 /** Merges a page's log lines with lines of the same logs from another source. */
-import type { LogLine } from './log-buffer.ts';
+import type { LogLine } from '../log-buffer.ts';
 
 const keyOf = ({ at, source, stream, text }: LogLine): string => `${at} ${source} ${stream} ${text}`;
 

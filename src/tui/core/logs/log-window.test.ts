@@ -1,7 +1,7 @@
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
-import type { LogLine } from './log-buffer.ts';
-import { appendLines, emptyLogBuffer } from './log-buffer.ts';
+import type { LogLine } from '../log-buffer.ts';
+import { appendLines, emptyLogBuffer } from '../log-buffer.ts';
 import { heightOf } from './log-layout.ts';
 import { LogSelection } from './log-selection.ts';
 import { type LogPlace, type LogWindow, movedDown, movedUp, placeOfEnd } from './log-window.ts';

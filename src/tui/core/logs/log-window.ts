@@ -1,5 +1,5 @@
 /** The part of a log that is on the screen. Scrolling lays out only the lines that it passes. */
-import { firstLine, type LogBuffer, lineAt } from './log-buffer.ts';
+import { firstLine, type LogBuffer, lineAt } from '../log-buffer.ts';
 import { heightOf, type LineLayout } from './log-layout.ts';
 import type { LogSelection } from './log-selection.ts';
 

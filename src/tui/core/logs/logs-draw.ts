@@ -1,13 +1,13 @@
 /** Draws a logs page: times, names and text. */
 
 import type { ColourDepth } from '../consoles/panes-terminal.ts';
+import type { LogLine } from '../log-buffer.ts';
+import { lineAt } from '../log-buffer.ts';
 import type { DrawContext, Settings } from '../page.ts';
 import type { Canvas } from '../screen/frame.ts';
 import { clip } from '../screen/text.ts';
 import type { Theme } from '../screen/theme.ts';
 import { roleOfName } from '../screen/theme.ts';
-import type { LogLine } from './log-buffer.ts';
-import { lineAt } from './log-buffer.ts';
 import { drawLogLine, heightOf } from './log-layout.ts';
 import { keptPlace, type LogWindow, placeOfEnd } from './log-window.ts';
 import { gutterOf, type LogsState, prefixText, prefixWidth, timeWidth, windowOf } from './logs-state.ts';

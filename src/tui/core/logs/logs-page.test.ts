@@ -2,13 +2,13 @@ import fc from 'fast-check';
 import { RE2JS } from 're2js';
 import { describe, expect, test } from 'vitest';
 import { linearExpression } from '../../../base/linear-expression.ts';
-import type { ActionId } from '../actions.ts';
+import type { ActionId } from '../actions/actions.ts';
+import type { LogLine } from '../log-buffer.ts';
+import { appendLines, emptyLogBuffer, firstLine, lineAt, linesOf } from '../log-buffer.ts';
 import type { DrawContext, Effect, Page, PageContext } from '../page.ts';
 import { attrOf, canvasOf, createFrame, type Frame, frameText } from '../screen/frame.ts';
 import { palettes } from '../screen/palettes.ts';
 import { themeOf, unicodeGlyphs } from '../screen/theme.ts';
-import type { LogLine } from './log-buffer.ts';
-import { appendLines, emptyLogBuffer, firstLine, lineAt, linesOf } from './log-buffer.ts';
 import { logsPage } from './logs-page.ts';
 
 const theme = themeOf('dark', palettes.dark, unicodeGlyphs);

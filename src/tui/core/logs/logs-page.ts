@@ -3,12 +3,12 @@
 import type { CompileLinear } from '../../../base/core/expression.ts';
 import { plainText } from '../../../base/core/log-text.ts';
 import { withSidecarName } from '../../../model/sidecar-use.ts';
-import { type ActionId, scrolling } from '../actions.ts';
+import { type ActionId, scrollActions } from '../actions/actions.ts';
 import { warn } from '../keys.ts';
+import { appendLines, emptyLogBuffer, type LogLine, lineAt, linesOf } from '../log-buffer.ts';
 import { freshLines, type LogRequest, requestAfter, resumeOf } from '../log-request.ts';
 import type { Data, Effect, Page, PageContext, PageEvent, Turn, Want } from '../page.ts';
 import type { Size } from '../screen/key.ts';
-import { appendLines, emptyLogBuffer, type LogLine, lineAt, linesOf } from './log-buffer.ts';
 import { patternOf } from './log-selection.ts';
 import { keptPlace, type LogPlace, movedDown, movedUp, placeOfEnd, placeOfStart } from './log-window.ts';
 import { drawLogs, timeText } from './logs-draw.ts';
@@ -109,7 +109,7 @@ const logActions: readonly ActionId[] = [
   'logClear',
   'copy',
   'escape',
-  ...scrolling,
+  ...scrollActions,
 ];
 
 function turnOf(state: LogsState, event: PageEvent, context: PageContext): Turn {

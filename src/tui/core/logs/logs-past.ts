@@ -2,9 +2,6 @@
 
 import { missingText } from '../../../api/logs/log-filter.ts';
 import type { LogSearch } from '../../../api/logs/log-search.ts';
-import { type LogRequest, requestAfter } from '../log-request.ts';
-import type { PageContext } from '../page.ts';
-import type { Size } from '../screen/key.ts';
 import {
   appendLines,
   emptyLogBuffer,
@@ -13,7 +10,10 @@ import {
   lineAt,
   linesOf,
   logBounds,
-} from './log-buffer.ts';
+} from '../log-buffer.ts';
+import { type LogRequest, requestAfter } from '../log-request.ts';
+import type { PageContext } from '../page.ts';
+import type { Size } from '../screen/key.ts';
 import { unionOf } from './log-union.ts';
 import { keptPlace, movedUp, placeOfEnd, placeOfStart } from './log-window.ts';
 import { dayText, secondText } from './logs-draw.ts';

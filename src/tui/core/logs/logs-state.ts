@@ -2,11 +2,11 @@
 
 import type { CompileLinear } from '../../../base/core/expression.ts';
 import { grouped } from '../../../base/core/text.ts';
+import type { LogLine } from '../log-buffer.ts';
+import { emptyLogBuffer, type LogBuffer } from '../log-buffer.ts';
 import type { LogRequest, LogResume } from '../log-request.ts';
 import type { Size } from '../screen/key.ts';
 import { widthOf } from '../screen/text.ts';
-import type { LogLine } from './log-buffer.ts';
-import { emptyLogBuffer, type LogBuffer } from './log-buffer.ts';
 import { type LogPattern, type LogSelection, selectionOf } from './log-selection.ts';
 import type { LogPlace, LogWindow } from './log-window.ts';
 import { type StoredPart, storedPartFrom } from './stored-part.ts';

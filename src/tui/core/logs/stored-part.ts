@@ -1,6 +1,6 @@
 /** A logs page's state and queries for the logs stored on cells. */
 import type { LogSearch, MissingLogs } from '../../../api/logs/log-search.ts';
-import type { LogLine } from './log-buffer.ts';
+import type { LogLine } from '../log-buffer.ts';
 
 export interface StoredAsk {
   /** `match` requests the last matching line before the loaded ones. */

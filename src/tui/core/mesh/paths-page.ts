@@ -2,13 +2,13 @@
 
 import type { RouteOutput } from '../../../api/endpoints.ts';
 import type { MeshPath } from '../../../api/mesh/path-routes.ts';
-import { noMeshText, pathName, pathSeverity, wayText } from '../../../api/mesh/path-text.ts';
 import { calmSpan } from '../../../base/core/words.ts';
-import type { Command } from '../app/command-settings.ts';
+import { noMeshText, pathName, pathSeverity, pathStateText } from '../../../wording/mesh/path-text.ts';
+import type { Command } from '../command.ts';
 import { copies } from '../keys.ts';
 import { brokenFirst } from '../lists/local-rows.ts';
+import { rowsPage } from '../lists/rows-page.ts';
 import { type Page, poll, type Row } from '../page.ts';
-import { rowsPage } from '../rows-page.ts';
 import { localColumn } from '../table.ts';
 
 type Answer = RouteOutput<'listPaths'>;
@@ -33,7 +33,7 @@ function rowOf(path: MeshPath, { hosts }: Answer): Row {
     key: name,
     values: {
       name,
-      way: wayText(path),
+      way: pathStateText(path),
       roundTrip: roundTripMs === undefined ? null : Math.ceil(roundTripMs),
       handshake: handshakeAgeMs === undefined ? '-' : calmSpan(handshakeAgeMs),
       mtu: String(largestPacket ?? '-'),

@@ -2,9 +2,9 @@
 import { type MetricHistory, minuteMs, type Point } from '../../../api/metrics/history-shapes.ts';
 import { totalOf } from '../../../api/metrics/points.ts';
 import { formatBytes } from '../../../base/core/text.ts';
-import { formatPercent } from '../details/chart.ts';
+import type { MetricSubject } from '../actions/subject.ts';
+import { formatPercent } from '../chart.ts';
 import type { Role } from '../screen/theme.ts';
-import type { MetricSubject } from '../subject.ts';
 
 export interface MetricChart {
   readonly title: string;

@@ -3,12 +3,12 @@ import { type MetricHistory, minuteMs } from '../../../api/metrics/history-shape
 import type { ErrorBody } from '../../../base/core/errors.ts';
 import { shellWord, someLines } from '../../../base/core/text.ts';
 import { spanOf } from '../../../base/core/words.ts';
-import type { ActionId } from '../actions.ts';
-import { withLocalTimes } from '../details/lines.ts';
+import type { ActionId } from '../actions/actions.ts';
+import { type MetricSubject, problemText } from '../actions/subject.ts';
+import { withLocalTimes } from '../answer-lines.ts';
 import { type DrawContext, type Page, type PageContext, type PageEvent, poll, type Turn } from '../page.ts';
 import type { Canvas } from '../screen/frame.ts';
 import { clip } from '../screen/text.ts';
-import { type MetricSubject, problemText } from '../subject.ts';
 import type { TextLine } from '../text-line.ts';
 import { waitingText } from '../waiting.ts';
 import { chartsOfHistory, type MetricChart, stepsOf } from './metric-charts.ts';

@@ -2,13 +2,13 @@
 
 import type { StoreMetrics } from '../../../api/status/doctor-shapes.ts';
 import type { Status } from '../../../api/status/status-shapes.ts';
-import { lastChangeLine, quorumLine } from '../../../api/status/status-text.ts';
 import type { Severity } from '../../../api/views/view-columns.ts';
 import { formatBytes } from '../../../base/core/text.ts';
 import { roughSpan } from '../../../base/core/words.ts';
 import { type BrainSettings, defaultBrainSettings } from '../../../model/cell-spec.ts';
 import type { Millis } from '../../../model/ids.ts';
-import { answerOf, eventsOf, gap, problemLines, tableLines } from '../details/lines.ts';
+import { lastChangeLine, quorumLine } from '../../../wording/status/status-text.ts';
+import { answerOf, eventsOf, gap, problemLines, tableLines } from '../answer-lines.ts';
 import type { Facts } from '../facts.ts';
 import type { Page, PageContext, Want } from '../page.ts';
 import type { Role } from '../screen/theme.ts';

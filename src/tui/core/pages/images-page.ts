@@ -1,13 +1,13 @@
 /** Lists the images of each cell. You can remove one, or go to its cell. */
 
 import type { ImageList, ImageRow } from '../../../api/images/image-list-routes.ts';
-import { imageTitle, imageUsers, shortImageId } from '../../../api/images/image-rows.ts';
+import { imageTitle, imageUsers, shortImageId } from '../../../wording/images/image-rows.ts';
 import { actionDialog } from '../dialogs/action-dialog.ts';
 import { say } from '../dialogs/plan-lines.ts';
 import { asks, copies, opens } from '../keys.ts';
+import { rowsPage } from '../lists/rows-page.ts';
 import { call, type Page, poll, type Row } from '../page.ts';
 import type { PageFactories } from '../pages.ts';
-import { rowsPage } from '../rows-page.ts';
 import { localColumn } from '../table.ts';
 
 /** Polls rarely, because each request makes every cell query its engine. */

@@ -1,33 +1,33 @@
 /** Lists problems grouped by cause, each with its effects and a row per fix. */
 
-import { fixCost } from '../../../api/status/fix-costs.ts';
 import { kindOfCode } from '../../../api/status/problem-codes.ts';
+import type { Problem, Status } from '../../../api/status/status-shapes.ts';
+import type { Way } from '../../../base/core/advice.ts';
+import { commandText, currentSpelling } from '../../../base/core/advice.ts';
+import { roughSpan } from '../../../base/core/words.ts';
+import { volumeIdOf } from '../../../model/volume-use.ts';
+import { fixCost } from '../../../wording/status/fix-costs.ts';
 import {
   groupsOfHost,
   isFailingOver,
   type ProblemGroup,
   problemGroups,
   problemKey,
-} from '../../../api/status/problem-groups.ts';
-import type { Problem, Status } from '../../../api/status/status-shapes.ts';
-import type { Way } from '../../../base/core/advice.ts';
-import { commandText, currentSpelling } from '../../../base/core/advice.ts';
-import { roughSpan } from '../../../base/core/words.ts';
-import { volumeIdOf } from '../../../model/volume-use.ts';
-import { actions } from '../actions.ts';
+} from '../../../wording/status/problem-groups.ts';
+import { actions } from '../actions/actions.ts';
+import { problemText, type Subject } from '../actions/subject.ts';
 import { muteDialog } from '../alerts/alert-dialogs.ts';
-import type { Command } from '../app/command-settings.ts';
-import { withLocalTimes } from '../details/lines.ts';
+import { withLocalTimes } from '../answer-lines.ts';
+import type { Command } from '../command.ts';
 import { say } from '../dialogs/plan-lines.ts';
 import { commandQuestion } from '../dialogs/question.ts';
 import { rowsOf } from '../facts.ts';
 import { asks, copies } from '../keys.ts';
+import { rowsPage } from '../lists/rows-page.ts';
 import { reasonOf } from '../lists/view-state.ts';
 import { type Keys, type Page, type PageContext, poll, type Row, viewWant } from '../page.ts';
 import type { PageFactories } from '../pages.ts';
-import { resourceOf } from '../resources/resource.ts';
-import { rowsPage } from '../rows-page.ts';
-import { problemText, type Subject } from '../subject.ts';
+import { resourceOf } from '../resource.ts';
 import { localColumn } from '../table.ts';
 import type { TextLine } from '../text-line.ts';
 import { takeoverDialog } from '../volumes/volume-dialogs.ts';

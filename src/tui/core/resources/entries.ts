@@ -1,13 +1,13 @@
 /** Action table entries shared by several resource kinds. */
 
 import { instanceName } from '../../../model/instance-name.ts';
-import type { ActionId } from '../actions.ts';
+import type { ActionId } from '../actions/actions.ts';
+import type { Target } from '../actions/subject.ts';
 import { askFirst, refusalPage } from '../dialogs/ask-first.ts';
 import { asks, copies, opens, perform } from '../keys.ts';
 import type { ConsoleRequest, Does, Page, PageContext } from '../page.ts';
 import type { PageFactories } from '../pages.ts';
-import type { Target } from '../subject.ts';
-import { chartOf, logRequestOf, lrpsOf, type Resource } from './resource.ts';
+import { chartOf, logRequestOf, lrpsOf, type Resource } from '../resource.ts';
 
 export interface Acting<T> {
   /** The marked resources, or the selected one if none are marked. */

@@ -1,18 +1,13 @@
 /** Explains a resource's current state, or what happened to it at a given time. Used by both the page and the pane. */
 
+import { subjectName } from '../actions/subject.ts';
+import { answerOf, problemLines } from '../answer-lines.ts';
 import { applicationReasons } from '../applications/application-lines.ts';
 import { whyText } from '../details/describe-page.ts';
-import { answerOf, problemLines } from '../details/lines.ts';
 import { severalText } from '../details/several-page.ts';
 import { storyText } from '../details/story-page.ts';
 import type { Facts } from '../facts.ts';
 import { type PageContext, poll, type Want } from '../page.ts';
-import { routeText } from '../routes/route-page.ts';
-import { scheduleLines } from '../schedules/schedule-lines.ts';
-import { subjectName } from '../subject.ts';
-import type { TextLine } from '../text-line.ts';
-import type { TextSpec } from '../text-page.ts';
-import { volumeDetails } from '../volumes/volume-lines.ts';
 import {
   applicationResource,
   lrpsOf,
@@ -20,7 +15,12 @@ import {
   routeResource,
   scheduleResource,
   volumeResource,
-} from './resource.ts';
+} from '../resource.ts';
+import { routeText } from '../routes/route-page.ts';
+import { scheduleLines } from '../schedules/schedule-lines.ts';
+import type { TextLine } from '../text-line.ts';
+import type { TextSpec } from '../text-page.ts';
+import { volumeDetails } from '../volumes/volume-lines.ts';
 
 const everyMs = 2_000;
 /** Limits the number of timelines, because each makes cells search their files. */

@@ -3,10 +3,11 @@
  * use this table.
  */
 
-import { hostShellIsOff } from '../../../api/cells/host-shell.ts';
-import { standbyCopyOf } from '../../../api/volumes/standby.ts';
 import type { VolumeView } from '../../../api/volumes/volume-routes.ts';
-import { inUse } from '../../../api/volumes/volume-text.ts';
+import { standbyCopyOf } from '../../../rules/standby.ts';
+import { hostShellIsOff } from '../../../wording/cells/host-shell.ts';
+import { volumeInUseError } from '../../../wording/volumes/volume-text.ts';
+import { problemText, type Target } from '../actions/subject.ts';
 import {
   downDialog,
   editApplicationDialog,
@@ -18,9 +19,15 @@ import { refusalPage } from '../dialogs/ask-first.ts';
 import { forwardDialog, forwardsPage } from '../forwards/forward-pages.ts';
 import { asks, opens, prompts, runs } from '../keys.ts';
 import type { Does, Page } from '../page.ts';
+import {
+  lrpsOf,
+  type Resource,
+  type ResourceKind,
+  type Resources,
+  type SubjectResource,
+} from '../resource.ts';
 import { removeRouteDialog, targetsDialog } from '../routes/route-dialogs.ts';
 import { runsPage, scheduleDialog } from '../schedules/schedule-pages.ts';
-import { problemText, type Target } from '../subject.ts';
 import { applicationRollbackDialog, serviceRollbackDialog } from '../updates/quick-rollback.ts';
 import { removeDialog, standbyOffDialog } from '../volumes/remove-dialogs.ts';
 import {
@@ -53,13 +60,6 @@ import {
   routesTo,
   text,
 } from './entries.ts';
-import {
-  lrpsOf,
-  type Resource,
-  type ResourceKind,
-  type Resources,
-  type SubjectResource,
-} from './resource.ts';
 
 const inPane = { kind: 'shell' } as const;
 const onScreen = { kind: 'shell', full: true } as const;
@@ -278,7 +278,7 @@ const volume: Entries<Volume> = {
   cellOf,
   delete: ({ name, volume: one }, { context }) =>
     asks(() => {
-      const refusal = inUse(one, one.homeState === 'away');
+      const refusal = volumeInUseError(one, one.homeState === 'away');
       return refusal ? refusalPage(`Remove ${name}`, problemText(refusal)) : removeDialog(one, context.now);
     }),
   copy,

@@ -1,10 +1,10 @@
 /** Resolves key handlers for the selected resources. */
-import { type ActionId, actions } from '../actions.ts';
+import { type ActionId, actions } from '../actions/actions.ts';
 import { takesOneRow } from '../keys.ts';
 import type { Does, Keys, Page, PageContext } from '../page.ts';
 import type { PageFactories } from '../pages.ts';
+import type { Resource, ResourceKind } from '../resource.ts';
 import type { ResourceEntry } from './entries.ts';
-import type { Resource, ResourceKind } from './resource.ts';
 import { resourceActions } from './resource-actions.ts';
 
 export const kindsWith = (action: ActionId): readonly ResourceKind[] =>

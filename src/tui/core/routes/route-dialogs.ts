@@ -1,7 +1,7 @@
 /** Dialogs for adding, retargeting and removing a route. */
 import type { RouteView } from '../../../api/routes/edge-routes.ts';
-import { parseRouteTarget, settingsOf, targetsText, typedName } from '../../../api/routes/route-text.ts';
 import { withPort } from '../../../model/address.ts';
+import { parseRouteTarget, settingsOf, targetsText, typedName } from '../../../wording/routes/route-text.ts';
 import { actionDialog } from '../dialogs/action-dialog.ts';
 import type { Field } from '../dialogs/action-spec.ts';
 import { say } from '../dialogs/plan-lines.ts';

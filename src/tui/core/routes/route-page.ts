@@ -1,7 +1,13 @@
 /** The route page: a request trace, and metrics for each LRP and instance. */
 
-import { edgeLines, type Part, partColumns, partsOf, typedName } from '../../../api/routes/route-text.ts';
-import { answerOf, gap, heading, problemLines, tableLines } from '../details/lines.ts';
+import {
+  edgeLines,
+  partColumns,
+  type TrafficRow,
+  trafficRows,
+  typedName,
+} from '../../../wording/routes/route-text.ts';
+import { answerOf, gap, heading, problemLines, tableLines } from '../answer-lines.ts';
 import { stepLines } from '../details/service-page.ts';
 import { poll } from '../page.ts';
 import type { TextSpec } from '../text-page.ts';
@@ -23,7 +29,7 @@ export const routeText = (name: string): TextSpec => ({
       heading(`Request for ${name}`),
       ...trace.steps.flatMap(stepLines),
       gap,
-      ...tableLines<Part>(partColumns, partsOf(trace.route), ({ traffic }) =>
+      ...tableLines<TrafficRow>(partColumns, trafficRows(trace.route), ({ traffic }) =>
         traffic?.errorRate ? 'warn' : 'text',
       ),
       gap,

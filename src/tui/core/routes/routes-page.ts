@@ -1,19 +1,19 @@
 /** Lists routes with their traffic. You can trace a route to its instances, and add, change or remove routes. */
 
 import type { RouteList, RouteView } from '../../../api/routes/edge-routes.ts';
+import type { ViewColumn } from '../../../api/views/view-columns.ts';
 import {
   certificateCell,
   edgeProblems,
   readyText,
   routeProblemText,
   targetsText,
-} from '../../../api/routes/route-text.ts';
-import type { ViewColumn } from '../../../api/views/view-columns.ts';
+} from '../../../wording/routes/route-text.ts';
 import { asks } from '../keys.ts';
 import { brokenFirst } from '../lists/local-rows.ts';
+import { rowsPage } from '../lists/rows-page.ts';
 import type { Page, Row } from '../page.ts';
-import { routeResource } from '../resources/resource.ts';
-import { rowsPage } from '../rows-page.ts';
+import { routeResource } from '../resource.ts';
 import { localColumn } from '../table.ts';
 import { addRouteDialog } from './route-dialogs.ts';
 import { routesWant } from './route-page.ts';

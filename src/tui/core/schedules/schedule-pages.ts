@@ -2,24 +2,24 @@
 
 import type { RouteOutput } from '../../../api/endpoints.ts';
 import type { RunView, ScheduleView } from '../../../api/schedules/schedule-routes.ts';
+import { exactSpan } from '../../../base/core/words.ts';
+import { isBad, lastBadRun } from '../../../model/schedule.ts';
 import {
   jobText,
   nextText,
   resultText,
   scheduleProblemText,
   slotsText,
-} from '../../../api/schedules/schedule-text.ts';
-import { exactSpan } from '../../../base/core/words.ts';
-import { isBad, lastBadRun } from '../../../model/schedule.ts';
-import type { Command } from '../app/command-settings.ts';
+} from '../../../wording/schedules/schedule-text.ts';
+import type { Command } from '../command.ts';
 import { say } from '../dialogs/plan-lines.ts';
 import { question } from '../dialogs/question.ts';
 import { copies, opens } from '../keys.ts';
 import { brokenFirst } from '../lists/local-rows.ts';
+import { rowsPage } from '../lists/rows-page.ts';
 import { call, type Keys, type Page, poll, type Row } from '../page.ts';
 import type { PageFactories } from '../pages.ts';
-import { scheduleResource } from '../resources/resource.ts';
-import { rowsPage } from '../rows-page.ts';
+import { scheduleResource } from '../resource.ts';
 import { localColumn } from '../table.ts';
 import { scheduleLines } from './schedule-lines.ts';
 

@@ -1,18 +1,18 @@
 /** Key handlers for secrets and files. `skep secret set` prompts for the value in a pane, so no page ever holds it. */
 
 import type { SecretView } from '../../../api/secrets/secret-routes.ts';
-import { inUse } from '../../../api/secrets/secret-text.ts';
 import { secretText } from '../../../model/secret-use.ts';
+import { secretInUseError } from '../../../wording/secrets/secret-text.ts';
+import { problemText } from '../actions/subject.ts';
 import { actionDialog } from '../dialogs/action-dialog.ts';
 import { say } from '../dialogs/plan-lines.ts';
 import { asks, copies, prompts, runs } from '../keys.ts';
 import { call, type Keys, type Page } from '../page.ts';
-import { problemText } from '../subject.ts';
 
 /** @param version the selected version */
 export function secretKeys(secret: SecretView, version: number): Keys {
   const { kind, name, versions } = secret;
-  const refusal = inUse(secret);
+  const refusal = secretInUseError(secret);
   return {
     returnSecret:
       version === versions[0].number

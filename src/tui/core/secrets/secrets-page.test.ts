@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { drivePage, type PageDriver } from '../../../../test/kit/tui/page-driver.ts';
 import type { SecretView } from '../../../api/secrets/secret-routes.ts';
-import type { ActionId } from '../actions.ts';
+import type { ActionId } from '../actions/actions.ts';
 import type { Page } from '../page.ts';
 import { secretsPage } from './secrets-page.ts';
 

@@ -2,14 +2,19 @@
 
 import type { RouteOutput } from '../../../api/endpoints.ts';
 import type { SecretView } from '../../../api/secrets/secret-routes.ts';
-import { behindLines, usersOfVersion, userText, versionText } from '../../../api/secrets/secret-text.ts';
-import { personOf } from '../../../api/status/event-text.ts';
 import { type SecretId, secretText } from '../../../model/secret-use.ts';
-import type { Command } from '../app/command-settings.ts';
+import {
+  outdatedUserLines,
+  usersOfVersion,
+  userText,
+  versionText,
+} from '../../../wording/secrets/secret-text.ts';
+import { personOf } from '../../../wording/status/event-text.ts';
+import type { Command } from '../command.ts';
 import { opens, prompts } from '../keys.ts';
 import { brokenFirst } from '../lists/local-rows.ts';
+import { rowsPage } from '../lists/rows-page.ts';
 import { type Page, poll, type Row } from '../page.ts';
-import { rowsPage } from '../rows-page.ts';
 import { localColumn } from '../table.ts';
 import type { TextLine } from '../text-line.ts';
 import { secretKeys } from './secret-effects.ts';
@@ -60,7 +65,7 @@ export const secretsPage = (of?: SecretId): Page =>
 /** Lists the secret's users, or explains why an LRP is on an old version and how to fix it. */
 function detailsOf(secret: SecretView): TextLine[] {
   const behind = secret.users.find(({ state }) => state === 'behind');
-  if (behind) return behindLines(secret, behind).map((text) => ({ text, role: 'warn' }));
+  if (behind) return outdatedUserLines(secret, behind).map((text) => ({ text, role: 'warn' }));
   return [{ text: `Used by ${secret.users.map(userText).join(', ') || 'nothing'}` }];
 }
 

@@ -1,11 +1,11 @@
 /** A pane with one hour of metric charts. */
 
-import { answerOf } from '../details/lines.ts';
+import { answerOf } from '../answer-lines.ts';
 import { chartsOfHistory } from '../metrics/metric-charts.ts';
 import { drawMetrics } from '../metrics/metrics-draw.ts';
 import { cursorOf, historyQuery } from '../metrics/metrics-page.ts';
 import { poll } from '../page.ts';
-import { chartOf, type Resource } from '../resources/resource.ts';
+import { chartOf, type Resource } from '../resource.ts';
 import { waitingText } from '../waiting.ts';
 import type { Part } from './part.ts';
 

@@ -2,13 +2,13 @@
 
 import { listColumns, type ViewColumn } from '../../../api/views/view-columns.ts';
 import type { ViewRow } from '../../../api/views/view-shapes.ts';
+import { subjectName, type Target } from '../actions/subject.ts';
 import { rowsOf } from '../facts.ts';
+import { withDefinitions, withoutDefinition } from '../lists/two-definitions.ts';
 import { byHealth, reasonOf, severityOf } from '../lists/view-state.ts';
 import { type DrawContext, viewWant } from '../page.ts';
 import type { Canvas } from '../screen/frame.ts';
-import { subjectName, type Target } from '../subject.ts';
 import { contentWidths, drawTable } from '../table.ts';
-import { withDefinitions, withoutDefinition } from '../updates/two-definitions.ts';
 import { waitingText } from '../waiting.ts';
 import type { Part } from './part.ts';
 

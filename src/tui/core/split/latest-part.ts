@@ -1,9 +1,10 @@
 /** The latest events and who caused them. Repeated events are collapsed into one line. */
-import { personOf } from '../../../api/status/event-text.ts';
+
 import type { ViewRow } from '../../../api/views/view-shapes.ts';
 import { roughSpan } from '../../../base/core/words.ts';
 import type { ClusterEvent } from '../../../model/event.ts';
-import { happened, isProblem, joinedEvents, timesText } from '../details/event-lines.ts';
+import { personOf } from '../../../wording/status/event-text.ts';
+import { eventSentence, isProblem, joinedEvents, timesText } from '../event-lines.ts';
 import { rowsOf } from '../facts.ts';
 import { secondText } from '../logs/logs-draw.ts';
 import { type DrawContext, type Settings, viewWant } from '../page.ts';
@@ -70,7 +71,7 @@ function eventOf({ values }: ViewRow): ClusterEvent {
 
 /** Describes an event, starting with the user: `tom: worker instances 6 → 8`. */
 function sentence(event: ClusterEvent): string {
-  const what = event.type.startsWith('lrp.') ? event.message : happened(event);
+  const what = event.type.startsWith('lrp.') ? event.message : eventSentence(event);
   const who = event.actor === undefined ? '' : `${personOf(event.actor)}: `;
   return `${who}${event.subject} ${what}`;
 }

@@ -2,15 +2,15 @@
 
 import { missingText } from '../../../api/logs/log-filter.ts';
 import { logLines } from '../facts.ts';
+import type { LogLine } from '../log-buffer.ts';
 import type { LogRequest } from '../log-request.ts';
-import type { LogLine } from '../logs/log-buffer.ts';
 import { drawLogLine, heightOf, type LineLayout } from '../logs/log-layout.ts';
 import { colourDepthOf, drawSource, secondText } from '../logs/logs-draw.ts';
 import { searchOf } from '../logs/logs-past.ts';
 import type { StoredAnswer } from '../logs/stored-part.ts';
 import { withoutFields } from '../logs/structured.ts';
 import type { DrawContext } from '../page.ts';
-import { logRequestOf, lrpsOf, type Resource } from '../resources/resource.ts';
+import { logRequestOf, lrpsOf, type Resource } from '../resource.ts';
 import type { Canvas } from '../screen/frame.ts';
 import { widthOf } from '../screen/text.ts';
 import { noticeMs } from '../waiting.ts';

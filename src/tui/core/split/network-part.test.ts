@@ -1,11 +1,11 @@
 import { expect, test } from 'vitest';
 import { sampleOf } from '../../../../test/kit/tui/tui-samples.ts';
+import type { Target } from '../actions/subject.ts';
 import { type Facts, factsWith, noFacts } from '../facts.ts';
 import type { DrawContext } from '../page.ts';
 import { canvasOf, createFrame, frameText } from '../screen/frame.ts';
 import { paletteOf } from '../screen/palettes.ts';
 import { themeOf, unicodeGlyphs } from '../screen/theme.ts';
-import type { Target } from '../subject.ts';
 import { networkPart } from './network-part.ts';
 import type { Part } from './part.ts';
 

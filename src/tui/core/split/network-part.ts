@@ -1,8 +1,9 @@
 /** The selected row's current network traffic, summed over its instances. */
-import { formatRate } from '../details/chart.ts';
+
+import { subjectName, type Target } from '../actions/subject.ts';
+import { formatRate } from '../chart.ts';
 import { type Facts, samplesOf } from '../facts.ts';
 import type { StatsTarget, Want } from '../page.ts';
-import { subjectName, type Target } from '../subject.ts';
 import type { Part } from './part.ts';
 
 /** Limits the number of instances, since each needs its own stream from its cell. */

@@ -2,14 +2,14 @@
 
 import { atText } from '../../../api/moments.ts';
 import { helpLines } from '../../../api/status/shortfall.ts';
-import { whyGroups } from '../../../api/status/why-groups.ts';
 import type { Why } from '../../../api/status/why-shapes.ts';
-import { type ActionId, actions } from '../actions.ts';
-import { answerOf, gap, withLocalTimes } from '../details/lines.ts';
-import { whyWant } from '../details/subject-feeds.ts';
+import { whyGroups } from '../../../wording/status/why-groups.ts';
+import { type ActionId, actions } from '../actions/actions.ts';
+import type { Target } from '../actions/subject.ts';
+import { answerOf, gap, withLocalTimes } from '../answer-lines.ts';
 import type { DrawContext } from '../page.ts';
 import { keyName } from '../screen/key.ts';
-import type { Target } from '../subject.ts';
+import { whyWant } from '../subject-feeds.ts';
 import type { TextLine } from '../text-line.ts';
 import type { Part } from './part.ts';
 import { textPart } from './text-part.ts';

@@ -1,8 +1,8 @@
 /** Request metrics per route, busiest first. */
 
 import type { RouteView } from '../../../api/routes/edge-routes.ts';
+import { answerOf, gap, tableLines } from '../answer-lines.ts';
 import { formatCount } from '../columns-format.ts';
-import { answerOf, gap, tableLines } from '../details/lines.ts';
 import { routesWant } from '../routes/route-page.ts';
 import { trafficSeverity } from '../routes/traffic.ts';
 import type { Part } from './part.ts';

@@ -3,9 +3,9 @@ import { drivePage, type PageDriver } from '../../../../test/kit/tui/page-driver
 import { stubPages } from '../../../../test/kit/tui/stub-pages.ts';
 import { answerView } from '../../../../test/kit/tui/view-server.ts';
 import type { ViewKind, ViewRow } from '../../../api/views/view-shapes.ts';
-import type { ActionId } from '../actions.ts';
+import type { ActionId } from '../actions/actions.ts';
 import { viewPage } from '../lists/view-kinds.ts';
-import type { LogLine } from '../logs/log-buffer.ts';
+import type { LogLine } from '../log-buffer.ts';
 import type { PageContext } from '../page.ts';
 
 const lrp = (name: string, values: ViewRow['values'] = {}): ViewRow => ({

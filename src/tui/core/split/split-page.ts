@@ -3,14 +3,14 @@
  * requests the panes' data once the cursor stops.
  */
 
-import type { ActionId } from '../actions.ts';
+import type { ActionId } from '../actions/actions.ts';
+import { drawBar } from '../bar.ts';
 import { type Facts, factsUnder, factsWith, noFacts, problemOf } from '../facts.ts';
 import { warn } from '../keys.ts';
 import type { DrawContext, Effect, Page, PageContext, PageEvent, Row, Turn, Want } from '../page.ts';
 import type { Attr, Canvas, Rect } from '../screen/frame.ts';
 import type { Mouse } from '../screen/mouse.ts';
 import { clip } from '../screen/text.ts';
-import { drawBar } from './bar.ts';
 import { type Division, hasRoomForPane, type PaneRoom, type SplitLayout, splitLayout } from './layout.ts';
 import type { Part } from './part.ts';
 import { clusterParts, cornerParts, firstView, type PaneView, partOf, viewsOf } from './views.ts';

@@ -8,12 +8,12 @@ import {
 } from '../../../api/cells/usage-shapes.ts';
 import type { RouteOutput } from '../../../api/endpoints.ts';
 import { formatMb } from '../../../base/core/text.ts';
-import { sparkline } from '../details/chart.ts';
+import type { Subject, Target } from '../actions/subject.ts';
+import { sparkline } from '../chart.ts';
 import type { Facts } from '../facts.ts';
 import { type DrawContext, poll } from '../page.ts';
 import type { Canvas } from '../screen/frame.ts';
 import { clip, fit, widthOf } from '../screen/text.ts';
-import type { Subject, Target } from '../subject.ts';
 import type { Part } from './part.ts';
 
 /** From this percentage of its memory limit on, an instance may soon be killed. */

@@ -1,13 +1,13 @@
 /** Defines the pane views for each kind of row, and the default view. */
 
-import { eventLines } from '../details/event-lines.ts';
-import { eventsOf, gap } from '../details/lines.ts';
-import { eventsWant } from '../details/subject-feeds.ts';
+import { type PageKind, subjectName, type Target } from '../actions/subject.ts';
+import { eventsOf, gap } from '../answer-lines.ts';
+import { eventLines } from '../event-lines.ts';
 import { reasonOf } from '../lists/view-state.ts';
 import type { Row } from '../page.ts';
+import type { Resource, ResourceKind } from '../resource.ts';
 import { reasonText } from '../resources/reasons.ts';
-import type { Resource, ResourceKind } from '../resources/resource.ts';
-import { type PageKind, subjectName, type Target } from '../subject.ts';
+import { eventsWant } from '../subject-feeds.ts';
 import type { TextSpec } from '../text-page.ts';
 import { cellsPart } from './cells-part.ts';
 import { chartPart } from './chart-part.ts';

@@ -1,12 +1,12 @@
 /** Shows one definition of an LRP: what it changed, and its full content. */
 
-import { personOf } from '../../../api/status/event-text.ts';
-import { differencesOf, differenceText } from '../../../api/updates/definition-diff.ts';
 import type { DefinitionView } from '../../../api/updates/rollout-routes.ts';
-import { shownEnv } from '../../../api/workloads/hidden-values.ts';
 import type { Yaml } from '../../../client/core/edit-text.ts';
 import { definedBy } from '../../../model/definition.ts';
-import { gap, heading, timeText } from '../details/lines.ts';
+import { shownEnv } from '../../../rules/hidden-values.ts';
+import { personOf } from '../../../wording/status/event-text.ts';
+import { differencesOf, differenceText } from '../../../wording/updates/definition-diff.ts';
+import { gap, heading, timeText } from '../answer-lines.ts';
 import type { Page } from '../page.ts';
 import type { TextLine } from '../text-line.ts';
 import { textPage } from '../text-page.ts';

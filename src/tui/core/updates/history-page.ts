@@ -1,15 +1,15 @@
 /** The history of an LRP: its definitions, the newest first, and what the selected one changed. */
 
 import type { RouteOutput } from '../../../api/endpoints.ts';
-import { personOf } from '../../../api/status/event-text.ts';
-import { definitionBefore, differencesOf } from '../../../api/updates/definition-diff.ts';
 import type { DefinitionView } from '../../../api/updates/rollout-routes.ts';
 import type { Severity } from '../../../api/views/view-columns.ts';
 import type { ViewRow } from '../../../api/views/view-shapes.ts';
+import { personOf } from '../../../wording/status/event-text.ts';
+import { definitionBefore, differencesOf } from '../../../wording/updates/definition-diff.ts';
 import { asks, copies, opens } from '../keys.ts';
+import { rowsPage } from '../lists/rows-page.ts';
 import type { Page, Row } from '../page.ts';
 import type { PageFactories } from '../pages.ts';
-import { rowsPage } from '../rows-page.ts';
 import { localColumn } from '../table.ts';
 import type { TextLine } from '../text-line.ts';
 import { undoDialog } from '../volumes/volume-dialogs.ts';

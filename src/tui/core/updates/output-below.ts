@@ -2,7 +2,7 @@
 
 import { factsUnder } from '../facts.ts';
 import type { Page, PageContext } from '../page.ts';
-import { resourceOf } from '../resources/resource.ts';
+import { resourceOf } from '../resource.ts';
 import { logPart } from '../split/log-part.ts';
 import type { Shared } from '../split/with-part.ts';
 

@@ -1,8 +1,8 @@
 /** Plans a rollback to the last working version without opening the history. */
 
-import { definitionBefore } from '../../../api/updates/definition-diff.ts';
 import type { ProcessGuid } from '../../../model/ids.ts';
 import { previousRevision } from '../../../model/previous-revision.ts';
+import { definitionBefore } from '../../../wording/updates/definition-diff.ts';
 import { revisionDialog } from '../applications/application-dialogs.ts';
 import { askFirst, askNow, refusalPage } from '../dialogs/ask-first.ts';
 import type { Page, Turn } from '../page.ts';

@@ -1,7 +1,7 @@
 /** Two definitions side by side: what differs, in two columns of the same width. */
 
 import type { Difference } from '../../../api/status/plan-shapes.ts';
-import { fieldText } from '../../../api/updates/definition-diff.ts';
+import { fieldText } from '../../../wording/updates/definition-diff.ts';
 import { fit, widthOf } from '../screen/text.ts';
 import type { TextLine } from '../text-line.ts';
 

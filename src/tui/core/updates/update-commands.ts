@@ -1,9 +1,10 @@
 /** The commands for pages about updates: `:updates`, `:history web`. */
+
+import { instanceNamed } from '../actions/subject.ts';
 import type { AppModel } from '../app/app-model.ts';
-import type { Command } from '../app/command-settings.ts';
+import type { Command } from '../command.ts';
 import type { Effect, Page } from '../page.ts';
-import { instanceNamed } from '../subject.ts';
-import { updatesOf } from './running.ts';
+import { updatesOf } from '../running-updates.ts';
 
 const open = (page: Page): readonly Effect[] => [{ do: 'open', page }];
 

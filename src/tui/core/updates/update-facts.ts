@@ -1,9 +1,10 @@
 /** The feeds and derived data of the update page. */
-import { definitionBefore } from '../../../api/updates/definition-diff.ts';
+
 import type { DefinitionView, RolloutView } from '../../../api/updates/rollout-routes.ts';
 import type { ViewRow } from '../../../api/views/view-shapes.ts';
 import type { ProcessGuid } from '../../../model/ids.ts';
-import { answerOf } from '../details/lines.ts';
+import { definitionBefore } from '../../../wording/updates/definition-diff.ts';
+import { answerOf } from '../answer-lines.ts';
 import type { Facts } from '../facts.ts';
 import { rowsOf } from '../facts.ts';
 import { byHealth } from '../lists/view-state.ts';

@@ -1,20 +1,20 @@
 /** The text of the update page: progress, changes, and old and new instances side by side. */
 
-import { personOf } from '../../../api/status/event-text.ts';
-import { differencesOf } from '../../../api/updates/definition-diff.ts';
 import type { RolloutView } from '../../../api/updates/rollout-routes.ts';
 import type { Severity } from '../../../api/views/view-columns.ts';
 import type { ViewRow } from '../../../api/views/view-shapes.ts';
-import { waitsToStart } from '../../../api/workloads/row-health.ts';
 import type { Millis } from '../../../model/ids.ts';
+import { personOf } from '../../../wording/status/event-text.ts';
+import { differencesOf } from '../../../wording/updates/definition-diff.ts';
+import { waitsToStart } from '../../../wording/workloads/row-health.ts';
+import { instanceNamed } from '../actions/subject.ts';
+import { gap, problemLines } from '../answer-lines.ts';
 import { formatClock, formatValue } from '../columns-format.ts';
-import { gap, problemLines } from '../details/lines.ts';
 import type { Facts } from '../facts.ts';
 import { reasonOf, severityOf } from '../lists/view-state.ts';
 import type { PageContext } from '../page.ts';
 import { fit, widthOf } from '../screen/text.ts';
 import type { Role } from '../screen/theme.ts';
-import { instanceNamed } from '../subject.ts';
 import type { TextLine } from '../text-line.ts';
 import { differenceLines, type Sides, sideLine, sidesOf, signColumns, titleLine } from './side-by-side.ts';
 import { type UpdateFacts, updateFacts } from './update-facts.ts';

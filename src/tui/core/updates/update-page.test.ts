@@ -12,7 +12,7 @@ import {
 } from '../../../../test/kit/tui/tui-update.ts';
 import { answerView } from '../../../../test/kit/tui/view-server.ts';
 import type { RolloutView } from '../../../api/updates/rollout-routes.ts';
-import type { ActionId } from '../actions.ts';
+import type { ActionId } from '../actions/actions.ts';
 import type { Page, PageContext } from '../page.ts';
 import { historyPage } from './history-page.ts';
 import { cutAlike } from './side-by-side.ts';

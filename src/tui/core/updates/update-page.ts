@@ -1,16 +1,16 @@
 /** The live update page, which still shows the result after the update ends. */
 
 import type { ProcessGuid } from '../../../model/ids.ts';
+import type { Subject } from '../actions/subject.ts';
 import type { Facts } from '../facts.ts';
 import { inform } from '../keys.ts';
 import { call, type Effect, type Page, type PageContext } from '../page.ts';
 import type { PageFactories } from '../pages.ts';
-import { resourceOf } from '../resources/resource.ts';
+import { resourceOf } from '../resource.ts';
+import { updatesOf } from '../running-updates.ts';
 import { withPart } from '../split/with-part.ts';
-import type { Subject } from '../subject.ts';
 import { textPage } from '../text-page.ts';
 import { outputBelow } from './output-below.ts';
-import { updatesOf } from './running.ts';
 import { isUpdateInProgress, type UpdateFacts, updateFacts, updateWants } from './update-facts.ts';
 import { updateLines } from './update-lines.ts';
 

@@ -6,12 +6,12 @@ import { pointText } from '../../../api/volumes/restore-points.ts';
 import { formatBytes, shellWord } from '../../../base/core/text.ts';
 import type { VolumeId } from '../../../model/volume-use.ts';
 import { volumeText } from '../../../model/volume-use.ts';
-import { withLocalTimes } from '../details/lines.ts';
+import { withLocalTimes } from '../answer-lines.ts';
 import { say } from '../dialogs/plan-lines.ts';
 import { copies, opens, prompts } from '../keys.ts';
+import { rowsPage } from '../lists/rows-page.ts';
 import type { Page, Row } from '../page.ts';
 import { poll } from '../page.ts';
-import { rowsPage } from '../rows-page.ts';
 import { localColumn } from '../table.ts';
 
 /** Poll rarely: a restore point never changes, and each listing adds an audit log entry. */

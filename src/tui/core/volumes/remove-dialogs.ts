@@ -1,10 +1,10 @@
 /** The confirmations for deleting a volume or one of its copies. */
 import { comparisonLines, notComparedText } from '../../../api/volumes/copy-comparison.ts';
-import { standbyCopyOf } from '../../../api/volumes/standby.ts';
 import type { VolumeView } from '../../../api/volumes/volume-routes.ts';
-import { removalLines, setName, setText } from '../../../api/volumes/volume-text.ts';
 import type { Millis } from '../../../model/ids.ts';
 import type { DataSet } from '../../../model/volume.ts';
+import { standbyCopyOf } from '../../../rules/standby.ts';
+import { removalLines, setName, setText } from '../../../wording/volumes/volume-text.ts';
 import { askFirst } from '../dialogs/ask-first.ts';
 import { type Line, say } from '../dialogs/plan-lines.ts';
 import { question } from '../dialogs/question.ts';

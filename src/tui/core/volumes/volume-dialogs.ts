@@ -1,26 +1,27 @@
 /** Confirmation dialogs for volume changes, with the same wording as `skep volume`. */
 
 import type { CellView, RouteOutput } from '../../../api/endpoints.ts';
-import {
-  backupCaveats,
-  chosenBackup,
-  groupWarnings,
-  imageWarnings,
-  oldCopyText,
-} from '../../../api/volumes/backup-text.ts';
 import { besideText } from '../../../api/volumes/kept-data.ts';
-import { standbyCopyOf } from '../../../api/volumes/standby.ts';
-import { takeoverLines, takeoverRequest } from '../../../api/volumes/takeover-text.ts';
-import { undoLines } from '../../../api/volumes/undo-text.ts';
-import { jobText } from '../../../api/volumes/volume-copy-text.ts';
 import type { VolumeView } from '../../../api/volumes/volume-routes.ts';
 import { commandText } from '../../../base/core/advice.ts';
 import { errorBodyOf } from '../../../base/core/errors.ts';
 import { formatMb } from '../../../base/core/text.ts';
 import type { Millis, ProcessGuid } from '../../../model/ids.ts';
 import { type VolumeId, volumeText } from '../../../model/volume-use.ts';
+import { standbyCopyOf } from '../../../rules/standby.ts';
+import {
+  backupCaveats,
+  chosenBackup,
+  groupWarnings,
+  imageWarnings,
+  oldCopyText,
+} from '../../../wording/volumes/backup-text.ts';
+import { takeoverLines, takeoverRequest } from '../../../wording/volumes/takeover-text.ts';
+import { undoLines } from '../../../wording/volumes/undo-text.ts';
+import { jobText } from '../../../wording/volumes/volume-copy-text.ts';
+import { problemText } from '../actions/subject.ts';
+import { timeText, withLocalTimes } from '../answer-lines.ts';
 import { formatTime } from '../columns-format.ts';
-import { timeText, withLocalTimes } from '../details/lines.ts';
 import { actionDialog } from '../dialogs/action-dialog.ts';
 import type { ActionSpec, Field, Values } from '../dialogs/action-spec.ts';
 import { type Asking, askFirst, askNow, notePage, refusalPage, waiting } from '../dialogs/ask-first.ts';
@@ -29,7 +30,6 @@ import { type Line, say } from '../dialogs/plan-lines.ts';
 import { question } from '../dialogs/question.ts';
 import { commandInPane } from '../keys.ts';
 import { call, type Page, type PageContext, type Turn } from '../page.ts';
-import { problemText } from '../subject.ts';
 
 export const idOf = ({ domain, name }: VolumeId) => ({ domain, name });
 export const warnings = (texts: readonly string[]): Line[] => texts.map((text) => ({ text, role: 'warn' }));

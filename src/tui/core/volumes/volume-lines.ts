@@ -2,8 +2,8 @@
 
 import type { VolumeView } from '../../../api/volumes/volume-routes.ts';
 import { describeVolume } from '../../../wording/descriptions/volume.ts';
+import { withLocalTimes } from '../answer-lines.ts';
 import { summaryLines, timeFormatOf } from '../details/description-lines.ts';
-import { withLocalTimes } from '../details/lines.ts';
 import type { PageContext } from '../page.ts';
 import type { TextLine } from '../text-line.ts';
 

@@ -1,23 +1,23 @@
 /** The volume list, and the page for one volume with its old copies and backups. */
 
 import type { RouteOutput } from '../../../api/endpoints.ts';
-import { standbyCopyOf } from '../../../api/volumes/standby.ts';
-import { isRoutineSync, jobText, progressText } from '../../../api/volumes/volume-copy-text.ts';
 import type { VolumeView } from '../../../api/volumes/volume-routes.ts';
-import { setName, setPlace, sizeText, volumeFacts } from '../../../api/volumes/volume-text.ts';
 import type { DataSet } from '../../../model/volume.ts';
 import type { Backup } from '../../../model/volume-backup.ts';
 import { type VolumeId, volumeIdOf, volumeText } from '../../../model/volume-use.ts';
+import { standbyCopyOf } from '../../../rules/standby.ts';
 import { endedJobs } from '../../../wording/descriptions/volume.ts';
-import type { Command } from '../app/command-settings.ts';
-import { withLocalTimes } from '../details/lines.ts';
+import { isRoutineSync, jobText, progressText } from '../../../wording/volumes/volume-copy-text.ts';
+import { setName, setPlace, sizeText, volumeFacts } from '../../../wording/volumes/volume-text.ts';
+import { problemText } from '../actions/subject.ts';
+import { withLocalTimes } from '../answer-lines.ts';
+import type { Command } from '../command.ts';
 import { asks, copies, opens, prompts } from '../keys.ts';
 import type { RowsContext } from '../lists/list-spec.ts';
 import { brokenFirst } from '../lists/local-rows.ts';
+import { rowsPage } from '../lists/rows-page.ts';
 import { call, type Keys, type Page, type PageContext, poll, type Row } from '../page.ts';
-import { volumeResource } from '../resources/resource.ts';
-import { rowsPage } from '../rows-page.ts';
-import { problemText } from '../subject.ts';
+import { volumeResource } from '../resource.ts';
 import { localColumn } from '../table.ts';
 import { filesPage } from './files-page.ts';
 import { removeDialog, standbyOffDialog } from './remove-dialogs.ts';

@@ -1,8 +1,8 @@
 import { expect, test } from 'vitest';
 import { buildVolume } from '../../../../../test/kit/volumes/volume-play.ts';
-import { revertedSettings } from '../../../../api/volumes/backup-text.ts';
 import type { CellId } from '../../../../model/ids.ts';
 import { backupDefaults } from '../../../../model/volume-backup.ts';
+import { revertedSettings } from '../../../../wording/volumes/backup-text.ts';
 import { drillFaultLines, drillReportLines } from './drill-prose.ts';
 import { type NewHost, ordersOf, type PlanInput, planRestore } from './plan.ts';
 import { choreLines, consequenceLines, faultLines, restoreLines } from './prose.ts';

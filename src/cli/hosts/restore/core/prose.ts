@@ -1,12 +1,12 @@
 /** Formats the plan and report of `skep host add --restore`. */
 
 import type { RecoveryView } from '../../../../api/recovery/recovery-routes.ts';
-import { backupCaveats } from '../../../../api/volumes/backup-text.ts';
 import { formatBytes, plural, shellWord, someOf } from '../../../../base/core/text.ts';
 import { spanOf } from '../../../../base/core/words.ts';
 import { isBuiltName } from '../../../../model/image-name.ts';
 import { skippedKeptDays } from '../../../../model/retention.ts';
 import { volumeText } from '../../../../model/volume-use.ts';
+import { backupCaveats } from '../../../../wording/volumes/backup-text.ts';
 import { type Column, renderTable } from '../../../core/table.ts';
 import type { Misfit, RestorePlan, VolumePlan } from './plan.ts';
 import type { Saved } from './saved.ts';

@@ -1,9 +1,9 @@
 /** Formats alerts for webhooks, ntfy, Gotify and email. */
 
 import type { AlertMessage } from '../../../../api/alerts/alert-message.ts';
-import { alertStory } from '../../../../api/alerts/alert-story.ts';
 import type { NtfySettings } from '../../../../api/alerts/channel-url.ts';
 import { cleanLine, cleanText } from '../../../../base/core/clean-text.ts';
+import { alertStory } from '../../../../wording/alerts/alert-story.ts';
 import { fitted, newestLines, type Parts, partsOf, plainBody, toneOf } from './message-parts.ts';
 
 const moment = (at: number): string => new Date(at).toISOString();

@@ -1,11 +1,11 @@
 /** Splits an alert into size-limited text parts without control characters, which each channel then formats. */
 
 import type { AlertMessage } from '../../../../api/alerts/alert-message.ts';
-import { alertStory } from '../../../../api/alerts/alert-story.ts';
 import { withTimes } from '../../../../api/moments.ts';
 import { cleanLine, cleanText } from '../../../../base/core/clean-text.ts';
 import { andMore, clipped, plural } from '../../../../base/core/text.ts';
 import { spanOf } from '../../../../base/core/words.ts';
+import { alertStory } from '../../../../wording/alerts/alert-story.ts';
 
 /** The most recent lines that fit within `budget` characters. */
 export function newestLines(lines: readonly string[], budget: number): string[] {
