@@ -232,27 +232,21 @@ test('drains a retiring instance before stopping it, but not an unhealthy one', 
 });
 
 test.each([
-  ['scaled', true, { isOpen: true, waitMs: 60_000 }],
-  ['drained-by-force', true, undefined],
-  // An older server would disconnect.
-  ['scaled', false, 'not asked'],
-] as const)(
-  'checks for open requests when possible (reason: %s, server support: %s)',
-  async (code, knowsRequests, heard) => {
-    const { router, servers, runtime, run, until, world, stopAgent } = await routedWorld();
-    servers.knowsRequests = knowsRequests;
-    await world.restartAgent();
-    const answers: unknown[] = [];
-    router.finishing = async (_guid, { requests }) =>
-      void answers.push(await requests?.(2_000).catch(() => 'not asked'));
-    servers.desire({ guid: 'web', image: 'app' });
-    await run('web', 0);
-    servers.retire('web', 0, { code });
-    await until(() => runtime.containers.size === 0);
-    expect(answers).toEqual([heard]);
-    await stopAgent();
-  },
-);
+  ['scaled', { isOpen: true, waitMs: 60_000 }],
+  ['drained-by-force', undefined],
+] as const)('checks for open requests when possible (reason: %s)', async (code, heard) => {
+  const { router, servers, runtime, run, until, world, stopAgent } = await routedWorld();
+  await world.restartAgent();
+  const answers: unknown[] = [];
+  router.finishing = async (_guid, { requests }) =>
+    void answers.push(await requests?.(2_000).catch(() => 'not asked'));
+  servers.desire({ guid: 'web', image: 'app' });
+  await run('web', 0);
+  servers.retire('web', 0, { code });
+  await until(() => runtime.containers.size === 0);
+  expect(answers).toEqual([heard]);
+  await stopAgent();
+});
 
 test('stops an instance even if connection draining fails', async () => {
   const { router, servers, runtime, run, until, log, stopAgent } = await routedWorld();

@@ -66,7 +66,7 @@ test('ps -w NAME/INDEX shows that instance only', async () => {
 test('validation errors name the argument or flag once', async () => {
   expect((await skep(['run', '', 'busybox'])).err).toBe('skep: NAME: must not be empty (got "")\n');
   expect((await skep(['run', 'web', ''])).err).toBe('skep: IMAGE: must not be empty (got "")\n');
-  expect((await skep(['run', 'web', 'busybox', '-m', '99999T'])).err).toMatch(
+  expect((await skep(['run', 'web', 'busybox', '-m', '4000T'])).err).toMatch(
     /^skep: --memory in MiB: must be/,
   );
   expect((await skep(['rm'])).err).toMatch(

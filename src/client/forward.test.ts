@@ -177,9 +177,3 @@ test("a rootless cell never connects to a container's IP from the host network",
   await expect(all(open())).rejects.toMatchObject({ code: 'ECONNRESET' });
   expect([connections, states]).toEqual([0, [expect.stringContaining('busybox-static')]]);
 });
-
-test('reports that the server is running an older version', async () => {
-  const old = server();
-  old.refusals.push(new SkepError('InvalidRequest', 'kind: must be one of logs, exec', { field: 'kind' }));
-  await expect(forwarded(80, [old])).rejects.toThrow('the server is running an older Skep version');
-});

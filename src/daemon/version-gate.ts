@@ -2,7 +2,7 @@
 
 import { wsDial } from '../base/node/ws-socket.ts';
 import { type Client, createClient } from '../client/client.ts';
-import { isOutdated, isUnsupported } from '../model/release.ts';
+import { isEarlierRelease, isUnsupported } from '../model/release.ts';
 import type { Bbs } from '../store/bbs.ts';
 import { decode } from '../store/core/codec.ts';
 import { cellPrefix, parseKey, serverPrefix } from '../store/core/keys.ts';
@@ -19,7 +19,7 @@ export async function refuseSkippingServer(bbs: Bbs, version: string, signal: Ab
       const record = kind === 'server' || kind === 'presence' ? decode(kind, value) : undefined;
       return record?.ok ? record.value : [];
     });
-  if (members.some((member) => 'server' in member && !isOutdated(member.version))) return;
+  if (members.some((member) => 'server' in member && !isEarlierRelease(member.version))) return;
 
   const old = members.find((member) => isUnsupported(member.version));
   if (old === undefined) return;

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { isOutdated, isUnsupported, skippedRelease } from './release.ts';
+import { isEarlierRelease, isUnsupported, skippedRelease } from './release.ts';
 
 test.each([
   ['0.1.0', true, true],
@@ -11,7 +11,7 @@ test.each([
   ['1.0.0', false, false],
   ['unknown', false, false],
 ])('%s is outdated: %s, and unsupported: %s', (version, outdated, unsupported) => {
-  expect([isOutdated(version), isUnsupported(version)]).toEqual([outdated, unsupported]);
+  expect([isEarlierRelease(version), isUnsupported(version)]).toEqual([outdated, unsupported]);
 });
 
 test.each([

@@ -18,7 +18,7 @@ function rankOf(version: string): number {
 const [currentRank, previousRank] = [rankOf(currentRelease), rankOf(previousRelease)];
 
 /** Whether a peer with this version would lose the fields that this release adds. */
-export const isOutdated = (version: string): boolean => rankOf(version) < currentRank;
+export const isEarlierRelease = (version: string): boolean => rankOf(version) < currentRank;
 
 /** Whether this release refuses to talk to a peer with this version. A much newer peer does the refusing itself. */
 export const isUnsupported = (version: string): boolean => rankOf(version) < previousRank;

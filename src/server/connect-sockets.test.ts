@@ -1,7 +1,6 @@
 import { describe, expect, test } from 'vitest';
 import { socketPair } from '../../test/kit/socket-pair.ts';
 import { virtualClock } from '../../test/kit/virtual-clock.ts';
-import { packFrame } from '../api/cells/stream-frames.ts';
 import { SkepError } from '../base/core/errors.ts';
 import { silentLog } from '../base/log.ts';
 import type { Socket } from '../base/socket.ts';
@@ -82,18 +81,4 @@ describe('late arguments', () => {
   ])('returns an error for arguments that are %s', async (_, first, code) => {
     expect(await toldAfter(first, 10_000)).toMatchObject({ kind: 'error', code });
   });
-});
-
-test("strips log driver options from an older cell's error", async () => {
-  const { client, cell, done } = joined();
-  const error = (url: string) => ({
-    kind: 'error',
-    code: 'Unavailable',
-    message: `cannot read the log of c1: Options "${url}": EOF`,
-  });
-  await cell.left.send(packFrame('control', Buffer.from(JSON.stringify(error('https://t0ken@logs.test/x')))));
-  cell.left.close();
-  const { value } = await readStream(client.left).next();
-  expect(value).toEqual({ kind: 'control', control: error('https://logs.test') });
-  await done;
 });

@@ -76,7 +76,7 @@ const work: Record<string, (context: ApiContext, call: Call) => Promise<unknown>
     const times = { at: 0, since: -600_000, phase: 'preparing' } as const;
     return seed(context, call, rehearsalKey(names), { v: 1, ...names, ...times, ...none });
   },
-  // The cell is too old to support preparation, so it is never contacted.
+  // The cell never connects, so the loop records a failure after its retries.
   async preparations(context, call) {
     const lrp = buildDesired();
     const { guid } = lrp;
@@ -174,7 +174,7 @@ async function lead(loop: (typeof leaderLoops)[number], successor?: string) {
   };
   const watched = { read: bbs.read.bind(bbs), list: bbs.list.bind(bbs), commit } as Bbs;
   void loop.run({ ...context, bbs: watched }, life.signal);
-  await clock.advance(60_000);
+  await clock.advance(loop.name === 'preparations' ? 300_000 : 60_000);
   return { writes, fence };
 }
 

@@ -248,6 +248,7 @@ test('a committed write succeeds even if the replica lags', async () => {
   const lagging: ApiContext = {
     ...context,
     replica: {
+      state: context.replica.state,
       untilCurrent: () => Promise.resolve(),
       waitFor: () => Promise.reject(new Error('late')),
     } as never,

@@ -128,13 +128,6 @@ test('stays on the LRP list if there are no applications or the operator has sta
   ]);
 });
 
-test.each(['apps', 'volumes'])('%s reports that the server runs an older version', (command) => {
-  const error = { code: 'ResourceNotFound', message: 'no such path' } as const;
-  expect(open(command, { data: () => [{ kind: 'broken', error }] }).screen()).toContain(
-    'an older Skep version',
-  );
-});
-
 test.each(['volumes|G', 'volumes|G k', 'volumes shop/db', 'apps shop'])(
   '%s does not change from second to second',
   (line) => {

@@ -77,7 +77,13 @@ describe('error states', () => {
     calm.status({ ...clusterStatus, problems: [], servers });
     await goldenScreen(calm, 'detail-pulses-calm');
     const { leader: _gone, ...leaderless } = clusterStatus;
-    calm.status({ ...leaderless, problems: Array.from({ length: 30 }, (_, i) => `cell host-${i} is lost`) });
+    const { verdict } = clusterStatus;
+    const items = [{ level: 'bad', text: 'no leader' } as const, ...verdict.items];
+    calm.status({
+      ...leaderless,
+      verdict: { ...verdict, items },
+      problems: Array.from({ length: 30 }, (_, i) => `cell host-${i} is lost`),
+    });
     await goldenScreen(calm, 'detail-pulses-storm');
   });
 });

@@ -63,11 +63,3 @@ test("a task's metrics exclude instances of an LRP with the same name", () => {
     /No metrics found for auth in the last hour\.\s+host-e is running an older Skep version/,
   );
 });
-
-test('explains that an older server does not store metrics', () => {
-  const error = { code: 'ResourceNotFound', message: 'no such route' } as const;
-  const data = (want: Want): Data[] => (want.id === 'hour' ? [{ kind: 'broken', error }] : []);
-  expect(open('m', { data }).screen).toContain(
-    'The server is running an older Skep version that does not store metrics',
-  );
-});

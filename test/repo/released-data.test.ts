@@ -107,7 +107,7 @@ function checkRecord(kind: Kind, { key = '', stored, read }: Entry): void {
 
   const rewritten = encode(kind, record);
   expect(decoded(kind, rewritten)).toEqual(record);
-  expect(JSON.parse(rewritten), 'rewriting it would block a rollback').toMatchObject({ v: previousFormat });
+  expect(JSON.parse(rewritten).v, 'rewriting it would block a rollback').toBeLessThanOrEqual(previousFormat);
 
   if (kind === 'revision') return expect(key.startsWith(keys.revisionPrefix)).toBe(true);
   const parsedKey = keys.parseKey(key);

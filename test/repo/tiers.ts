@@ -74,4 +74,38 @@ export const exceptions = [
   'server/alerts/look.ts -> status/problems.ts',
   // The engine's interface includes file copies.
   'agent/runtime.ts -> copy/ports.ts',
+  // Views embed parts of other topics' views.
+  'api/applications/application-shapes.ts -> gitops/follow-shapes.ts',
+  'api/status/status-shapes.ts -> cells/cell-shapes.ts',
+  'api/workloads/row-shapes.ts -> cells/usage-shapes.ts',
+  // Requests reuse other topics' parameters and frames.
+  'api/access.ts -> cells/stream-query.ts',
+  'api/failover/routes.ts -> volumes/volume-routes.ts',
+  'api/updates/rollout-routes.ts -> status/plan-shapes.ts',
+  'api/volumes/backup-asks.ts -> cells/stream-frames.ts',
+  // These commands warn about their effect on schedules and mirrors.
+  'cli/applications/down.ts -> schedules/of-application.ts',
+  'cli/copy/command.ts -> volumes/mirror-warning.ts',
+  'cli/hosts/drain.ts -> schedules/jobs-inside.ts',
+  'cli/updates/restart.ts -> schedules/jobs-inside.ts',
+  // These run another topic's command as one of their steps.
+  'cli/applications/command.ts -> git/command.ts',
+  'cli/applications/renew.ts -> workloads/stop.ts',
+  'cli/help/man.ts -> completion/scripts.ts',
+  'cli/hosts/reboot-one.ts -> applications/move.ts',
+  'cli/rehearsals/rehearse.ts -> applications/apply.ts',
+  // Loaded only on demand.
+  'cli/names/application-here.ts -> applications/project-files.ts',
+  'cli/session/cli.ts -> ssh/tunnel.ts',
+  // A list has a lower pane, and opens the details of its rows.
+  'tui/core/lists/rows-page.ts -> core/split/layout.ts',
+  'tui/core/lists/rows-page.ts -> core/split/split-page.ts',
+  'tui/core/lists/view-kinds.ts -> core/details/story-page.ts',
+  'tui/core/lists/view-kinds.ts -> core/split/split-page.ts',
+  // These show another topic's lines or state.
+  'tui/core/dialogs/update-dialog.ts -> core/updates/update-facts.ts',
+  'tui/core/routes/route-page.ts -> core/details/service-page.ts',
+  'tui/core/split/layout.ts -> core/app/app-model.ts',
+  'tui/core/split/views.ts -> core/resources/reasons.ts',
+  'tui/core/updates/update-commands.ts -> core/app/app-model.ts',
 ];

@@ -258,30 +258,3 @@ test('does not send routing messages to an older server, which would disconnect'
   expect(world.servers.ends.at(-1)).toMatchObject({ reason: 'the agent is shutting down' });
   await end();
 });
-
-test('does not send sink messages to an older server, which would disconnect', async () => {
-  const { clock, servers, ...world } = await cellWorld();
-  await world.stopAgent();
-  const life = new AbortController();
-  const { signal } = life;
-  const none = (): void => undefined;
-  const parts = { clock, rng: seededRng(1), log: silentLog, dial: servers.dial, signal };
-  const listeners = { onLive: none, onAssignments: none, onOpen: none, onMeasure: none };
-  const links = new Links({
-    ...parts,
-    ...listeners,
-    cellId: 'cell-a',
-    servers: servers.addresses,
-    clusterId: undefined,
-  });
-  servers.hasServices = true;
-  links.tellSinks({ type: 'sinks', sinks: [] });
-  await clock.advance(1_000);
-  links.tellSinks({ type: 'sinks', sinks: [{ id: 'a', version: 1, behindMs: 0 }] });
-  const asked = links.request('sink', { name: 'loki', id: 'a', version: 1 }, { signal });
-  await expect(asked).rejects.toThrow('no server can be reached');
-  await clock.advance(1_000);
-  // The fake server throws on an unknown message.
-  expect([links.status[0]?.live, servers.count('sink')]).toEqual([true, 0]);
-  life.abort();
-});

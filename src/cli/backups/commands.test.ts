@@ -75,16 +75,16 @@ test('`status` names the volumes without a backup', async () => {
 test('--off and --on exclude and include a volume', async () => {
   const { off, skep } = await cluster();
   expect([await skep('volume backup-config shop/data --off').code, off()]).toEqual([0, ['data']]);
-  expect([await skep('volume backup shop/data --on').code, off()]).toEqual([0, []]);
+  expect([await skep('volume backup-config shop/data --on').code, off()]).toEqual([0, []]);
 });
 
 test('--on reports whether cluster backups are enabled', async () => {
   const { skep } = await cluster();
-  const enabled = skep('volume backup shop/data --on');
+  const enabled = skep('volume backup-config shop/data --on');
   expect([await enabled.code, enabled.err.text]).toEqual([0, 'Cluster backups now include shop/data.\n']);
 
   expect(await skep('backup off --yes').code).toBe(0);
-  const disabled = skep('volume backup shop/data --on');
+  const disabled = skep('volume backup-config shop/data --on');
   expect(await disabled.code).toBe(0);
   expect(disabled.err.text).toMatch(/^Cluster backups are disabled/);
 });
@@ -108,7 +108,10 @@ async function clusterWithDatabase() {
 }
 
 test.each([
-  ['volume backup shop/data --before date', /next backup is due at .*\nSaved the command to run before/],
+  [
+    'volume backup-config shop/data --before date',
+    /next backup is due at .*\nSaved the command to run before/,
+  ],
   ['volume show shop/data', /none since backups to \/all\/data were enabled/],
   ['scale db=3 --plan', /3 instances of db would write to volume shop\/data/],
 ])('`%s` for a database in cluster backups', async (line, text) => {
@@ -127,7 +130,7 @@ test('`backup to --plan` rejects an invalid schedule', async () => {
 
 test.each([
   ['volume drill shop/data --schedule hourly', /next restore drill for shop\/data is due/],
-  ['volume backup shop/data --drill --schedule hourly', /next restore drill for shop\/data is due/],
+  ['volume drill shop/data --schedule hourly', /next restore drill for shop\/data is due/],
   ['volume backup-config shop/data', /specify a setting to change/],
   ['backup --help', /for cluster backups.*show.*now.*for state files.*ls.*restore/s],
 ])('`%s` does one job', async (line, text) => {

@@ -42,7 +42,11 @@ const status = (change: Partial<Status>): Status => ({
 
 test('status prints each problem once and aligns the server list', () => {
   const stale = 'the watch ended';
-  const lines = statusLines(status({ stale, problems: [`may be old: ${stale}`] }), now, plain);
+  const text = `may be old: ${stale}`;
+  const problemList = [
+    { code: 'server.stale', subject: 'a', severity: 'error', short: text, text, hint: '' } as const,
+  ];
+  const lines = statusLines(status({ stale, problems: [text], problemList }), now, plain);
   expect(lines.filter((line) => line.includes(stale))).toEqual([`PROBLEM  may be old: ${stale}`]);
   expect(lines.slice(-2)).toEqual([
     '  a      leader   127.0.0.1:7400  0.1.0  up 1m',

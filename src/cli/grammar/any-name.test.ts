@@ -76,11 +76,10 @@ test.each([
   ['logs h3', 'logs --host h3', 9],
   ['shell host:h3', 'cell shell h3', 3],
   ['shell db', 'console shop_db', 2],
-  ['scale web 3 --plan', 'plan scale shop_web 3', 0],
-  ['host drain c-1 --plan', 'plan drain c-1', 5],
-  ['host drain c-1 --plan --deadline 5m --max-parallel 2 --reason disk --anyway', 'plan drain c-1', 5],
-  ['host drain c-1 --plan --no-deadline --move-volumes --force', 'plan drain c-1', 5],
-  ['host drain --zone default --plan', 'plan drain c-1', 5],
+  ['scale web 3 --plan', 'scale shop_web 3 --plan', 0],
+  ['host drain c-1 --plan --deadline 5m --max-parallel 2 --reason disk --anyway', 'host drain c-1 --plan', 5],
+  ['host drain c-1 --plan --no-deadline --move-volumes --force', 'host drain c-1 --plan', 5],
+  ['host drain --zone default --plan', 'host drain c-1 --plan', 5],
 ])('skep %s gives the same result as skep %s', async (line, same, code) => {
   const before = state().revision;
   const expected = await skep(same);

@@ -75,13 +75,10 @@ test.each([
   expect([code, out + err]).toEqual([status, expect.stringMatching(said)]);
 });
 
-test.each(['cancel web', 'update --abort web', 'update --pause web'])(
-  'skep %s --plan does not affect the running update',
-  async (line) => {
-    await fixture.seed(update('web'));
-    expect((await plan(line)).out).toContain('POST /v1/lrps/web/update/');
-  },
-);
+test.each(['cancel web', 'pause web'])('skep %s --plan does not affect the running update', async (line) => {
+  await fixture.seed(update('web'));
+  expect((await plan(line)).out).toContain('POST /v1/lrps/web/update/');
+});
 
 test('--json prints plans and the services removed by skep rm', async () => {
   expect(JSON.parse((await plan('stop web --json')).out)).toMatchObject([

@@ -30,7 +30,7 @@ test.each([
   ['volume backup data --drill', 'volume drill data'],
   ['debug newer --before 0.3.0', 'debug newer'],
 ])('skep %s is a usage error, and skep %s replaces it', async (removed, replacement) => {
-  await expect(parsedLine(removed.split(' '))).rejects.toThrow(/unknown (option|command)|too many arguments/);
+  await expect(parsedLine(removed.split(' '))).rejects.toThrow(/unknown (option|command)|takes no arguments/);
   await expect(parsedLine(replacement.split(' '))).resolves.toHaveProperty('command');
 });
 

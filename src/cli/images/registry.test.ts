@@ -94,15 +94,6 @@ test('uses the credentials with the longest matching path, only on cells running
   expect((await skep('registry ls -o name')).out).toBe(`${host}\n${host}/a\n`);
 });
 
-test('rejects a path-scoped login while a cell runs an older release', async () => {
-  await fixture.seed({ cells });
-  const run = loginAt(`${host}/a`, 'ann', 'x', '--no-test');
-  expect([(await run.code) === 0, run.err.text]).toEqual([
-    false,
-    expect.stringContaining('older Skep version'),
-  ]);
-});
-
 test('hides the typed password and tests it from a second cell if the first cannot connect', async () => {
   await fixture.seed({ cells });
   const run = fixture.start(['registry', 'login', 'https://index.docker.io/v1/'], { terminal: true });

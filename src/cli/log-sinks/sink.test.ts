@@ -6,7 +6,6 @@ import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
 import { httpReceiver } from '../../../test/kit/alerts/receivers.ts';
 import { knowingCell } from '../../../test/kit/applications/application-world.ts';
-import { buildCell } from '../../../test/kit/builders.ts';
 import { cliFixture } from '../../../test/kit/cli/cli-fixture.ts';
 import { syslogReceiver, textIn } from '../../../test/kit/log-sinks/syslog-receiver.ts';
 import { FakeLogStore, logLine, logSource } from '../../../test/kit/logs/fake-log-store.ts';
@@ -23,8 +22,7 @@ import { wsDial } from '../../base/node/ws-socket.ts';
 import type { CellId } from '../../model/ids.ts';
 import type { Dispatcher } from '../../server/context.ts';
 import { createDispatcher } from '../../server/dispatcher/dispatcher.ts';
-import { put } from '../../server/write.ts';
-import { root, serverKey } from '../../store/core/keys.ts';
+import { root } from '../../store/core/keys.ts';
 
 const parts = { clock: systemClock, rng: seededRng(1), log: silentLog };
 // Created later, because it needs the API server's store.
@@ -118,32 +116,6 @@ test('a misconfigured sink blocks no other, catches up once fixed, and never rev
 
   expect((await skep('sink rm loki --yes')).code).toBe(0);
   expect((await bbs.list(root, { signal })).records.filter(({ key }) => key.endsWith('/loki'))).toEqual([]);
-});
-
-test('reports older cells and requires older servers to be upgraded first', async () => {
-  await fixture.seed({ cells: [buildCell('old')] });
-  const { code, err } = await skep('sink add syslog://logs.test');
-  expect([code, err]).toEqual([
-    1,
-    expect.stringContaining('host old is running an older Skep version that cannot forward logs'),
-  ]);
-  expect((await skep('sink ls')).err).toBe(
-    'syslog: host old is running an older Skep version that cannot forward logs: skep upgrade\n',
-  );
-  expect((await skep('status -o json')).out).toContain('"sink.older"');
-  expect((await skep('debug newer')).out).toContain('Log sinks: syslog');
-  const server = {
-    v: 1,
-    server: 'old',
-    apiAddress: '127.0.0.9:7400',
-    version: '0.1.0',
-    memberId: '1',
-    startedAt: 1,
-  } as const;
-  await fixture.api.seed({ puts: [put(serverKey('old'), server)] });
-  expect((await skep('sink add syslog://other.test')).err).toContain(
-    'server old is running an older Skep version',
-  );
 });
 
 test.each([

@@ -1,6 +1,6 @@
 /** `skep logs` with cells that have stored lines. */
 import { describe, expect, test } from 'vitest';
-import { buildActual, buildCell, buildDesired, buildTask } from '../../../test/kit/builders.ts';
+import { buildActual, buildDesired, buildTask } from '../../../test/kit/builders.ts';
 import { logLine, logSource } from '../../../test/kit/logs/fake-log-store.ts';
 import { logFixture } from '../../../test/kit/logs/log-fixture.ts';
 import { eventually } from '../../../test/kit/wait.ts';
@@ -176,20 +176,6 @@ describe('missing logs', () => {
     expect([code, numbersIn(out)]).toEqual([9, [1]]);
     expect(err).toMatch(/logs on lost since 2020\S+ may be missing: the host that stores the logs is down/);
     expect(await skep(['logs', 'web', '--since', time(0)])).toEqual({ code: 0, out, err });
-  });
-
-  test("merges an older cell's engine logs in chronological order", async () => {
-    const actual = [running('a', 'instance-1'), running('old', 'there', 1)];
-    const { a } = await seed({
-      cells: [buildCell('old')],
-      desired: [buildDesired({ instances: 2 })],
-      actual,
-    });
-    a.add(logSource(), lines(1, 3));
-    engine.set('there', lines(2, 4));
-    const { code, out, err } = await skep(['logs', 'web', '--since', time(0), '--until', time(3)]);
-    expect([code, numbersIn(out)]).toEqual([0, [1, 2, 3]]);
-    expect(err).toMatch(/logs on old from .* may be missing: the host is running an older Skep version/);
   });
 
   test("serves an exited container's unwritten lines from memory when the disk is full, and reports lost lines", async () => {

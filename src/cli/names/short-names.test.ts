@@ -4,7 +4,7 @@
  */
 import { beforeEach, expect, test } from 'vitest';
 import { knowingCell } from '../../../test/kit/applications/application-world.ts';
-import { buildCell, buildDesired, buildTask } from '../../../test/kit/builders.ts';
+import { buildDesired, buildTask } from '../../../test/kit/builders.ts';
 import { cliFixture, runningPut } from '../../../test/kit/cli/cli-fixture.ts';
 import { inDirectory } from '../../../test/kit/cli/in-directory.ts';
 import { eventually } from '../../../test/kit/wait.ts';
@@ -225,16 +225,14 @@ test('an application rollback points out a service that was updated separately',
   expect((await skep('rollback shop --plan')).err).toMatch(/a single service: skep rollback shop_web\n/);
 });
 
-test('restart without a name restarts every service, and --stop cancels the restarts', async () => {
+test('restart without a name restarts every service, and skep cancel cancels one', async () => {
   const run = fixture.start(['restart']);
   const open = () =>
     [...fixture.api.replica.state.rollouts.values()].filter(({ value }) => value.ended === undefined);
   await eventually(() => expect(open(), run.err.text).toHaveLength(2));
   run.signal('SIGINT');
   await run.code;
-  expect((await skep('cancel')).err).toMatch(
-    /Cancelled the restart of shop_db.*Cancelled the restart of shop_web/s,
-  );
+  expect((await skep('cancel web')).err).toContain('Cancelled the restart of shop_web');
 });
 
 test.each(['logs', 'logs shop', 'logs .'])(
@@ -302,7 +300,7 @@ test('exec with a full name still treats a trailing -h as help', async () => {
   expect(fixture.api.opened).toEqual([]);
 });
 
-test('exec supports -u, -e and -w, keeps values out of the audit log, and fails on an older cell', async () => {
+test('exec supports -u, -e and -w, and keeps values out of the audit log', async () => {
   expect(await execRequest('exec -u 70 -e KEY=s3cret -e FROM_SHELL -w /srv db env')).toMatchObject({
     args: ['env'],
     user: '70',
@@ -315,9 +313,6 @@ test('exec supports -u, -e and -w, keeps values out of the audit log, and fails 
   const events = JSON.stringify([...fixture.api.replica.state.events.values()]);
   expect([events.includes('requested to run'), events.includes('s3cret')]).toEqual([true, false]);
   expect((await skep('exec -w srv db ls')).err).toContain('an absolute path');
-  await fixture.seed({ cells: [buildCell('c-1')] });
-  expect((await skep('exec -w /srv db ls')).err).toContain('does not support -e and -w');
-  expect(fixture.api.opened).toEqual([]);
 });
 
 test.each([

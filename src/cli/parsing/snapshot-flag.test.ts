@@ -5,7 +5,6 @@ import { buildActual, buildDesired } from '../../../test/kit/builders.ts';
 import { cliFixture } from '../../../test/kit/cli/cli-fixture.ts';
 import { buildVolume, mountOf, volumeTexts } from '../../../test/kit/volumes/volume-play.ts';
 import type { ProcessGuid } from '../../model/ids.ts';
-import { encode } from '../../store/core/codec.ts';
 
 const fixture = cliFixture();
 async function skep(line: string) {
@@ -14,7 +13,6 @@ async function skep(line: string) {
 }
 const lrp = (guid = 'db') =>
   fixture.api.replica.state.desired.get(guid as ProcessGuid)?.value ?? expect.unreachable();
-const formatOf = (guid?: string): unknown => JSON.parse(encode('desired', lrp(guid))).v;
 
 beforeEach(() => {
   const db = buildDesired({ guid: 'db', instances: 1, mounts: [mountOf('data')] });
@@ -36,19 +34,19 @@ test('the plan shows whether and when a snapshot is taken', async () => {
   expect(text).not.toContain('Skep will take a snapshot');
 });
 
-test('--no-snapshot applies to one update and uses a record format that older releases leave alone', async () => {
+test('--no-snapshot applies to one update', async () => {
   await skep('update db -dy -e A=1 --no-snapshot');
-  expect([lrp().noSnapshotFor, formatOf()]).toEqual([2, 4]);
+  expect(lrp().noSnapshotFor).toBe(2);
   expect((await skep('rollback db --data --plan')).text).toContain('its data cannot be rolled back');
   expect((await skep('update db -dy -e A=2 --take-over')).text).toContain('Skep will take a snapshot');
-  expect([lrp().generation, lrp().noSnapshotFor, formatOf()]).toEqual([3, undefined, 2]);
+  expect([lrp().generation, lrp().noSnapshotFor]).toEqual([3, undefined]);
   await skep('rollback db 2 -dy --take-over --no-snapshot');
   expect([lrp().generation, lrp().noSnapshotFor]).toEqual([2, 2]);
 });
 
 test('--no-snapshot is not stored for an LRP without volumes', async () => {
   await skep('update web -dy -e A=1 --no-snapshot');
-  expect([lrp('web').generation, formatOf('web')]).toEqual([2, 2]);
+  expect([lrp('web').generation, lrp('web').noSnapshotFor]).toEqual([2, undefined]);
 });
 
 test.each(['rollback db --data --no-snapshot', 'up --rehearse --no-snapshot'])('rejects %s', async (line) => {

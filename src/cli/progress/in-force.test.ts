@@ -184,15 +184,6 @@ test('an offline edge host fails a new access restriction but not a new route', 
   );
 });
 
-test('detects a port conflict reported by a host on the previous release', async () => {
-  report = () => ({ rows: [], isCurrent: true });
-  await seed({
-    cells: [cell(second, { troubles: [{ code: 'network.route-port', figure: 81, reason: 'nginx' }] })],
-  });
-  expect(await skep('route add :81 web')).toMatch(/^9: .*port 81, because it is in use by nginx/s);
-  expect(await skep('route add :82 web')).toMatch(/^0: /);
-});
-
 test('a certificate missing on an edge host affects only the command that added it', async () => {
   report = () => ({
     ...well,

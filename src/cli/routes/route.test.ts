@@ -38,8 +38,12 @@ const dispatcher: Partial<Dispatcher> = {
   isConnected: () => true,
   lateCells: () => [],
   async openStream(cellId, request) {
-    if (request.kind !== 'listeners') throw new Error('the cell does not tell');
     const { left, right } = socketPair();
+    if (request.kind === 'tryPorts') {
+      await right.send(packFrame('stdout', Buffer.from(JSON.stringify(request.tries.map(() => '')))));
+      return left;
+    }
+    if (request.kind !== 'listeners') throw new Error('the cell does not tell');
     const taken = request.ports
       .filter(({ port }) => cellId === 'c-2' && busy.includes(port))
       .map((port) => ({ ...port, program }));

@@ -5,7 +5,7 @@ import { escapeText, painted } from '../core/escape.ts';
 import { type Colour, formatAge, formatDuration } from '../core/format.ts';
 import { displayWidth, padEnd } from '../core/table.ts';
 import type { Cli } from './cli.ts';
-import { timeText, withLocalTimes } from './session/local-times.ts';
+import { timeText, withLocalTimes } from './local-times.ts';
 
 export function timeFormatOf(cli: Cli): TimeFormat {
   const now = cli.io.clock.now();

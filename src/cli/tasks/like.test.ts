@@ -182,7 +182,7 @@ test('does not require confirmation for other commands or a read-only volume', a
 });
 
 test.each([
-  ['restart', 'db', '--timeout', '1s'],
+  ['restart', 'db', '--ready-within', '1s'],
   ['cell', 'drain', 'c-0', '-d'],
 ])('skep %s %s warns about a job running inside an affected instance', async (...words) => {
   await service();

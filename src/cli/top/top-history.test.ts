@@ -4,7 +4,6 @@ import { buildCell } from '../../../test/kit/builders.ts';
 import { cliFixture } from '../../../test/kit/cli/cli-fixture.ts';
 import { packFrame } from '../../api/cells/stream-frames.ts';
 import type { HistoryAsk } from '../../api/metrics/history-shapes.ts';
-import { exitCodes } from '../core/exit-codes.ts';
 
 const fixture = cliFixture();
 const at = Date.UTC(2024, 10, 21, 3, 12);
@@ -66,18 +65,6 @@ test('shows the peak for a period, and one row per interval with --every', async
   const { out, asks } = await top(`${period} --every 5m`);
   expect(out).toMatch(/^TIME +INSTANCE .*\n2024-11-2\d \d\d:\d\d +web /);
   expect(asks).toMatchObject([{ since: at, until: at + 3_600_000, stepMs: 300_000 }]);
-});
-
-test('reports an outdated cell, including in JSON, and exits with the partial status', async () => {
-  const { code, out, err } = await top('web --since 1h -o json', ['a', 'old']);
-  expect([code, err]).toEqual([
-    exitCodes.partial,
-    'old is running an older Skep version that does not store metrics. To upgrade: skep upgrade\n',
-  ]);
-  expect(JSON.parse(out)).toMatchObject({
-    series: [{ name: 'web', cells: ['a'], total: usage }],
-    missing: [{ cell: 'old', code: 'older' }],
-  });
 });
 
 test.each([

@@ -92,7 +92,6 @@ test.each([
   [['web', 'web/7'], 3, 'valid indexes: 0 to 1'],
   [['web/7'], 3, 'valid indexes: 0 to 1'],
   [['web', 'nothing'], 3, 'nothing'],
-  [['--stop', 'web'], 3, 'no restart of "web" is in progress'],
 ])('rejects %j without starting a restart', async (names, code, said) => {
   await fixture.seedLrp('web', 2);
   const refused = await fixture.skep(['restart', ...names]);

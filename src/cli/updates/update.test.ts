@@ -258,13 +258,10 @@ describe('rejects invalid commands without starting an update', () => {
     [['web', '--before', ' ', '-m', '64'], 2, /--before: " " is not a command/],
     [['web', '--watch'], 3, /no update of web is in progress/],
     [['web', '-p', '7404:8080'], 2, /reserved for Skep\s+hint: choose a different host port/],
-    [['web', '--pause'], 3, /no update of "web" is in progress/],
-    [['web', '--pause', '--abort'], 2, /'--pause' cannot be used with option '--abort'/],
-    [['web', '--abort', '-m', '64'], 2, /remove the other options: skep cancel web/],
     [['web', '--memory', 'much'], 2, /-m: "much" is not a size/],
     [['web', '--canary', '0', '-m', '64'], 2, /--canary: "0"/],
     [['web', '--image', 'Bad Image'], 2, /^skep: --image: has an invalid path component "Bad Image"/],
-    [['web', '-p', '81', '--timeout', '5ms'], 2, /^skep: --timeout in ms: must be at least 1000/],
+    [['web', '-p', '81', '--ready-within', '5ms'], 2, /^skep: --ready-within in ms: must be at least 1000/],
   ])('%j', async (args, code, said) => {
     const refused = await skep(['update', ...args, '-y']);
     expect(refused.err).toMatch(said);

@@ -49,7 +49,7 @@ afterEach(async () => {
 test('refuses and lists the unreadable records, even with --yes', async () => {
   await seedNewer();
   expect(await rollBack('0.6.0')).toMatch(
-    /^failed: .*Services: shop_web\n.*Other records: \S*h1\n.*cannot read 2 records.*--anyway/s,
+    /^failed: .*Services: shop_web\n.*Other records: \S*h1\/spec\n.*cannot read 2 records.*--anyway/s,
   );
 });
 

@@ -10,10 +10,7 @@ async function upgradedWorld() {
   const world = await copyWorld();
   const announce = (host: string, found?: FoundSet[]) => {
     const volumeDisk = { folder: '/fake/volumes', freeMb: 1_000, canSnapshot: false, found };
-    return world.put(
-      presenceKey(host as CellId),
-      volumeCell(host, { capabilities: { 'copy-checks': true, 'volume-files': true }, volumeDisk }),
-    );
+    return world.put(presenceKey(host as CellId), volumeCell(host, { volumeDisk }));
   };
   for (const host of ['a', 'b', 'c']) await announce(host);
 
@@ -28,7 +25,6 @@ test.each<[string, (world: World) => unknown, RegExp]>([
   ['missing files', ({ empty }) => empty('b'), /data@1 has 1 file .* does not have[^]*"rows"/],
   ['other versions', ({ write }) => write('2'), /data@1 has 1 file .* differs from the active data/],
   ['a host that is down', ({ lose }) => lose('a'), /cannot compare data@1 .* host a is down/],
-  ['an older host', ({ join }) => join('b'), /cannot compare .* host b is running an older release/],
   ['lost active data', ({ cells }) => cells.b.folders.sets.clear(), /cannot compare .* is missing/],
 ])('deleting an old copy reports %s', async (_name, prepare, expected) => {
   const world = await upgradedWorld();

@@ -120,14 +120,6 @@ test('backup warns about a nested volume that is not backed up', async () => {
   expect(await said('volume backup inner')).not.toContain('lack');
 });
 
-test('rejects a move to an older cell that would not find the merged data', async () => {
-  await fixture.seed({ raw: volumeTexts(buildVolume('data', 'a')) });
-  await seedDb('volume');
-  expect(await said('volume move data b -dy')).toContain(
-    `older Skep version, so on that host db/0 would not find its data for ${path}`,
-  );
-});
-
 test('move requires confirmation to leave VOLUME data behind', async () => {
   const imageData = { cellId: 'a' as CellId, folders: [{ path: '/db', place: 'container' as const }] };
   await fixture.seed({

@@ -235,10 +235,6 @@ describe('renaming a volume', () => {
       () => seedVolumes(buildVolume('orders', 'a', { isNew: true, backup })),
     ],
     ['already exists', () => seedVolumes(buildVolume('orders', undefined, { driver: nfs }))],
-    [
-      'host b is running an older Skep version',
-      () => fixture.seed({ cells: [volumeCell('b', { knows: ['volumes'] })] }),
-    ],
   ])('is rejected with "%s"', async (said, prepare) => {
     await seedData({});
     await prepare();

@@ -3,6 +3,7 @@ import { beforeEach, describe, expect, test } from 'vitest';
 import { buildActual, buildDesired, buildDrained } from '../../../test/kit/builders.ts';
 import { cliFixture } from '../../../test/kit/cli/cli-fixture.ts';
 import { buildVolume, mountOf, nfs, volumeCell, volumeTexts } from '../../../test/kit/volumes/volume-play.ts';
+import { until } from '../../../test/kit/wait.ts';
 import type { CellId, ProcessGuid, TaskGuid } from '../../model/ids.ts';
 import type { Volume } from '../../model/volume.ts';
 import { withoutValues } from '../../rules/hidden-values.ts';
@@ -97,12 +98,6 @@ describe('mounts', () => {
     ['run db img:1 -v a$b:/x', '--volume name', 'may only contain letters'],
     ['run db img:1 --app blog -v shop/data:/x', 'in its own application', '--app shop'],
   ])('rejects %s', (line, ...said) => refused(line, ...said));
-
-  test('names the older cell that does not support mounts', async () => {
-    await fixture.seed({ cells: [volumeCell('old', { knows: ['definitions'] })] });
-    for (const line of ['run db img:1 -v a:/x', 'task run t img:1 -v /srv:/x', 'volume create data'])
-      await refused(line, 'host old is running an older Skep version');
-  });
 
   test('two applications may not write to the same storage', async () => {
     await skep('volume create shop/media --opt type=nfs --opt o=addr=nas --opt device=:/media');
@@ -234,9 +229,12 @@ describe('rm', () => {
     await seedDb();
     await refused('volume rm data@2 -y', 'no old copy data@2', 'old copies: data@1');
     await refused('volume rm data@ -y', 'no old copy');
-    await refused('volume rm data@set-data -y', 'is the active copy');
-    await refused('volume rm data@copy -y', 'standby copy');
-    await skep('volume rm data@1 -y');
+    await refused('volume rm data@set-data', 'is the active copy');
+    await refused('volume rm data@copy', 'standby copy');
+    const removing = skep('volume rm data@1 -y');
+    // The cell hangs up instead of comparing the copy with the active data.
+    (await until(() => fixture.api.opened.pop())).cell.close();
+    await removing;
     expect(discards()).toEqual(['b old']);
     expect([...state().volumes.all.values()][0]?.value.sets).toMatchObject([{ id: 'copy' }]);
   });

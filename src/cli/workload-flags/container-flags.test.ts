@@ -1,13 +1,11 @@
 /** Tests container options from the command line through to the stored record. */
 
 import { expect, test } from 'vitest';
-import { buildCell, buildDesired, buildTask } from '../../../test/kit/builders.ts';
 import { cliFixture } from '../../../test/kit/cli/cli-fixture.ts';
 import { lrpSpec } from '../../agent/core/container-spec.ts';
 import { identityOf, labelsOf } from '../../agent/docker/container-view.ts';
 import type { DesiredLrp, DesiredLrpInput } from '../../model/desired-lrp.ts';
 import type { CellId, ProcessGuid } from '../../model/ids.ts';
-import { encode } from '../../store/core/codec.ts';
 import { knownNetworks } from '../../store/core/networks.ts';
 
 const fixture = cliFixture();
@@ -99,20 +97,7 @@ test('rejects a task whose result file is on a tmpfs', async () => {
   );
 });
 
-test('prevents an older release from silently dropping an option', async () => {
-  for (const text of [
-    encode('desired', buildDesired({ readOnly: true })),
-    encode('task', buildTask({ gpus: 1 })),
-  ])
-    expect(JSON.parse(text)).toMatchObject({ v: 2 });
-  await fixture.seed({ cells: [buildCell('old')] });
-  for (const verb of ['run', 'task run'])
-    expect((await skep(`${verb} web app -d --init`)).err).toContain(
-      'host old is running an older Skep version',
-    );
-});
-
-test('stores log rate limits in container labels and reports cells that do not support them', async () => {
+test('stores log rate limits in container labels', async () => {
   const limitOf = () => {
     const owner = { clusterId: 'c', cellId: 'a' as CellId, address: '127.0.0.1' };
     const { identity } = lrpSpec(owner, web(), { index: 0, instanceGuid: 'i' }, []);
@@ -123,6 +108,4 @@ test('stores log rate limits in container labels and reports cells that do not s
   expect(limitOf()).toEqual({ lines: 0, bytes: 1_536 });
   await skep('update web -y -d --no-log-lines');
   expect(limitOf()).toEqual({ bytes: 1_536 });
-  await fixture.seed({ cells: [buildCell('old')] });
-  expect((await skep('run new busybox -d --log-lines 5')).err).toContain('does not support log rate limits');
 });

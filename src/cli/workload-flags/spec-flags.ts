@@ -155,7 +155,7 @@ const fieldFlags: Readonly<Record<string, string>> = {
   'placement.notWith': '--not-with',
   'placement.maxPerCell': '--max-per-cell',
   message: '--message',
-  timeoutMs: '--timeout in ms',
+  timeoutMs: '--ready-within in ms',
   steadyMs: '--healthy-for in ms',
   watchMs: '--watch-for in ms',
   canary: '--canary',

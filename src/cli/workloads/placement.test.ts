@@ -61,13 +61,7 @@ test.each(both)('skep task run stores %j as a placement rule', async (flags, rul
 
 describe('skep settings', () => {
   test('changes only the given settings and prints the result', async () => {
-    const { code, out } = await skep(
-      'brain',
-      'settings',
-      'maxStarting=20',
-      'maxStartingPerCell=4',
-      'preemption=true',
-    );
+    const { code, out } = await skep('settings', 'maxStarting=20', 'maxStartingPerCell=4', 'preemption=true');
     expect(code).toBe(0);
     expect(out).toMatch(/^maxStarting +20$/m);
     expect(fixture.api.replica.state.settings?.value).toMatchObject({

@@ -5,7 +5,6 @@ import { defaults } from '../../model/defaults.ts';
 import type { InstanceGuid } from '../../model/ids.ts';
 import { type MoveCode, moveText } from '../../model/move-cause.ts';
 import type { Task } from '../../model/task.ts';
-import { serverKey } from '../../store/core/keys.ts';
 import { converge } from './converge.ts';
 import { fullScope } from './scope.ts';
 
@@ -92,15 +91,11 @@ describe('a finished task', () => {
     expect(verdict(completed, keptUntil - 1)).toEqual({ what: 'nothing', due: [keptUntil] });
     expect(verdict(completed, keptUntil).what).toBe('deleteTask');
   });
-  test('is retained for a week if it failed, unless a server runs an older release', () => {
+  test('is retained for a week if it failed', () => {
     const failed: Task = { ...completed, failed: true };
     const failureUntil = builtAt + defaults.failedTaskKeptMs;
     expect(verdict(failed, keptUntil)).toEqual({ what: 'nothing', due: [failureUntil] });
     expect(verdict(failed, failureUntil).what).toBe('deleteTask');
-    const old = { v: 1, server: 'old', apiAddress: 'old:7400', memberId: '1', version: '0', startedAt: 0 };
-    const state = buildState({ tasks: [failed], raw: { [serverKey('old')]: JSON.stringify(old) } });
-    const { decisions } = converge({ state, scope: fullScope(), now: keptUntil });
-    expect(decisions.map(({ kind }) => kind)).toEqual(['deleteTask']);
   });
   test('is deleted, oldest first, if too many have failed', () => {
     const count = defaults.failedTasksMax + 2;

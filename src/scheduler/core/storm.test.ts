@@ -19,13 +19,17 @@ import { converge } from './converge.ts';
 import { fullScope } from './scope.ts';
 import { nextRoster, pausedCells, stormEvents } from './storm.ts';
 
+const version = '0.6.0';
 const now = builtAt + 100_000;
 
 /** `a: 5` means lost 5 s after `builtAt`, and `b: undefined` means online. The zone is z unless given, as in `b@y`. */
 function roster(members: Readonly<Record<string, number | undefined>>): Roster {
   const cells = Object.entries(members).map(([name, lostS]) => {
     const [cellId = '', zone = 'z'] = name.split('@');
-    return [cellId, { zone, ...(lostS === undefined ? {} : { lostAt: builtAt + lostS * 1_000 }) }] as const;
+    return [
+      cellId,
+      { zone, version, ...(lostS === undefined ? {} : { lostAt: builtAt + lostS * 1_000 }) },
+    ] as const;
   });
   return rosterSchema.parse({ v: 1, cells: Object.fromEntries(cells) });
 }
@@ -74,22 +78,28 @@ describe('the roster', () => {
   test('keeps the tags of a lost cell, so that a reason can name it', () => {
     const tagged = buildCell('a', { requiredTags: ['db'], optionalTags: ['ssd'] });
     const first = nextRoster(buildState({ cells: [tagged] }), now) as Roster;
-    expect(first.cells).toEqual({ a: { zone: 'default', tags: ['db', 'ssd'] } });
+    expect(first.cells).toEqual({ a: { zone: 'default', version, tags: ['db', 'ssd'] } });
     expect(next({ roster: first, cells: [tagged] })).toBeUndefined();
-    expect(next({ roster: first })).toEqual({ a: { zone: 'default', tags: ['db', 'ssd'], lostAt: now } });
-    expect(next({ roster: first, cells: ['a'] })).toEqual({ a: { zone: 'default' } });
+    expect(next({ roster: first })).toEqual({
+      a: { zone: 'default', version, tags: ['db', 'ssd'], lostAt: now },
+    });
+    expect(next({ roster: first, cells: ['a'] })).toEqual({ a: { zone: 'default', version } });
+  });
+  test('never forgets a lost cell that missed the upgrade', () => {
+    const known = rosterSchema.parse({ v: 1, cells: { a: { zone: 'z', lostAt: builtAt, settled: true } } });
+    expect(next({ roster: known }, now + 2 * defaults.lostCellKeptMs)).toBeUndefined();
   });
   test('adds a new cell, and is not rewritten if nothing changed', () => {
-    expect(next({ cells: [cell('a')] })).toEqual({ a: { zone: 'z' } });
+    expect(next({ cells: [cell('a')] })).toEqual({ a: { zone: 'z', version } });
     expect(next({ cells: [cell('a')], roster: roster({ a: there }) })).toBeUndefined();
   });
   test('notes when a cell is lost, and clears it on its return', () => {
-    expect(next({ roster: roster({ a: there }) })).toEqual({ a: { zone: 'z', lostAt: now } });
-    expect(next({ roster: roster({ a: 1 }), cells: [cell('a')] })).toEqual({ a: { zone: 'z' } });
+    expect(next({ roster: roster({ a: there }) })).toEqual({ a: { zone: 'z', version, lostAt: now } });
+    expect(next({ roster: roster({ a: 1 }), cells: [cell('a')] })).toEqual({ a: { zone: 'z', version } });
   });
   test("updates a cell's zone when it changes", () => {
     expect(next({ cells: [buildCell('a', { zone: 'y' })], roster: roster({ a: there }) })).toEqual({
-      a: { zone: 'y' },
+      a: { zone: 'y', version },
     });
   });
   test('keeps a storm active for one lease after its first cell reconnects', () => {
@@ -97,66 +107,72 @@ describe('the roster', () => {
     const away = roster({ a: 5, b: 5, c: 5, d: there });
     const cells = [cell('a'), cell('d')];
     const first = nextRoster(buildState({ roster: away, cells }), now) as Roster;
-    expect(first.cells['a' as CellId]).toEqual({ zone: 'z', lostAt, backAt: now });
+    expect(first.cells['a' as CellId]).toEqual({ zone: 'z', version, lostAt, backAt: now });
     expect([...pausedCells(first)]).toEqual(['b', 'c']);
     expect(lostCellsOf(first).map(({ cellId }) => cellId)).toEqual(['b', 'c']);
     const until = now + defaults.presenceTtlMs;
     expect(next({ roster: first, cells }, until)).toBeUndefined();
     const after = nextRoster(buildState({ roster: first, cells }), until + 1) as Roster;
-    expect(after.cells['a' as CellId]).toEqual({ zone: 'z' });
+    expect(after.cells['a' as CellId]).toEqual({ zone: 'z', version });
     expect([...pausedCells(after)]).toEqual([]);
   });
   test('resets the loss time of a cell that is lost again after a storm', () => {
     const again = rosterSchema.parse({
       v: 1,
-      cells: { a: { zone: 'z', lostAt: builtAt, backAt: builtAt + 1 } },
+      cells: { a: { zone: 'z', version, lostAt: builtAt, backAt: builtAt + 1 } },
     });
-    expect(next({ roster: again })).toEqual({ a: { zone: 'z', lostAt: now } });
+    expect(next({ roster: again })).toEqual({ a: { zone: 'z', version, lostAt: now } });
   });
   test('treats a drained cell as lost only if it still had workloads', () => {
     const records = { roster: roster({ a: there }), specs: [buildDrained('a')] };
     const off = nextRoster(buildState(records), now) as Roster;
-    expect(off.cells).toEqual({ a: { zone: 'z', settled: true } });
+    expect(off.cells).toEqual({ a: { zone: 'z', version, settled: true } });
     expect([lostCellsOf(off), next({ ...records, roster: off })]).toEqual([[], undefined]);
-    expect(next({ roster: off })).toEqual({ a: { zone: 'z', lostAt: now } });
-    expect(next({ ...records, roster: off, cells: [cell('a')] })).toEqual({ a: { zone: 'z' } });
+    expect(next({ roster: off })).toEqual({ a: { zone: 'z', version, lostAt: now } });
+    expect(next({ ...records, roster: off, cells: [cell('a')] })).toEqual({ a: { zone: 'z', version } });
     const holds = { ...records, actual: [buildActual({ state: 'RUNNING', cellId: 'a' })] };
-    expect(next(holds)).toEqual({ a: { zone: 'z', lostAt: now } });
+    expect(next(holds)).toEqual({ a: { zone: 'z', version, lostAt: now } });
   });
   test('settles a loss after a minute, unless it is part of a storm', () => {
     const lostAt = builtAt + 5_000;
     const later = lostAt + defaults.stormWindowMs;
     expect(next({ roster: roster({ a: 5 }) }, later)).toBeUndefined();
     expect(next({ roster: roster({ a: 5 }) }, later + 1)).toEqual({
-      a: { zone: 'z', lostAt, settled: true },
+      a: { zone: 'z', version, lostAt, settled: true },
     });
     expect(next({ roster: roster({ a: 5, b: 5, c: 5 }) }, later * 2)).toBeUndefined();
   });
   test('shows a settled loss until it is back, or for a week', () => {
     const lostAt = builtAt;
-    const known = rosterSchema.parse({ v: 1, cells: { a: { zone: 'z', lostAt, settled: true } } });
+    const known = rosterSchema.parse({ v: 1, cells: { a: { zone: 'z', version, lostAt, settled: true } } });
     expect(lostCellsOf(known)).toEqual([{ cellId: 'a', zone: 'z', lostAt }]);
     expect(next({ roster: known }, lostAt + defaults.lostCellKeptMs)).toBeUndefined();
     expect(next({ roster: known }, lostAt + defaults.lostCellKeptMs + 1)).toEqual({});
     const left = [buildActual({ state: 'RUNNING', cellId: 'a', presence: 'SUSPECT' })];
     expect(next({ roster: known, actual: left }, lostAt + defaults.lostCellKeptMs + 1)).toBeUndefined();
-    expect(next({ roster: known, cells: [cell('a')] })).toEqual({ a: { zone: 'z' } });
+    expect(next({ roster: known, cells: [cell('a')] })).toEqual({ a: { zone: 'z', version } });
   });
   test('never includes settled losses in a storm', () => {
     const cells = Object.fromEntries(
-      ['a', 'b', 'c'].map((id) => [id, { zone: 'z', lostAt: builtAt, settled: true }]),
+      ['a', 'b', 'c'].map((id) => [id, { zone: 'z', version, lostAt: builtAt, settled: true }]),
     );
     expect(stormsOf(rosterSchema.parse({ v: 1, cells }))).toEqual([]);
   });
   test("gives cells time to reconnect after a restore, starting at the brain's first check", () => {
     const lostAt = builtAt - 3_600_000;
-    const away = { zone: 'z', lostAt, awaitedSince: 0 };
+    const away = { zone: 'z', version, lostAt, awaitedSince: 0 };
     const restored = rosterSchema.parse({ v: 1, cells: { a: away, b: away, c: away, d: away, e: away } });
     expect([...pausedCells(restored)]).toHaveLength(5);
     const cells = ['a', 'b', 'c'].map(cell);
     const first = nextRoster(buildState({ roster: restored, cells }), now) as Roster;
     const waits = { ...away, awaitedSince: now };
-    expect(first.cells).toEqual({ a: { zone: 'z' }, b: { zone: 'z' }, c: { zone: 'z' }, d: waits, e: waits });
+    expect(first.cells).toEqual({
+      a: { zone: 'z', version },
+      b: { zone: 'z', version },
+      c: { zone: 'z', version },
+      d: waits,
+      e: waits,
+    });
     expect([...pausedCells(first)]).toEqual(['d', 'e']);
     expect(lostCellsOf(first)[0]).toEqual({ cellId: 'd', zone: 'z', lostAt, isUnheard: true });
     const until = now + rejoinGraceMs;
@@ -166,10 +182,10 @@ describe('the roster', () => {
     expect([...pausedCells(after)]).toEqual([]);
   });
   test('needs confirmation to replace instances if most cells never reconnect after a restore', () => {
-    const waits = { zone: 'z', lostAt: builtAt, awaitedSince: builtAt };
+    const waits = { zone: 'z', version, lostAt: builtAt, awaitedSince: builtAt };
     const restored = rosterSchema.parse({
       v: 1,
-      cells: { a: { zone: 'z' }, b: waits, c: waits, d: waits, e: waits },
+      cells: { a: { zone: 'z', version }, b: waits, c: waits, d: waits, e: waits },
     });
     const cells = [cell('a')];
     expect(next({ roster: restored, cells }, builtAt + 100 * rejoinGraceMs)).toBeUndefined();
@@ -181,8 +197,8 @@ describe('the roster', () => {
   test("settles losses while an operator's confirmation is in effect", () => {
     const settings = brainSettingsSchema.parse({ v: 1, stormConfirmedUntil: now + 1 });
     const records = { roster: roster({ a: 5, b: 5, c: 5, d: there }), cells: [cell('d')], settings };
-    const off = { zone: 'z', lostAt: builtAt + 5_000, settled: true };
-    expect(next(records)).toEqual({ a: off, b: off, c: off, d: { zone: 'z' } });
+    const off = { zone: 'z', version, lostAt: builtAt + 5_000, settled: true };
+    expect(next(records)).toEqual({ a: off, b: off, c: off, d: { zone: 'z', version } });
     expect(next(records, now + 1)).toBeUndefined();
   });
   test('logs when a storm begins, grows and ends', () => {

@@ -6,7 +6,7 @@ import type { CellPresence } from '../../model/cell.ts';
 import { defaults } from '../../model/defaults.ts';
 import type { ClusterEvent } from '../../model/event.ts';
 import type { CellId, Millis } from '../../model/ids.ts';
-import { isOutdated, previousRelease } from '../../model/release.ts';
+import { isEarlierRelease, previousRelease } from '../../model/release.ts';
 import {
   hasTimeToReturn,
   isAwaited,
@@ -52,7 +52,7 @@ export function nextRoster(state: ClusterState, now: Millis): Roster | undefined
     const after = next.lostAt !== undefined && next.backAt === undefined && isOver ? settled(next) : next;
     const isForgotten =
       after.settled === true &&
-      !isOutdated(after.version ?? previousRelease) &&
+      !isEarlierRelease(after.version ?? previousRelease) &&
       isOlder(after, defaults.lostCellKeptMs, now) &&
       !holdsWork(state, cellId);
     if (!isForgotten) cells[cellId] = after;

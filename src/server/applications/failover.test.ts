@@ -2,7 +2,6 @@ import { expect, test } from 'vitest';
 import { ApplicationWorld } from '../../../test/kit/applications/application-world.ts';
 import { lineOf, specOf, translated } from '../../../test/kit/applications/compose-apps.ts';
 import { buildVolume } from '../../../test/kit/volumes/volume-play.ts';
-import { serverWords } from '../../model/host-features.ts';
 import type { CellId } from '../../model/ids.ts';
 import { withFailover } from '../../rules/failover-setting.ts';
 import { rankCells } from '../../rules/standby.ts';
@@ -20,12 +19,12 @@ volumes:
 `;
 const spec = (parts?: Parameters<typeof file>[0]) => specOf(translated(file(parts)));
 
-async function cluster(servers = 3, knows = serverWords) {
+async function cluster(servers = 3) {
   const world = await ApplicationWorld.begin();
   await world.setCell('a', true, {
     hostMounts: { writable: ['/srv'], readOnly: [], sockets: [], own: [], allowDockerSocket: false },
   });
-  await world.addServers(servers, knows);
+  await world.addServers(servers);
   return world;
 }
 
@@ -95,11 +94,8 @@ test.each([
   await expect((await cluster()).plan(spec(parts))).rejects.toThrow(reason);
 });
 
-test('the plan rejects failover with only two servers or with outdated servers', async () => {
+test('the plan rejects failover with only two servers', async () => {
   await expect((await cluster(2)).plan(spec())).rejects.toThrow('at least three servers');
-
-  const older = serverWords.filter((word) => word !== 'failover');
-  await expect((await cluster(3, older)).plan(spec())).rejects.toThrow('does not support automatic failover');
 });
 
 test('the setting is applied once, and removing the line warns that it stays', async () => {

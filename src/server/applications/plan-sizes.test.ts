@@ -8,7 +8,6 @@ import {
 import { mountOf } from '../../../test/kit/volumes/volume-play.ts';
 import { until } from '../../../test/kit/wait.ts';
 import type { ApplicationInput } from '../../model/application.ts';
-import { serverWords } from '../../model/host-features.ts';
 import type { CellId } from '../../model/ids.ts';
 import type { Volume } from '../../model/volume.ts';
 import { encode } from '../../store/core/codec.ts';
@@ -24,7 +23,7 @@ const shop = (more: Partial<ApplicationInput> = {}) =>
 /** Deploys a volume that was last measured while it was empty, and now holds 5 GiB. */
 async function filledVolume() {
   const world = await ApplicationWorld.begin();
-  await world.addServers(3, serverWords);
+  await world.addServers();
   await world.up(shop());
   for (const cell of ['a', 'b'])
     await world.setCell(cell, true, { volumeDisk: { folder: '/v', freeMb: 90_000, canSnapshot: false } });

@@ -6,13 +6,9 @@ import {
   buildService,
   buildShop,
 } from '../../../test/kit/applications/application-world.ts';
-import { buildCell } from '../../../test/kit/builders.ts';
 import { applicationPlanLines } from '../../cli/applications/application-prose.ts';
 import { painter } from '../../cli/core/format.ts';
 import type { ApplicationInput } from '../../model/application.ts';
-import type { CellId } from '../../model/ids.ts';
-import { encode } from '../../store/core/codec.ts';
-import { presenceKey } from '../../store/core/keys.ts';
 
 const params = { name: 'shop' };
 const web = buildService('web', { expose: [{ port: 80 }] });
@@ -189,10 +185,6 @@ test('rejects inconsistent specs and resources that belong to others', async () 
     ],
   ];
   for (const [spec, message] of cases) await expect(world.plan(spec)).rejects.toThrow(message);
-  await world.server.put(presenceKey('old' as CellId), encode('presence', buildCell('old')));
-  await expect(world.plan(buildShop([web]))).rejects.toThrow(
-    'host old is running an older Skep version that does not support applications',
-  );
 });
 
 test('shows what is stored for an application without services', async () => {

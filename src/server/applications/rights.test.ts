@@ -93,26 +93,6 @@ test("cap_add of Docker's defaults needs no setting, but NET_RAW needs a cell wi
   expect(strict.services[0]?.unplaced).toHaveLength(1);
 });
 
-test('with an older cell, a file deploys with the old defaults and a warning', async () => {
-  const world = await ApplicationWorld.begin();
-  const knows = knowingCell('b').knows?.filter((word) => word !== 'docker-defaults');
-  await setCells(world, { knows });
-  const file = fileOf('restart: "no"');
-  expect((await world.plan(file)).warnings).toEqual([
-    expect.stringMatching(/^host b is running an older Skep/),
-  ]);
-  expect((await world.up(file)).state).toBe('up');
-  expect([world.lrp('web')?.dockerDefaults, world.lrp('web')?.noRestart]).toEqual([undefined, undefined]);
-  const body = { guid: 'own', image: 'web', dockerDefaults: {} };
-  await expect(world.call('desireLrp', { body })).rejects.toThrow('host b is running an older Skep');
-  await setCells(world, {});
-  await world.up(file);
-  expect(world.lrp('web')).toMatchObject({ dockerDefaults: {}, noRestart: true });
-  // An older cell that joins later does not affect running services.
-  await setCells(world, { knows });
-  expect((await world.plan(file)).hasChanges).toBe(false);
-});
-
 test('new defaults alone do not rerun a completed service, and the plan warns if another change would', async () => {
   const world = await ApplicationWorld.begin();
   const seed = (more = {}) =>

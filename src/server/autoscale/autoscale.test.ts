@@ -7,7 +7,7 @@ import { silentLog } from '../../base/log.ts';
 import { systemRng } from '../../base/node/system-rng.ts';
 import type { CellId, ProcessGuid } from '../../model/ids.ts';
 import { edgeSettingsSchema, routeSchema } from '../../model/route.ts';
-import { desiredKey, edgeSettingsKey, leaderKey, routeKey } from '../../store/core/keys.ts';
+import { edgeSettingsKey, leaderKey, routeKey } from '../../store/core/keys.ts';
 import type { ApiContext } from '../context.ts';
 import type { EdgeReport } from '../routes/feed.ts';
 import { put } from '../write.ts';
@@ -128,7 +128,7 @@ test('startup CPU does not scale up, and a disconnected cell prevents scaling do
   expect(await after(20)).toBe(1);
 });
 
-test('an update changes only the given policy fields, in a record that older releases leave alone', async () => {
+test('an update changes only the given policy fields', async () => {
   await skep('run web app -d --autoscale 2..9 --requests 10 --down-after 1m');
   await skep('update web -d -y --no-requests --cpu-percent 70%');
   expect(web()?.autoscale).toEqual({
@@ -138,8 +138,7 @@ test('an update changes only the given policy fields, in a record that older rel
     downAfterMs: 60_000,
     sleepAfterMs: 900_000,
   });
-  const { records } = await fixture.api.bbs.read([desiredKey(guid)], fixture.api);
-  expect(JSON.parse(records[0]?.value ?? '')).toMatchObject({ v: 2, instances: 2, generation: 1 });
+  expect(web()).toMatchObject({ instances: 2, generation: 1 });
 });
 
 test('run --route does not warn about a missing route', async () => {

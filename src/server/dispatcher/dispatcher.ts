@@ -12,7 +12,7 @@ import type { CellPresence } from '../../model/cell.ts';
 import { defaults } from '../../model/defaults.ts';
 import type { CellId } from '../../model/ids.ts';
 import { hasGuardedField } from '../../model/new-fields.ts';
-import { isOutdated } from '../../model/release.ts';
+import { isEarlierRelease } from '../../model/release.ts';
 import type { Bbs } from '../../store/bbs.ts';
 import type { ClusterState, Touched } from '../../store/core/state.ts';
 import { refuseOutdated } from '../../store/core/version-gate.ts';
@@ -243,7 +243,7 @@ class CellDispatcher implements Dispatcher, CellContacts {
       throw new SkepError('Unavailable', message, { hint: 'check whether the host is up: skep hosts' });
     }
     const version = this.#options.replica.state.cells.get(cellId)?.value.version ?? '';
-    if (isOutdated(version) && hasGuardedField('request', request))
+    if (isEarlierRelease(version) && hasGuardedField('request', request))
       refuseOutdated({ name: cellId }, 'this request');
 
     const either = AbortSignal.any([signal, this.#lifetime.signal]);

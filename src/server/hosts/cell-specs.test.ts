@@ -11,9 +11,7 @@ import {
 } from '../../../test/kit/builders.ts';
 import { refusal } from '../../../test/kit/refusal.ts';
 import type { ActualLrp } from '../../model/actual-lrp.ts';
-import { desiredLrpSpecSchema } from '../../model/desired-lrp.ts';
 import type { CellId } from '../../model/ids.ts';
-import { encode } from '../../store/core/codec.ts';
 
 const a = 'a' as CellId;
 let server: ApiServer;
@@ -247,27 +245,5 @@ describe('labels', () => {
     await expect(label({ remove: ['constructor'] })).rejects.toThrow('has no label');
     await label({ remove: ['disk'] });
     expect(specOf()).toBeUndefined();
-  });
-
-  test('require upgraded hosts, like constraints, health checks and shared networks', async () => {
-    await seed({ cells: [buildCell('b', { knows: undefined })] });
-    await expect(label({ set: { disk: 'ssd' } })).rejects.toThrow('older Skep version');
-    for (const more of [
-      { placement: { constraints: ['node.role==worker'] } },
-      { healthcheck: {} },
-      { networks: [{ name: 'n' }] },
-    ]) {
-      const body = { guid: 'web', image: 'nginx', ...more };
-      await expect(server.client.call('desireLrp', { body }, limits)).rejects.toThrow('older Skep version');
-      expect(
-        JSON.parse(encode('desired', { ...buildDesired(), ...desiredLrpSpecSchema.parse(body) })),
-      ).toMatchObject({
-        v: 2,
-      });
-    }
-    expect(JSON.parse(encode('cellSpec', { v: 1, cellId: a, labels: { disk: 'ssd' } }))).toMatchObject({
-      v: 2,
-    });
-    expect(JSON.parse(encode('presence', buildCell('a')))).toMatchObject({ v: 1 });
   });
 });

@@ -52,7 +52,7 @@ test('skep host show separates reservations from real usage, and lists Compose p
 
   expect(await run.code).toBe(0);
   expect(run.out.text).toContain('wiki (1/2 running) in /srv/wiki');
-  expect(run.out.text).toMatch(/^DISK .* reserved$/m);
+  expect(run.out.text).toMatch(/^Disk: .* unreserved$/m);
   expect(run.out.text).toMatch(/\/ is 98% full \(20M free of 1000M\)\n +600M +container +web\/0/);
 });
 

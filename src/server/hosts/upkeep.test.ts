@@ -116,12 +116,6 @@ test("a reboot leaves an operator's drain unchanged", async () => {
   expect([orders, drain()]).toEqual([['a'], buildDrained('a').drain]);
 });
 
-test('an older cell is not drained', async () => {
-  await seed({ cells: [buildCell('a', { knows: [], alsoKnows: [] })] });
-  expect((await refusal(step('begin'))).hint).toContain('skep upgrade');
-  expect(drain()).toBeUndefined();
-});
-
 test('rejects a reboot that would take a service down, unless the operator accepts it', async () => {
   const actual = [buildActual({ state: 'RUNNING', cellId: 'a', routable: true })];
   await seed({ desired: [buildDesired()], actual, specs: [buildDrained('b')] });

@@ -8,7 +8,6 @@ import {
   buildTask,
   clusterRecords,
 } from '../../../test/kit/builders.ts';
-import type { StatsSample } from '../../api/cells/stats-shapes.ts';
 import { packFrame } from '../../api/cells/stream-frames.ts';
 import type { KeptUsage } from '../../api/cells/usage-shapes.ts';
 import type { ActualLrp } from '../../model/actual-lrp.ts';
@@ -101,25 +100,6 @@ test('reports an unresponsive cell and still returns the others', async () => {
   const { rows, problems } = await ask({ guid: 'web' });
   expect(rows.map(({ name }) => name)).toEqual(['web/0']);
   expect(problems).toEqual([{ cell: 'b', reason: 'the host sent no response' }]);
-});
-
-test('falls back to the current value for an older cell', async () => {
-  await seed([running(0, 'a')]);
-  const rates = { rxBytesPerS: 0, txBytesPerS: 0, diskReadBytesPerS: 0, diskWriteBytesPerS: 0, pids: 1 };
-  const of = (name: string, instanceGuid: string) => ({ name, instanceGuid, ...rates });
-  const sample: StatsSample = {
-    at: 1,
-    cellId: 'a',
-    containers: [
-      { ...of('other/0', 'other'), cpuPercent: 1, memoryBytes: 0 },
-      { ...of('web/0', 'web-0'), cpuPercent: 12.34, memoryBytes: 2 ** 21, memoryLimitBytes: 2 ** 26 },
-    ],
-    problem: '',
-  };
-  answerWith({ a: [frame('control', { kind: 'opened' }), frame('stdout', sample)] });
-  const { rows } = await ask({ guid: 'web' });
-  const row = { name: 'web/0', cell: 'a', cpuPercent: [12.3], memoryMb: [2], memoryLimitMb: 64 };
-  expect(rows).toEqual([expect.objectContaining(row)]);
 });
 
 test("queries only a large LRP's top 100 instances by CPU", async () => {

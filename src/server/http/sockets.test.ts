@@ -249,10 +249,7 @@ describe('cells', () => {
     overTcp.close();
   });
 
-  test('rejects a protocol mismatch or a missing cell name', async () => {
-    const error = await refusal(wsDial(url('/v1/cell/session?cell=cell-1&protocol=9'), limits));
-    expect(error).toMatchObject({ code: 'InvalidRequest', field: 'protocol' });
-    expect(error.message).toContain('protocol version 9');
+  test('rejects a missing cell name', async () => {
     expect(await refusal(wsDial(url('/v1/cell/session?protocol=1'), limits))).toMatchObject({
       field: 'cell',
     });

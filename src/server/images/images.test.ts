@@ -106,12 +106,6 @@ test.each([
   expect(asked.filter((one) => one.endsWith('registry'))).toEqual([]);
 });
 
-test('pins nothing while a cell runs an older release', async () => {
-  const { asked, pin } = desk({ a: { registry: found('a') } }, { isOld: true });
-  expect(await pin()).toEqual({ pinned: undefined, ms: 0 });
-  expect(asked).toEqual([]);
-});
-
 test('falls back to other cells when one cannot query the registry', async () => {
   const refused = 'no basic auth credentials';
   const cells = { a: { registry: refused }, b: { registry: refused }, c: { registry: found('a') }, d: {} };

@@ -192,16 +192,16 @@ describe('missing logs', () => {
     expect((await find({ since: to })).missing).toEqual([]);
   });
 
-  test('reports offline hosts and older cells if the LRP ran there', async () => {
+  test('reports offline hosts and hosts without log files if the LRP ran there', async () => {
     const lost = { zone: '', lostAt: 50 };
     const roster = { v: 1, cells: { lost, unused: lost } } as const;
     const records = { roster, cells: [buildCell('old'), buildCell('idle')] };
     const { find } = cluster(searchHere, records, [ranOn('lost'), ranOn('old'), ranOn('unused', 'db/0')]);
     expect((await find({ lrp: ['web'], since: 10 })).missing).toMatchObject([
-      { reason: 'older', cellId: 'old' },
+      { reason: 'unsaved', cellId: 'old' },
       { reason: 'away', cellId: 'lost', from: 10, to: 50 },
     ]);
-    expect((await find({ lrp: ['web'], since: 60 })).missing).toMatchObject([{ reason: 'older' }]);
+    expect((await find({ lrp: ['web'], since: 60 })).missing).toMatchObject([{ reason: 'unsaved' }]);
   });
 
   test("keeps a container's line order when the clock is set back, and reports the jump", async () => {

@@ -75,7 +75,7 @@ test('sums the requests of all edge hosts', async () => {
   expect(series[0]?.points).toMatchObject([{ at, requests: 100, errors: 3, latencyMs: 20 }]);
 });
 
-test('reports cells that are offline, outdated, unresponsive, clock-skewed or missing data', async () => {
+test('reports cells that are offline, unresponsive, clock-skewed or missing data', async () => {
   const roster = {
     value: { v: 1, cells: { gone: { zone: 'z', lostAt: minute(5) } } },
   } as unknown as ClusterState['roster'];
@@ -86,8 +86,6 @@ test('reports cells that are offline, outdated, unresponsive, clock-skewed or mi
         now: now + 3_600_000,
         gaps: ['it cannot write'],
       },
-      first: { at: 0, cellId: 'first', containers: [], problem: '' },
-      last: { everyMs: 15_000, ageMs: 0, kept: [] },
       mute: undefined,
     },
     {},
@@ -101,8 +99,6 @@ test('reports cells that are offline, outdated, unresponsive, clock-skewed or mi
       /^clock: the clock on ahead is .* ahead, which skews the timestamps of its metrics$/,
     ),
     'gap: ahead: it cannot write',
-    'older: first is running an older Skep version that does not store metrics. To upgrade: skep upgrade',
-    'older: last is running an older Skep version that does not store metrics. To upgrade: skep upgrade',
   ]);
 });
 

@@ -6,7 +6,7 @@ import type { InstanceFiles } from '../../api/workloads/container-files.ts';
 import { keepsFiles } from '../../model/container-files.ts';
 import { type CellId, instanceName, type ProcessGuid } from '../../model/ids.ts';
 import { pathIn } from '../../model/image-data.ts';
-import { isOutdated } from '../../model/release.ts';
+import { isEarlierRelease } from '../../model/release.ts';
 import { cellWithFiles } from '../../store/core/container-files.ts';
 import { askCells } from '../ask-cell.ts';
 import { type ApiContext, type Call, planOf } from '../context.ts';
@@ -48,7 +48,7 @@ export async function surveyFiles(
       state.actual.get(lrp.guid)?.get(index)?.ordinary?.value.cellId ??
       cellWithFiles(state, guid, index);
     const version = cellId && state.cells.get(cellId)?.value.version;
-    return cellId && version && !isOutdated(version) ? { guid, index, cellId } : [];
+    return cellId && version && !isEarlierRelease(version) ? { guid, index, cellId } : [];
   });
   const questions = [...Map.groupBy(placed, ({ cellId }) => cellId)].map(([cellId, own]) => ({
     cellId,

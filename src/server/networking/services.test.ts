@@ -139,14 +139,6 @@ describe('refuses', () => {
     },
   );
 
-  test('names and ports while a host has an older release', async () => {
-    await seed({ cells: [buildCell('old')] });
-    for (const fields of [{ service: { name: 'db' } }, { expose: [{ port: 80 }] }]) {
-      expect((await refusal(run(fields))).message).toMatch(/host old is running an older Skep version/);
-    }
-    await run({ ports: [80] });
-  });
-
   test('a fixed port that Swarm publishes, checking only Swarm hosts', async () => {
     const knows = ['services'];
     await seed({ cells: [buildCell('a', { knows }), buildCell('b', { knows, swarm: { memoryMb: 0 } })] });

@@ -5,14 +5,12 @@ import {
   buildService,
   buildShop,
 } from '../../../test/kit/applications/application-world.ts';
-import { buildCell } from '../../../test/kit/builders.ts';
 import type { Caller } from '../../api/access.ts';
 import type { RouteInput } from '../../api/endpoints.ts';
-import type { CellId } from '../../model/ids.ts';
 import { isOpenTask, type Task } from '../../model/task.ts';
 import { withoutValues } from '../../rules/hidden-values.ts';
 import { encode } from '../../store/core/codec.ts';
-import { presenceKey, restoredKey, taskKey } from '../../store/core/keys.ts';
+import { restoredKey, taskKey } from '../../store/core/keys.ts';
 import { scheduleProblemText } from '../../wording/schedules/schedule-text.ts';
 import { taskProblems } from '../workloads/problems.ts';
 import { scheduleProblems } from './problems.ts';
@@ -291,15 +289,6 @@ describe('refusals', () => {
         'not allowed to access containers',
       );
     await world.call('removeSchedule', { params }, operator);
-  });
-
-  test('rejects a job inside an instance until older cells are upgraded', async () => {
-    const { world, add } = await begin();
-    await world.server.put(
-      presenceKey('old' as CellId),
-      encode('presence', buildCell('old', { knows: [], alsoKnows: [] })),
-    );
-    await expect(add('hourly', { job: inside })).rejects.toThrow('host old is running an older Skep version');
   });
 });
 

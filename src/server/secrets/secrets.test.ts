@@ -106,13 +106,6 @@ test('a cell gets only the versions that its instances and tasks name', async ()
   for (const asked of refused) await expect(ask(...asked)).rejects.toThrow('no instance or task on host');
 });
 
-test('stores an LRP with secrets as v2, and rejects new versions while an older cell is present', async () => {
-  await run();
-  expect((await fixture.api.bbs.read([desiredKey(guid)], fixture.api)).records[0]?.value).toContain('"v":2');
-  await fixture.seed({ cells: ['old'] });
-  await expect(set('two')).rejects.toThrow('host old is running an older Skep version');
-});
-
 test('another server starts the update, and a later version waits for it to finish', async () => {
   await run();
   await set('two');

@@ -80,7 +80,7 @@ test.each([1, 2, 100])('a dump with page size %i loads back unchanged', async (l
   const text = await dump(stateOf(records), limit);
   expect(loadDump(store, text, { withLeased: true })).toBe([...records].length);
   const loaded = store.list('/').map(({ key, value }) => [key, JSON.parse(value)]);
-  const wanted = [...records].map(([key, value]) => [key, JSON.parse(value)]);
+  const wanted = [...records].map(([key, value]) => [key, { ...JSON.parse(value), v: 1 }]);
   expect(new Map(loaded as [string, unknown][])).toEqual(new Map(wanted as [string, unknown][]));
 });
 

@@ -149,15 +149,6 @@ test.each<[string, Answer | undefined, string]>([
   expect(why?.instances[0]?.summary).toContain(`; ${silence}`);
 });
 
-/** An older cell ignores `doing` and returns its consoles. */
-const older = says({ cellId: 'a', consoles: [] });
-
-test('still responds, with a note, when a cell runs an older release', async () => {
-  const { why, isAtOnce } = await ask([starting(0, 'a')], 0, { a: older });
-  expect(isAtOnce).toBe(true);
-  expect(why?.summary).toContain('; host a is running an older Skep version that cannot report details');
-});
-
 test("queries an LRP's five longest-starting instances in parallel", async () => {
   const actual = Array.from({ length: 8 }, (_, index) =>
     starting(index, index % 2 === 0 ? 'a' : 'b', 10 + index),
@@ -179,7 +170,6 @@ test('for a running instance, adds only what its record does not show', async ()
     'has been running on a for 50 s; its host reports: it crashed 2 s ago: out of memory',
   );
   expect((await ask([runs], undefined, { a: says(crashed) })).asked).toEqual([]);
-  expect((await ask([runs], 0, { a: older })).why?.summary).toBe('has been running on a for 50 s');
   expect((await ask([runs], 0, { a: 'silence' })).why?.summary).toContain(
     '; could not get details from host a',
   );

@@ -18,7 +18,7 @@ const deadlineMs = 6 * 3_600_000;
 const [triesMax, retryMs] = [60, 2_000];
 
 /**
- * Returns why the LRP could not start on the cell, or undefined if it can or the cell is too old to check.
+ * Returns why the LRP could not start on the cell, or undefined if it can.
  * @param snapshots IDs of the volumes that will be snapshotted at startup
  */
 export async function prepareCell(

@@ -4,7 +4,6 @@ import { type ApiServer, startApiServer } from '../../../test/kit/api-server.ts'
 import { buildActual, buildCell, buildDesired, clusterRecords } from '../../../test/kit/builders.ts';
 import { refusal } from '../../../test/kit/refusal.ts';
 import type { RouteInput } from '../../api/endpoints.ts';
-import { featureFields } from '../../model/host-features.ts';
 import type { ProcessGuid, TaskGuid } from '../../model/ids.ts';
 import { encode, encodeAt, type RecordValue } from '../../store/core/codec.ts';
 import { actualKey, definitionKey, rolloutKey, taskKey } from '../../store/core/keys.ts';
@@ -315,14 +314,11 @@ test('a definition of an earlier LRP with this name is not in the history', asyn
   expect(await history()).toMatchObject([{ image: 'web:2' }, { image: 'web:1' }]);
 });
 
-test("the pre-update command gets its service's network rules, and is rejected if a cell would ignore them", async () => {
+test("the pre-update command gets its service's network rules", async () => {
   const service = { mayReach: ['mail'], egress: [] };
   const records = clusterRecords({ desired: [buildDesired({ image: 'web:1', service })] });
   await server.seed({ puts: records.map(([key, value]) => ({ key, value })) });
   const body = { ...second, before: ['migrate'] };
-  for (const ask of [planned, begin]) await expect(ask(body)).rejects.toThrow("a service's network rules");
-  const cells = clusterRecords({ cells: [buildCell('a', featureFields())] });
-  await server.seed({ puts: cells.map(([key, value]) => ({ key, value })) });
   await begin(body);
   expect(server.replica.state.tasks.get('web-before-2' as TaskGuid)?.value.service).toEqual(service);
 });

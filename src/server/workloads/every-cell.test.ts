@@ -11,7 +11,6 @@ import {
 import { refusal } from '../../../test/kit/refusal.ts';
 import type { RouteInput } from '../../api/endpoints.ts';
 import type { CellId, ProcessGuid } from '../../model/ids.ts';
-import { desiredKey } from '../../store/core/keys.ts';
 
 const shipper = 'shipper' as ProcessGuid;
 const [a, b] = ['a', 'b'] as CellId[] as [CellId, CellId];
@@ -28,21 +27,7 @@ afterEach(() => server.close());
 const seed = (records: ClusterRecords) =>
   server.seed({ puts: clusterRecords(records).map(([key, value]) => ({ key, value })) });
 
-test('stores a per-host LRP with a version that older releases leave alone', async () => {
-  await seed({ cells: [buildCell('a')] });
-  const { desired } = await server.client.call('desireLrp', { body: spec }, limits);
-  expect(desired).toMatchObject({ everyCell: true, instances: 0, v: 1 });
-  const { records } = await server.bbs.read([desiredKey(shipper)], limits);
-  expect(JSON.parse(records[0]?.value ?? '')).toMatchObject({ everyCell: true, v: 2 });
-});
-
-test('rejects a per-host LRP with an older cell present or with an instance count', async () => {
-  await seed({ cells: ['a'] });
-  expect(await refusal(server.client.call('desireLrp', { body: spec }, limits))).toMatchObject({
-    code: 'InvalidStateTransition',
-    message:
-      'host a is running an older Skep version that does not support services with one instance per host',
-  });
+test('rejects a per-host LRP with an instance count', async () => {
   await seed({ cells: [buildCell('a')] });
   const three = server.client.call('desireLrp', { body: { ...spec, instances: 3 } }, limits);
   expect(await refusal(three)).toMatchObject({ code: 'InvalidRequest', field: 'instances' });

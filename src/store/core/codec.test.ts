@@ -1,12 +1,10 @@
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { newActualLrp } from '../../model/actual-lrp.ts';
-import { defaultBrainSettings } from '../../model/cell-spec.ts';
-import { type DesiredLrpInput, desiredLrpSpecSchema, desireLrp } from '../../model/desired-lrp.ts';
+import { desiredLrpSpecSchema, desireLrp } from '../../model/desired-lrp.ts';
 import type { ProcessGuid } from '../../model/ids.ts';
-import { imageToRun } from '../../model/image-name.ts';
 import { routeSchema } from '../../model/route.ts';
-import { decode, encode, type RecordValue } from './codec.ts';
+import { decode, encode } from './codec.ts';
 import type { Key } from './keys.ts';
 
 const kinds: readonly Key['kind'][] = [
@@ -39,31 +37,6 @@ describe('image digest', () => {
   test('round-trips', () => {
     expect(decode('desired', encode('desired', lrp))).toEqual({ ok: true, value: lrp });
   });
-
-  test('survives a rewrite by a release that does not support the field', () => {
-    const { imageDigest: _unknown, ...known } = JSON.parse(encode('desired', lrp)) as Record<string, unknown>;
-    const decoded = decode('desired', JSON.stringify({ ...known, instances: 3 }));
-    expect(decoded.ok && imageToRun(decoded.value)).toBe(imageToRun(lrp));
-  });
-});
-
-describe('uses format 2 for fields that an older release would drop', () => {
-  const spec = { guid: 'web', image: 'nginx:1.27' };
-  const lrpOf = (more: Partial<DesiredLrpInput>) =>
-    desireLrp(desiredLrpSpecSchema.parse({ ...spec, ...more }), 5, 'e');
-  const settings = (serviceRange: string) => ({ ...defaultBrainSettings, serviceRange });
-
-  test.each<[string, Key['kind'], RecordValue, number]>([
-    ['ports', 'desired', lrpOf({ ports: [80] }), 1],
-    ['exposed ports', 'desired', lrpOf({ expose: [{ port: 80 }] }), 2],
-    ['a name', 'desired', lrpOf({ service: { name: 'db' } }), 2],
-    ['the default address range', 'settings', defaultBrainSettings, 1],
-    ['a custom address range', 'settings', settings('10.66.0.0/16'), 2],
-  ])('%s', (_what, kind, value, format) => {
-    const text = encode(kind, value);
-    expect(JSON.parse(text)).toMatchObject({ v: format });
-    expect(decode(kind, text)).toEqual({ ok: true, value });
-  });
 });
 
 test('drops unknown fields instead of rejecting the record', () => {
@@ -93,7 +66,7 @@ test('never throws on arbitrary input', () => {
   );
 });
 
-describe('a route that an older release cannot serve', () => {
+describe('a route that an earlier release stored inside a closed one', () => {
   const place = { v: 1, host: 'a.test', path: '/admin', at: 1, by: 'ann' };
   const open = { ...place, targets: [{ guid: 'web', port: 80 }], redirect: { to: 'https://b.test' } };
   const closed = routeSchema.parse({
@@ -107,14 +80,13 @@ describe('a route that an older release cannot serve', () => {
     { http2: true },
     { trustedProxies: ['10.0.0.0/8'] },
     { rewrite: [{ from: '^/a', to: '/b' }] },
-  ])('keeps its path but denies all traffic in that release: %j', (option) => {
+  ])('is read whole: %j', (option) => {
     const route = routeSchema.parse({ ...open, ...option });
-    const text = encode('route', route);
-    expect(routeSchema.parse(JSON.parse(text))).toEqual(closed);
+    const text = JSON.stringify({ ...closed, whole: { ...route, v: 3 } });
     expect(decode('route', text)).toEqual({ ok: true, value: route });
   });
 
-  test('denies all traffic in this release too if a later release wrote it', () => {
+  test('denies all traffic if a later release wrote it', () => {
     const text = JSON.stringify({ ...closed, whole: { ...open, v: 99 } });
     expect(decode('route', text)).toEqual({ ok: true, value: closed });
   });

@@ -3,7 +3,7 @@ import { buildActual, buildDesired, buildState } from '../../../test/kit/builder
 import type { Definition } from '../../model/definition.ts';
 import type { ProcessGuid } from '../../model/ids.ts';
 import type { Rollout } from '../../model/rollout.ts';
-import { decode, encode, encodeAt } from './codec.ts';
+import { encodeAt } from './codec.ts';
 import {
   historyOf,
   inlineDefinition,
@@ -69,16 +69,4 @@ test("the history includes an LRP's initial definition, and numbers are never re
   expect(historyOf(plain, lrp)).toMatchObject([{ number: 1, image: 'busybox:latest' }]);
   expect(newNumber(state(), buildDesired())).toBe(3);
   expect(surplusDefinitions(state(), web, new Set())).toEqual([]);
-});
-
-test('records with a definition number above 1 use format 2', () => {
-  const [lrp, actual] = [buildDesired({ generation: 2 }), buildActual({ definition: 2 })];
-  expect([encode('desired', lrp), encode('actual', actual)].map((text) => JSON.parse(text).v)).toEqual([
-    2, 2,
-  ]);
-  expect(
-    [encode('desired', buildDesired()), encode('actual', buildActual())].map((text) => JSON.parse(text).v),
-  ).toEqual([1, 1]);
-  expect(decode('desired', encode('desired', lrp))).toEqual({ ok: true, value: lrp });
-  expect(decode('actual', encode('actual', actual))).toEqual({ ok: true, value: actual });
 });

@@ -23,6 +23,10 @@ test('a field that the previous release may drop does not block a rollback', () 
   expect(formatOf('desired', { sharedMounts: ['/data'] })).toBe(previousFormat);
 });
 
+test('the trust record stays in format 1, because 0.5.0 parses it without the codec', () => {
+  expect(formatOf('trust', {})).toBe(1);
+});
+
 test('[diego 362] reads the current format and rejects a later one', () => {
   const domain = { name: 'd', ttlSeconds: 0, updatedAt: 1 };
   const read = (v: number) => decode('domain', JSON.stringify({ ...domain, v }));

@@ -6,5 +6,8 @@ import { hasGuardedField } from '../../model/new-fields.ts';
 import { currentFormat, previousFormat } from '../../model/release.ts';
 import { type Kind, kindRows } from './kinds.ts';
 
-export const formatOf = (kind: Kind, record: object): number =>
-  kindRows[kind].isNew === true || hasGuardedField(kind, record) ? currentFormat : previousFormat;
+export function formatOf(kind: Kind, record: object): number {
+  const { isNew, isUnversioned } = kindRows[kind];
+  if (isUnversioned) return 1;
+  return isNew || hasGuardedField(kind, record) ? currentFormat : previousFormat;
+}

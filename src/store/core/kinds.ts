@@ -49,6 +49,8 @@ export interface KindRow {
   readonly touches?: string;
   /** Set for a kind that the previous release does not know, so that its records get the current format. */
   readonly isNew?: true;
+  /** Set for a kind that is also parsed without the codec, which only accepts format 1. */
+  readonly isUnversioned?: true;
 }
 
 export const recordKinds = {
@@ -126,7 +128,7 @@ export const recordKinds = {
   /** A certificate that was revoked. */
   revoked: { path: 'auth/revoked/:serial', schema: revocationSchema, state: 'revoked', touches: 'revoked' },
   /** The progress of the latest CA rotation, if any. */
-  trust: { path: 'auth/trust', schema: trustSchema, state: 'trust', touches: 'trust' },
+  trust: { path: 'auth/trust', schema: trustSchema, state: 'trust', touches: 'trust', isUnversioned: true },
   event: { schema: clusterEventSchema },
   /** Replicas do not hold revisions, so `parseKey` ignores their keys. */
   revision: { schema: revisionSchema },

@@ -26,8 +26,8 @@ test('awaits all cells, including those not on the roster, but keeps settled los
   expect(of.get('brain/roster')).toEqual({
     v: 1,
     cells: {
-      a: { zone: 'z', lostAt: 9, awaitedSince: 0 },
-      new: { zone: 'x', lostAt: 9, awaitedSince: 0 },
+      a: { zone: 'z', version: '0.6.0', lostAt: 9, awaitedSince: 0 },
+      new: { zone: 'x', version: '0.6.0', lostAt: 9, awaitedSince: 0 },
       gone: settled,
     },
   });
@@ -41,7 +41,7 @@ test('awaits a present cell that was marked lost, and a cell known only from its
   expect(of.get('brain/roster')).toEqual({
     v: 1,
     cells: {
-      back: { zone: 'x', lostAt: 9, awaitedSince: 0 },
+      back: { zone: 'x', version: '0.6.0', lostAt: 9, awaitedSince: 0 },
       unheard: { zone: 'default', lostAt: 9, awaitedSince: 0 },
     },
   });

@@ -1,6 +1,7 @@
 import { expect, test } from 'vitest';
 import { buildVolume } from '../../../test/kit/volumes/volume-play.ts';
 import type { CellId } from '../../model/ids.ts';
+import { previousFormat } from '../../model/release.ts';
 import { encodeAt, type RecordValue } from './codec.ts';
 import { discardKey, volumeKey } from './keys.ts';
 import { restoredValue } from './restored-orders.ts';
@@ -11,7 +12,11 @@ const restored = (key: string, value: RecordValue): unknown =>
 
 test('a restored discard only deletes a copy that was never active', () => {
   const discard = { v: 1, cellId, id: 's1', volumeId: 'v1', at: 1 } as const;
-  expect(restored(discardKey(cellId, 's1'), discard)).toEqual({ ...discard, isCopy: true });
+  expect(restored(discardKey(cellId, 's1'), discard)).toEqual({
+    ...discard,
+    v: previousFormat,
+    isCopy: true,
+  });
 });
 
 test('a new volume with an unfinished import does not start empty', () => {

@@ -3,7 +3,7 @@
 import { SkepError } from '../../base/core/errors.ts';
 import type { CellPresence } from '../../model/cell.ts';
 import type { CellId } from '../../model/ids.ts';
-import { currentFormat, currentRelease, isOutdated, previousRelease } from '../../model/release.ts';
+import { currentFormat, currentRelease, isEarlierRelease, previousRelease } from '../../model/release.ts';
 import type { ClusterState } from './state.ts';
 import type { Versioned } from './versioned.ts';
 
@@ -13,7 +13,8 @@ interface Member {
 }
 
 export function outdatedServer({ servers }: ClusterState): Member | undefined {
-  for (const { value } of servers.values()) if (isOutdated(value.version)) return { name: value.server };
+  for (const { value } of servers.values())
+    if (isEarlierRelease(value.version)) return { name: value.server };
   return undefined;
 }
 
@@ -21,11 +22,11 @@ export function outdatedMember(state: ClusterState): Member | undefined {
   const server = outdatedServer(state);
   if (server !== undefined) return server;
 
-  for (const [name, { value }] of state.cells) if (isOutdated(value.version)) return { name };
+  for (const [name, { value }] of state.cells) if (isEarlierRelease(value.version)) return { name };
 
   // Only this release records versions in the roster.
   for (const [name, { version = previousRelease }] of Object.entries(state.roster?.value.cells ?? {}))
-    if (isOutdated(version) && !state.cells.has(name as CellId)) return { name, isOffline: true };
+    if (isEarlierRelease(version) && !state.cells.has(name as CellId)) return { name, isOffline: true };
   return undefined;
 }
 

@@ -137,7 +137,7 @@ describe.skipIf(because(noRoot))('skep upgrade', () => {
     );
   });
 
-  longTest('--check changes nothing', async () => {
+  longTest('--plan changes nothing', async () => {
     const result = await server.skep('upgrade', second, '--plan');
     expect(result.code, result.stdout + result.stderr).toBe(0);
     expect(result.stdout).toBe('Ready to upgrade: 3 hosts.\n');

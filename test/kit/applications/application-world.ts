@@ -21,7 +21,7 @@ import type { ActualLrp } from '../../../src/model/actual-lrp.ts';
 import type { ApplicationInput } from '../../../src/model/application.ts';
 import type { CellPresence } from '../../../src/model/cell.ts';
 import type { DesiredLrp } from '../../../src/model/desired-lrp.ts';
-import { featureFields, serverWords } from '../../../src/model/host-features.ts';
+import { featureFields } from '../../../src/model/host-features.ts';
 import type { CellId, ProcessGuid } from '../../../src/model/ids.ts';
 import type { ImageDirectories } from '../../../src/model/image-data.ts';
 import { createBrain } from '../../../src/scheduler/brain.ts';
@@ -270,15 +270,14 @@ export class ApplicationWorld {
     return this.state.actual.get(`shop_${service}` as ProcessGuid)?.get(0)?.[slot]?.value;
   }
 
-  async addServers(servers = 3, knows = serverWords): Promise<void> {
+  async addServers(servers = 3, version = '0.6.0'): Promise<void> {
     for (const server of ['host-a', 'host-b', 'host-c'].slice(0, servers)) {
       const record = {
         server,
         apiAddress: `${server}:7400`,
         memberId: server,
-        version: '0',
+        version,
         startedAt: 0,
-        knows,
       };
       await this.server.put(serverKey(server), encode('server', { v: 1, ...record }));
     }

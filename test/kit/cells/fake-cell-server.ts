@@ -82,7 +82,6 @@ export class FakeServers {
   readonly figures: NamedMetrics[] = [];
   /** Whether the servers provide a service list. Older releases close the link instead. */
   hasServices = false;
-  knowsRequests = true;
   /** The routing progress that the cell has reported to each server. */
   readonly routing: { readonly server: string; readonly routing: RoutingMessage }[] = [];
   /** The name each server reports, by address. */
@@ -259,7 +258,7 @@ export class FakeServers {
     const takes = {
       figures: this.takesFigures,
       services: this.hasServices,
-      openRequests: this.knowsRequests,
+      openRequests: true,
     };
     return { type: 'welcome', clusterId: this.clusterId, server, servers: [...this.listed], ...takes };
   }

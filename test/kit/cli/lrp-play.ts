@@ -13,7 +13,12 @@ import {
 import { type Defined, definedBy } from '../../../src/model/definition.ts';
 import { type DesiredLrp, redefineLrp } from '../../../src/model/desired-lrp.ts';
 import type { CellId, ProcessGuid } from '../../../src/model/ids.ts';
-import type { Rollout, RolloutChange } from '../../../src/model/rollout.ts';
+import {
+  openPreparations,
+  type Rollout,
+  type RolloutChange,
+  withPrepared,
+} from '../../../src/model/rollout.ts';
 import { auction } from '../../../src/scheduler/core/auction/auction.ts';
 import { orderBatch } from '../../../src/scheduler/core/auction/batch.ts';
 import { auctionCells } from '../../../src/scheduler/core/auction/usage.ts';
@@ -57,6 +62,8 @@ export class LrpPlay {
   now = builtAt + 3_600_000;
   /** Kinds of decisions so far, with the index. */
   readonly told: string[] = [];
+  /** Turn this off to report preparations by hand. */
+  preparesAtOnce = true;
   readonly #room: Readonly<Record<string, number>>;
   #drawn = 0;
 
@@ -165,7 +172,7 @@ export class LrpPlay {
       const placed = orderBatch(work)
         .map((item) => item.kind === 'lrp' && this.#place(item.index))
         .some(Boolean);
-      if (decisions.length === 0 && !placed) return this;
+      if (decisions.length === 0 && !placed && !this.#prepare()) return this;
     }
     throw new Error(`it does not settle: ${this.told.slice(-12).join(', ')}`);
   }
@@ -219,6 +226,16 @@ export class LrpPlay {
   after(ms: number): this {
     this.now += ms;
     return this;
+  }
+
+  /** Simulates a cell preparing a replacement. Returns whether any was waiting. */
+  #prepare(): boolean {
+    const { rollout } = this;
+    const [cellId] = rollout && this.preparesAtOnce ? openPreparations(rollout) : [];
+    if (rollout === undefined || cellId === undefined) return false;
+
+    this.put(rolloutKey(web), withPrepared(rollout, cellId, undefined, this.now));
+    return true;
   }
 
   get #context() {

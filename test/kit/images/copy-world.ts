@@ -75,7 +75,9 @@ function copyCell(cellId: string, runsHere: () => boolean, signal: AbortSignal) 
     const ask = request.kind === 'volume' ? request.ask : undefined;
     const scanning = { folders, clock, signal: ended.signal };
     const serve = async (): Promise<void> => {
-      if (ask?.action === 'send' || ask?.action === 'receive') await copies.serve(right, ask, ended.signal);
+      if (request.kind === 'prepare') await sendData(right, {});
+      else if (ask?.action === 'send' || ask?.action === 'receive')
+        await copies.serve(right, ask, ended.signal);
       else if (ask?.action === 'check') await sendData(right, await checkCopy(scanning, ask));
       else if (ask?.action === 'index') await sendIndex(scanning, right, ask);
       else if (ask?.action === 'compare') await sendData(right, await compareWithIndex(scanning, right, ask));

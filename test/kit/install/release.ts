@@ -67,7 +67,7 @@ export function releaseFactory(): ReleaseFactory {
     },
     tiny(name, { arch = process.arch, key = privateKey, damage = (bytes: Buffer) => bytes } = {}) {
       const file = join(folder, name);
-      const about = { version: '9.9.9', arch, node: '24.0.0', etcd: 'none' };
+      const about = { version: '0.6.9', arch, node: '24.0.0', etcd: 'none' };
       const bytes = releaseBytes(
         checkout,
         about,

@@ -4,15 +4,18 @@
  */
 import { seededRng } from '../../../src/base/core/rng.ts';
 import { silentLog } from '../../../src/base/log.ts';
-import type { ActualLrp } from '../../../src/model/actual-lrp.ts';
+import { type ActualLrp, withPreparation } from '../../../src/model/actual-lrp.ts';
 import type { ClusterEvent } from '../../../src/model/event.ts';
 import type { ProcessGuid, TaskGuid } from '../../../src/model/ids.ts';
+import { openPreparations, withPrepared } from '../../../src/model/rollout.ts';
 import type { Task } from '../../../src/model/task.ts';
 import { type Brain, createBrain } from '../../../src/scheduler/brain.ts';
 import type { BrainObserver, CellContactSource } from '../../../src/scheduler/ports.ts';
 import { encode } from '../../../src/store/core/codec.ts';
 import { leaderKey } from '../../../src/store/core/keys.ts';
+import { startsAfterDrains } from '../../../src/store/core/next-starts.ts';
 import type { ClusterState } from '../../../src/store/core/state.ts';
+import type { Versioned } from '../../../src/store/core/versioned.ts';
 import { createReplica } from '../../../src/store/follow-replica.ts';
 import { builtAt, type ClusterRecords, clusterRecords } from '../builders.ts';
 import { type MemoryBbs, memoryBbs } from '../store/memory/memory-bbs.ts';
@@ -59,6 +62,7 @@ export async function brainBench(
     void replica.run(following.signal);
     await clock.settle();
   };
+  replica.subscribe(() => prepareAll(bbs, replica.state, clock.now()));
   if (isFollowing) await follow();
   const brain = createBrain({
     bbs,
@@ -104,6 +108,19 @@ export async function brainBench(
       await clock.settle();
     },
   };
+}
+
+/** Simulates the cells preparing the replacements that rollouts and drains have asked for. */
+function prepareAll(bbs: MemoryBbs, state: ClusterState, now: number): void {
+  const replace = ({ key, revision }: Versioned<unknown>, value: string) =>
+    void bbs.commit([{ compare: [{ key, revision }], puts: [{ key, value }] }], { signal: forever });
+
+  for (const { old, cellId } of startsAfterDrains(state))
+    replace(old, encode('actual', withPreparation(old.value, { cellId, isDone: true }, now)));
+  for (const record of state.rollouts.values()) {
+    const [cellId] = openPreparations(record.value);
+    if (cellId) replace(record, encode('rollout', withPrepared(record.value, cellId, undefined, now)));
+  }
 }
 
 export const web = 'web' as ProcessGuid;

@@ -156,7 +156,12 @@ function application(
     versions: services.map((one) => ({ service: one.name, image: one.image ?? '' })),
     addresses: [],
     middlewares: [],
-    members: [],
+    members: services.map((one) => ({
+      service: one.name,
+      guid: `${name}_${one.name}`,
+      cells: [],
+      sidecars: [],
+    })),
     services,
     volumes: [],
     connections: [],

@@ -8,7 +8,7 @@ import { type ActualLrp, awaitingHome, start } from '../../../src/model/actual-l
 import { type Defined, definedBy } from '../../../src/model/definition.ts';
 import { type DesiredLrp, redefineLrp } from '../../../src/model/desired-lrp.ts';
 import type { ProcessGuid } from '../../../src/model/ids.ts';
-import type { Rollout } from '../../../src/model/rollout.ts';
+import { openPreparations, type Rollout, withPrepared } from '../../../src/model/rollout.ts';
 import { auction } from '../../../src/scheduler/core/auction/auction.ts';
 import { auctionCells } from '../../../src/scheduler/core/auction/usage.ts';
 import { converge } from '../../../src/scheduler/core/converge.ts';
@@ -88,6 +88,9 @@ export function playUpdate(state: MutableState, next: DesiredLrp, atOnce: number
   for (let step = 0; step < 400; step++, now += 1_000) {
     for (const decision of converge({ state, scope: fullScope(), now }).decisions)
       write(decisionMutation(decision, context()));
+    const asking = state.rollouts.get(guid)?.value;
+    const [preparing] = asking ? openPreparations(asking) : [];
+    if (asking && preparing) put(rolloutKey(guid), withPrepared(asking, preparing, undefined, now));
     const { work } = converge({ state, scope: fullScope(), now });
     const { placements, unplaced } = auction(auctionCells(state), work, settledOptions(state));
     const recordOf = (index: number) => state.actual.get(guid)?.get(index)?.ordinary as Versioned<ActualLrp>;

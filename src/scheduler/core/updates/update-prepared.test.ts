@@ -1,14 +1,13 @@
 /** Tests that an instance only stops first once a cell has prepared its replacement. */
 import { describe, expect, test } from 'vitest';
-import { buildCell } from '../../../../test/kit/builders.ts';
 import { LrpPlay } from '../../../../test/kit/cli/lrp-play.ts';
 import { finish, problem, running, stops, web } from '../../../../test/kit/updates/update-play.ts';
 import { openPreparations, type Rollout, type RolloutChange, withPrepared } from '../../../model/rollout.ts';
 import { rolloutKey } from '../../../store/core/keys.ts';
 
 function waiting(change: Partial<RolloutChange>, containers: number, on = ['c1']): LrpPlay {
-  const cell = buildCell('c1', { capacity: { containers } });
-  const play = new LrpPlay({ room: { c1: containers }, on, records: { cells: [cell] } });
+  const play = new LrpPlay({ room: { c1: containers }, on });
+  play.preparesAtOnce = false;
   play.update(change);
   return wait(play);
 }

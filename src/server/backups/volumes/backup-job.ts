@@ -9,7 +9,7 @@ import { someOf } from '../../../base/core/text.ts';
 import { splitExclusions } from '../../../model/backup-exclusions.ts';
 import type { ClusterBackup } from '../../../model/cluster-backup.ts';
 import type { CellId, ProcessGuid } from '../../../model/ids.ts';
-import { isOutdated, previousRelease } from '../../../model/release.ts';
+import { isEarlierRelease, previousRelease } from '../../../model/release.ts';
 import { isDamaged, partOfVolume } from '../../../model/restorable.ts';
 import { latestPast } from '../../../model/stored-time.ts';
 import type { Volume } from '../../../model/volume.ts';
@@ -370,7 +370,7 @@ async function applyRetention(
   const { state } = context.replica;
   const isDefault = hasDefaultRetention(state.clusterBackup?.value, settings);
   // An agent of the previous release would ignore the default policy's safeguards.
-  const mustWait = isDefault && isOutdated(state.cells.get(home)?.value.version ?? previousRelease);
+  const mustWait = isDefault && isEarlierRelease(state.cells.get(home)?.value.version ?? previousRelease);
   const keepsAll = isUnconfirmed(state, settings);
   const order = {
     volume: ask.volume,

@@ -1,6 +1,5 @@
 import { describe, expect, test } from 'vitest';
 import { databaseSpec, MirrorWorld } from '../../../../test/kit/mirror/mirror-world.ts';
-import { serverWords } from '../../../model/host-features.ts';
 import type { FailoverPair } from '../../../model/volume-failover.ts';
 import { protectionOf } from '../../../model/volume-protection.ts';
 import { withRetiredSettled } from '../../../rules/mirror-fallback.ts';
@@ -60,21 +59,6 @@ describe('a database that cannot be mirrored', () => {
     world.primary = { ...unsupported, outage: 'commits wait' };
     await app.pass(10_000);
     expect(alertsOf(world)).toContain('volume.blocked');
-  });
-
-  test('waits for older servers to be upgraded', async () => {
-    const { world, app } = await MirrorWorld.paired();
-    await app.addServers(
-      1,
-      serverWords.filter((word) => word !== 'mirror-fallback'),
-    );
-    await expect(app.plan(databaseSpec('15m', { db: 'command: sh' }))).rejects.toThrow('cannot be mirrored');
-    world.primary = unsupported;
-    await app.pass(30_000);
-    expect(kindOf(world)).toBe('mirror');
-
-    await app.addServers();
-    await app.until(() => kindOf(world) === 'copies');
   });
 
   test('and that 0.4.0 left unprotected falls back at the next deployment', async () => {

@@ -2,7 +2,6 @@ import { expect, test } from 'vitest';
 import { specOf, translated } from '../../../../test/kit/applications/compose-apps.ts';
 import { MirrorWorld } from '../../../../test/kit/mirror/mirror-world.ts';
 import { buildVolume } from '../../../../test/kit/volumes/volume-play.ts';
-import { serverWords } from '../../../model/host-features.ts';
 import { protectionOf } from '../../../model/volume-protection.ts';
 import { encode } from '../../../store/core/codec.ts';
 
@@ -95,10 +94,7 @@ test('an existing mirror stays when the application gains other data', async () 
 
 test('mirror: true deploys during an upgrade, without being stored', async () => {
   const world = await MirrorWorld.begin();
-  await world.app.addServers(
-    1,
-    serverWords.filter((word) => word !== 'format-7'),
-  );
+  await world.app.addServers(1, '0.5.0');
   expect(await protectionAfter(world, shop(uploads, line))).toBe('mirror');
   expect(world.volume.failover?.mirror).toBeUndefined();
 });

@@ -43,7 +43,6 @@ test('two hosts test the API port, service ports in both directions and route po
 
 test.each([
   ['alone', [cell(1)]],
-  ['in a cluster with an older release', [cell(1), cell(2, { capabilities: {} })]],
   ['on loopback', [cell(1, { address: '127.0.0.1' }), cell(2, { address: '127.0.0.2' })]],
 ])('a host that is %s tests no ports', (_name, cells) => {
   expect(needed(stateOf(cells))).toEqual([]);

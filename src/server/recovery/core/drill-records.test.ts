@@ -120,6 +120,6 @@ test('keeps only instances that must not run again', () => {
 });
 
 test('uses the internal CA for every route', () => {
-  const settings = httpsSettingsSchema.parse(JSON.parse(drill.own[0]?.value ?? ''));
+  const settings = httpsSettingsSchema.parse({ ...JSON.parse(drill.own[0]?.value ?? ''), v: 1 });
   expect(hosts.map((host) => sourceFor(host, settings))).toEqual(['internal', 'internal']);
 });

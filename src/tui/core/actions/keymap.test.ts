@@ -54,7 +54,6 @@ describe('custom key bindings', () => {
   test.each<[KeyChanges, ResourceKind, string, ActionId | undefined]>([
     [{ scale: ['f5'], shell: ['f5'] }, 'service', 'f5', 'scale'],
     [{ scale: ['f5'], shell: ['f5'] }, 'instance', 'f5', 'shell'],
-    [{ shell: ['s'], scale: ['s'] }, 'service', 's', 'scale'],
     [{ shell: ['s'], scale: ['s'] }, 'instance', 's', 'shell'],
     [{ logs: [] }, 'service', 'l', undefined],
     [{ describe: ['.'] }, 'service', '.', 'describe'],
@@ -63,7 +62,7 @@ describe('custom key bindings', () => {
     [{ appDown: ['z'] }, 'application', 'z', 'appDown'],
     [{ standbyOff: ['S'] }, 'volume', 'S', 'standbyOff'],
     [{ moveVolume: ['m'], volumeMetrics: ['M'] }, 'volume', 'm', 'moveVolume'],
-  ])('%j from release 0.2.0 still works on a %s', (changes, kind, key, action) => {
+  ])('the overrides %j work on a %s', (changes, kind, key, action) => {
     expect([keymapOf(changes).problems, at(kind, key, changes)]).toEqual([[], action]);
   });
 

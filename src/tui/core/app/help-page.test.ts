@@ -92,7 +92,6 @@ describe('the brain page', () => {
   });
   test('explains the effect of having no leader', () => {
     expect(shown({ leader: undefined })).toContain('scheduling is paused until a leader is elected');
-    expect(shown({ leader: undefined })).toContain('✗ no leader');
   });
   test('shows a placeholder until a server responds', () => {
     expect(screen(drive((pages) => pages.brain()))).toContain('no server has responded yet');

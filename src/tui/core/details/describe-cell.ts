@@ -13,10 +13,10 @@ import {
   tagFacts,
 } from '../../../wording/descriptions/host.ts';
 import { gap, heading } from '../answer-lines.ts';
+import { descriptionLines, factLine, timeFormatOf } from '../description-lines.ts';
 import { hostProblemLines } from '../hosts/host-summary.ts';
 import type { PageContext } from '../page.ts';
 import type { TextLine } from '../text-line.ts';
-import { descriptionLines, factLine, timeFormatOf } from './description-lines.ts';
 
 /** The host's state, or `unknown` until its record arrives. */
 export const cellState = (cell: CellView | undefined): string => (cell ? hostState(cell) : 'unknown');

@@ -7,6 +7,7 @@ import { describeService } from '../../../wording/descriptions/service.ts';
 import { describeTask } from '../../../wording/descriptions/task.ts';
 import { type Subject, subjectName } from '../actions/subject.ts';
 import { answerOf, eventsOf, gap, heading, problemLines, whyLines } from '../answer-lines.ts';
+import { descriptionLines, timeFormatOf } from '../description-lines.ts';
 import { eventLines } from '../event-lines.ts';
 import { type Facts, rowsOf } from '../facts.ts';
 import { diskSummaryFacts, disksWant } from '../hosts/host-summary.ts';
@@ -16,7 +17,6 @@ import { eventsWant, largestWant, recordWants, whyWant } from '../subject-feeds.
 import type { TextLine } from '../text-line.ts';
 import { type TextSpec, textPage } from '../text-page.ts';
 import { cannotLandLines, cellLines, cellState } from './describe-cell.ts';
-import { descriptionLines, timeFormatOf } from './description-lines.ts';
 import { crashLines, factLines } from './instance-lines.ts';
 
 export const describePage = (subject: Subject): Page => textPage(describeText(subject));

@@ -66,12 +66,6 @@ describe('pulses page', () => {
     expect(lines[0]).toContain('server host-03 is not responding');
     expect(driver.screen()).toMatch(/9,005 .*3 CRASHED.*2 STARTING.*9,000 RUNNING/);
   });
-  test('lists a service that is down before other problems', () => {
-    const items = [{ level: 'bad', text: 'shop_web is down', list: 'lrps' }] as const;
-    const verdict = { level: 'bad', items, lists: { lrps: 'bad', cells: 'ok', tasks: 'ok' } } as const;
-    const driver = drivePage(pulsesPage(stubPages), { now, status: { ...clusterStatus, verdict } });
-    expect(driver.screen()).toMatch(/^ . shop_web is down.*\n.*server host-03 is not responding/);
-  });
   test('shows a feed error at the top and keeps the last data until the feed recovers', () => {
     const driver = drivePage(pulsesPage(stubPages), { now, status: clusterStatus });
     driver.send(view('cells', { ready: 4 }, 4));

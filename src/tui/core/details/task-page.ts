@@ -4,6 +4,7 @@ import { plainText } from '../../../base/core/log-text.ts';
 import { describeTask } from '../../../wording/descriptions/task.ts';
 import type { Subject } from '../actions/subject.ts';
 import { answerOf, gap, heading, problemLines, whyLines } from '../answer-lines.ts';
+import { descriptionLines, timeFormatOf } from '../description-lines.ts';
 import type { Facts } from '../facts.ts';
 import type { LogLine } from '../log-buffer.ts';
 import type { LogRequest } from '../log-request.ts';
@@ -12,7 +13,6 @@ import { recordWants, whyWant } from '../subject-feeds.ts';
 import type { TextLine } from '../text-line.ts';
 import { textPage } from '../text-page.ts';
 import { resourceIn } from './describe-page.ts';
-import { descriptionLines, timeFormatOf } from './description-lines.ts';
 
 export function taskPage(guid: string): Page {
   const subject: Subject = { kind: 'task', guid };

@@ -318,21 +318,6 @@ describe('while rows change', () => {
   });
 });
 
-test('falls back to sorting by name if the server cannot sort by health', () => {
-  const app = driveTui({
-    size,
-    now,
-    rows: () => [],
-    home: (pages) => pages.list({ kind: 'cells' }),
-    answer: (query) =>
-      query.sort?.column === 'health'
-        ? { type: 'refused', seq: 1, message: 'there is no column "health"' }
-        : answerView(viewData.cells, query),
-  });
-  expect(screen(app)).toContain('>✓ host-01');
-  expect(place(app)).not.toContain('filter ignored');
-});
-
 test('Ctrl-S saves the loaded rows with their range and the total', () => {
   const app = drive('instances', { rows: () => viewData.instances });
   app.press('ctrl-s');

@@ -3,7 +3,7 @@
 import type { VolumeView } from '../../../api/volumes/volume-routes.ts';
 import { describeVolume } from '../../../wording/descriptions/volume.ts';
 import { withLocalTimes } from '../answer-lines.ts';
-import { summaryLines, timeFormatOf } from '../details/description-lines.ts';
+import { summaryLines, timeFormatOf } from '../description-lines.ts';
 import type { PageContext } from '../page.ts';
 import type { TextLine } from '../text-line.ts';
 

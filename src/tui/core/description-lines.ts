@@ -1,10 +1,10 @@
 /** Renders the description of a resource as lines of a text page. */
 
-import { roughSpan } from '../../../base/core/words.ts';
-import type { Description, Fact, TimeFormat } from '../../../wording/descriptions/description.ts';
-import { gap, heading, timeText, withLocalTimes } from '../answer-lines.ts';
-import type { PageContext } from '../page.ts';
-import type { TextLine } from '../text-line.ts';
+import { roughSpan } from '../../base/core/words.ts';
+import type { Description, Fact, TimeFormat } from '../../wording/descriptions/description.ts';
+import { gap, heading, timeText, withLocalTimes } from './answer-lines.ts';
+import type { PageContext } from './page.ts';
+import type { TextLine } from './text-line.ts';
 
 export const timeFormatOf = (context: PageContext): TimeFormat => ({
   now: context.now,
