@@ -63,7 +63,7 @@ describe('in front of an old proxy', () => {
   const visit = (words: string) =>
     visitor.sh(`curl -sk --noproxy '*' --connect-to ::10.9.0.1: ${words} || echo "exit $?"`);
   const who = (url: string) => visit(`-o /dev/null -w '%header{x-name}' ${url}`);
-  const front = { front: {}, acmeThumbprint: 't'.repeat(43) };
+  const front = { front: {}, acmeThumbprint: 't'.repeat(43), acmeHosts: ['shop.test'] };
   const routes = [
     route('shop.test', 'a'),
     route('x.shop.test', 'b', { path: '/api' }),

@@ -200,10 +200,6 @@ it('answers only the challenges for its own certificates', async () => {
   expect(await curl(`-H 'Host: SHOP.test:80' shop.test${path}`)).toBe(own);
   for (const host of ['mail.test', 'own.test']) expect(await seen(host + path)).toMatchObject({ url: path });
   expect(await status(`other.test${path}`)).toBe('404');
-  // Older servers do not send the list of ACME hosts.
-  await take(routes, { acmeThumbprint });
-  expect(await curl(`own.test${path}`)).toBe(own);
-  expect(await seen(`mail.test${path}`)).toMatchObject({ url: path });
 });
 
 it('returns 421 for a hostname that belongs to a TCP route', async () => {

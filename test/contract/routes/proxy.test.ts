@@ -36,7 +36,7 @@ it('finds a route by host, wildcard and the longest path', async () => {
       route('*.shop.test', 'b'),
       route('x.shop.test', 'a', { path: '/x' }),
     ],
-    { acmeThumbprint },
+    { acmeThumbprint, acmeHosts: ['shop.test'] },
   );
   expect(await names("'shop.test/{,api,api/x,apix,api/v1/x}'")).toEqual(['a', 'b', 'b', 'a', 'a']);
   expect(await names("'{x,y}.shop.test/{x,z}'")).toEqual(['a', 'b', 'b', 'b']);

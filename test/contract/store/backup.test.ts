@@ -104,7 +104,12 @@ test('backs up a single revision during concurrent writes and restores that stat
   expect(contents(now.records.filter(({ key }) => !isRenewed(key)))).toEqual(contents(kept));
   const roster = decode('roster', now.records.find(({ key }) => key === rosterKey)?.value ?? '');
   expect(Object.values(roster.ok ? roster.value.cells : {})).toEqual(
-    Array.from({ length: cells }, () => ({ zone: expect.any(String), lostAt: 5, awaitedSince: 0 })),
+    Array.from({ length: cells }, () => ({
+      zone: expect.any(String),
+      version: '0.6.0',
+      lostAt: 5,
+      awaitedSince: 0,
+    })),
   );
 }, 60_000);
 

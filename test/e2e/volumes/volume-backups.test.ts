@@ -53,7 +53,8 @@ test('backs up a volume, reports failures, and restores it, even for an older im
   cluster.start(home);
   expect(await backingUp).toMatch(/the same host as the volume \(cell-2\).*created backup.*verified 100%/s);
 
-  expect(await skep('volume backup-config data --before false --verify', { code: 1 })).toContain(
+  await skep('volume backup-config data --before false');
+  expect(await skep('volume backup data --verify', { code: 1 })).toContain(
     'the --before backup command failed',
   );
   expect((await cluster.client().call('status', {}, limits())).problems.join()).toContain(
