@@ -6,9 +6,6 @@ import type { ProcessGuid } from '../model/ids.ts';
 import type { ClusterState } from '../store/core/state.ts';
 import { noSuchLrp, stoppedLrp } from './lookup.ts';
 
-export const isCopyOrForward = (kind: string): kind is CopyForwardRequest['kind'] =>
-  kind === 'copyIn' || kind === 'copyOut' || kind === 'forward';
-
 /** Throws `InvalidRequest` when the query lacks its path or its port. */
 export function copyForwardRequest(
   kind: CopyForwardRequest['kind'],

@@ -167,7 +167,8 @@ function dataOf(want: Want): readonly Data[] {
 
 function framesOf(home: (pages: PageFactories) => Page): string {
   const app = driveTui({ size: { columns: 200, rows: 60 }, now, rows, home });
-  app.send({ kind: 'status', status: spoil(clusterStatus), skewMs: 0 });
+  const verdict = { ...spoil(clusterStatus.verdict), lists: clusterStatus.verdict.lists };
+  app.send({ kind: 'status', status: { ...spoil(clusterStatus), verdict }, skewMs: 0 });
   const connection = { server: `host-02${trick}`, state: 'lost', since: now, reason: trick } as const;
   const error = { code: 'Unavailable', message: trick, hint: trick } as const;
   const feed = (): void => {

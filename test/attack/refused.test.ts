@@ -2,15 +2,18 @@
  * Attacks on a real server over TLS. Each must be rejected with a reason and logged, without affecting a legitimate
  * client that stays connected. Authorization tests are in src/server/http/attacks.test.ts.
  */
+
 import { once } from 'node:events';
 import { connect } from 'node:net';
 import { gzipSync } from 'node:zlib';
 import { afterAll, beforeAll, beforeEach, expect, test } from 'vitest';
 import { cellLinkPath, cellProtocolVersion } from '../../src/api/cells/cell-protocol.ts';
 import type { WatchMessage } from '../../src/api/endpoints.ts';
+import { releaseHeader } from '../../src/api/paths.ts';
 import type { Log, LogFields } from '../../src/base/log.ts';
 import { wsDial } from '../../src/base/node/ws-socket.ts';
 import type { Role } from '../../src/model/identity.ts';
+import { currentRelease } from '../../src/model/release.ts';
 import { type RawAnswer, rawHttp } from '../kit/raw-http.ts';
 import { type Holder, holderOf, startTlsServer, type TlsServer, testCaSet } from '../kit/tls-server.ts';
 import { eventually } from '../kit/wait.ts';
@@ -246,7 +249,11 @@ test('logs an invalid TLS handshake, but not a client that disconnects during on
 
 const linkPath = `${cellLinkPath}?cell=c-1&protocol=${cellProtocolVersion}`;
 const dial = async (path: string, as: Holder) =>
-  await wsDial(`wss://${server.listening.address}${path}`, { signal, tls: as });
+  await wsDial(`wss://${server.listening.address}${path}`, {
+    signal,
+    tls: as,
+    headers: { [releaseHeader]: currentRelease },
+  });
 
 test.each([
   ['invalid JSON', '{', /not valid JSON/],

@@ -161,7 +161,7 @@ test('reports a server that is down and its closed ports', async () => {
   await eventually('both servers have the same problems', async () => {
     const [one, other] = await Promise.all(
       [first, second].map(async (agent) => {
-        const { problemList = [] } = JSON.parse(
+        const { problemList } = JSON.parse(
           (await cluster.skep(['status', '-o', 'json'], { agent })).stdout,
         ) as Status;
         return problemList.flatMap(({ code, subject, since }) =>

@@ -86,17 +86,8 @@ export async function bringUp(
       });
   const empty = flags.empty?.map((name) => volumeNamed(name, reading, spec));
   const noDeps = (only !== undefined && flags.deps === false) || undefined;
-  const request = {
-    spec,
-    only,
-    noDeps,
-    keep,
-    pull: flags.pull,
-    refill,
-    adopt,
-    empty,
-    noSnapshot: flags.noSnapshot,
-  };
+  const { pull, noSnapshot } = flags;
+  const request = { spec, only, noDeps, keep, pull, refill, adopt, empty, noSnapshot };
 
   if (flags.rehearse === true) {
     for (const warning of warnings) cli.warn(`Warning: ${warning}`);

@@ -119,7 +119,7 @@ function problemEntries({ problemList }: Status, paint: Paint): string[] {
 }
 
 /** Servers repeat some problems as notes. */
-const ownNotes = ({ notes = [], problemList = [] }: Status): string[] =>
+const ownNotes = ({ notes = [], problemList }: Status): string[] =>
   notes.filter((note) => !problemList.some(({ text }) => note.startsWith(text)));
 
 /** Puts the headline and problems first, since most users run `status` to troubleshoot. */

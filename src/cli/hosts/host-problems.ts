@@ -9,7 +9,7 @@ import { type Cli, isMachineOutput } from '../session/cli.ts';
 /** @param running the current command, which is pointless to suggest */
 export async function printHostProblems(cli: Cli, host: string, running?: string): Promise<void> {
   if (isMachineOutput(cli) || cli.format === 'name') return;
-  const { problemList = [] } = await cli.client.call('status', {}, cli);
+  const { problemList } = await cli.client.call('status', {}, cli);
   for (const group of groupsOfHost(problemGroups(problemList), host)) {
     const ways = group.ways.filter(({ command = [] }) => commandText(command) !== running);
     for (const line of ['', ...groupLines({ ...group, ways }, cli.paint)]) cli.print(painted(line));
@@ -20,6 +20,6 @@ export async function printHostProblems(cli: Cli, host: string, running?: string
 export async function printHostOutage(cli: Cli, host: string): Promise<void> {
   if (isMachineOutput(cli) || cli.format === 'name') return;
 
-  const { problemList = [] } = await cli.client.call('status', {}, cli);
+  const { problemList } = await cli.client.call('status', {}, cli);
   for (const { subject, outage } of problemList) if (subject === host && outage) cli.print(outage.headline);
 }

@@ -134,7 +134,7 @@ export async function revokeHost(cli: Cli, host: CellId): Promise<void> {
 
 /** Whether the host was a server, and has not confirmed that it deleted the CA keys. */
 export async function mayHaveCaKeys({ client, signal }: Cli, host: CellId): Promise<boolean> {
-  const { problemList = [] } = await client.call('status', {}, { signal });
+  const { problemList } = await client.call('status', {}, { signal });
   return problemList.some(({ code, subject }) => code === 'server.keys' && subject === host);
 }
 

@@ -146,7 +146,7 @@ test('groups a lost host with its effects and fixes as one problem', async () =>
 
 test('the first line, the problem list, skep status and alerts all start with the cause', async () => {
   const api = await startScenario({ records: [...lostHome, lrp('web', [crashedOn('a')])] });
-  const { verdict, problemList = [] } = await api.client.call('status', {}, api);
+  const { verdict, problemList } = await api.client.call('status', {}, api);
   const title = 'b is down: db stopped; a standby is ready';
 
   expect(verdict?.items.map(({ text }) => text)).toEqual([title, 'web is down']);

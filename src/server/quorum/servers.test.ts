@@ -128,7 +128,7 @@ test('a server with unchecked links does not count towards fault tolerance, but 
   expect(rows.map((row) => row.arePeersUnchecked)).toEqual([undefined, true, undefined]);
   expect(survives).toBe(0);
 
-  const { servers, problemList = [] } = await server.client.call('status', {}, call());
+  const { servers, problemList } = await server.client.call('status', {}, call());
   expect(servers[1]).toMatchObject({ arePeersUnchecked: true });
   expect(problemList.map(({ code }) => code)).not.toContain('server.peers');
   await remove('h3', true);

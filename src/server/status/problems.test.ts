@@ -41,7 +41,7 @@ const tabs = ({ verdict }: Status): string =>
   Object.values(verdict?.lists ?? {})
     .map((level) => signs[level])
     .join('');
-const names = ({ problemList = [] }: Status): string[] =>
+const names = ({ problemList }: Status): string[] =>
   problemList.map(({ code, subject }) => `${code} ${subject}`.trim());
 
 const running = { state: 'RUNNING', cellId: 'a', routable: true } as const;
@@ -286,7 +286,7 @@ test('a problem keeps its name while it changes', async () => {
 
 test('takes the start time from the records, and omits it if unknown', async () => {
   const all = lrps({ gone: [suspect], big: [{ ...noPlace, since: 5 }], loop: [crashed] });
-  const { problemList = [] } = await ask({ ...all, ...roster({ b: lost(9) }), specs: [] }, {}, minute);
+  const { problemList } = await ask({ ...all, ...roster({ b: lost(9) }), specs: [] }, {}, minute);
   const starts = problemList.flatMap(({ code, subject, since }) =>
     code === 'lrp.unhealthy' ? [[subject, since]] : [],
   );

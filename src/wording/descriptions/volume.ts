@@ -45,7 +45,7 @@ function lastJobFact(volume: VolumeView, time: TimeFormat): Fact | undefined {
 }
 
 /** Masks passwords on screen. `-o json` includes them. */
-function driverText({ name, options = {} }: NonNullable<VolumeView['driver']>): string {
+function driverText({ name, options }: NonNullable<VolumeView['driver']>): string {
   const settings = Object.entries(options).map(([option, value]) => `${option}=${value}`);
   return [name, ...settings].join(' ').replace(/(pass\w*|secret\w*)=[^,\s]*/gi, '$1=…');
 }

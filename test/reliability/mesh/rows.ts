@@ -192,7 +192,7 @@ async function reboots(notes: Notes): Promise<void> {
 const problemOf = (code: string, subject: RegExp, asked: string) =>
   eventually(`skep status has ${code}`, async () => {
     const { stdout } = await rig.shell(asked, 'skep status -o json');
-    const { problemList = [] } = JSON.parse(stdout) as Status;
+    const { problemList } = JSON.parse(stdout) as Status;
     const found = problemList.find((one) => one.code === code && subject.test(one.subject));
     if (found === undefined) throw new Error(problemList.map(({ text }) => text).join('; '));
     return found.text;

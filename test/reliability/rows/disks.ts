@@ -68,7 +68,7 @@ export const diskFull: RowDefinition = {
     await must(leader, `rm ${filler}`);
     await row.timeWhole('space again → recovered', freedAt, 90_000, 30_000);
     await eventually('nothing is wrong any more', async () => {
-      const { problemList = [] } = await row.lab.cluster.status(leader);
+      const { problemList } = await row.lab.cluster.status(leader);
       // Crashes and task failures caused by the full disk stay in the list for a while.
       const left = problemList.filter(({ code }) => code !== 'task.failed' && code !== 'lrp.unhealthy');
       if (left.length > 0) throw new Error(left.map(({ text }) => text).join('; '));

@@ -155,7 +155,7 @@ async function partitionFollowers(notes: Notes): Promise<void> {
     servers.rows.some((row) => row.unreachablePeers !== undefined);
   const { survives } = await waitForServers('the leader reports the broken link', isReported, leader);
   notes.count('server failures tolerated while the followers are partitioned', survives, 0);
-  const { problemList = [] } = JSON.parse((await shell(leader, 'skep status -o json')).stdout) as Status;
+  const { problemList } = JSON.parse((await shell(leader, 'skep status -o json')).stdout) as Status;
   notes.holds(
     'the status has the problem server.peers',
     problemList.some(({ code }) => code === 'server.peers'),
