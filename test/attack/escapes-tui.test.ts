@@ -130,7 +130,12 @@ const answers: Readonly<Record<string, unknown>> = {
   images: { rows: [image], silent: [{ cellId: 'host-06', reason: 'it is down' }] },
   secrets: { rows: [secret] },
   alerts: alertsAnswer,
-  status: { problems: ['it is lost'] },
+  status: {
+    problems: ['it is lost'],
+    problemList: [
+      { code: 'cell.lost', subject: 'h', severity: 'error', short: 'lost', text: 'it is lost', hint: 'wait' },
+    ],
+  },
   forwards: [
     { target: 'db', local: 1, remote: 2, instance: 'db/0', connections: 1, startedAt: now, trouble: 'lost' },
   ],

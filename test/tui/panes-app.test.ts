@@ -151,12 +151,6 @@ test('opens two shells side by side, types in both, reconnects and returns to th
   await settle();
   expect(terminal.screenText()).toContain('one again');
 
-  // This cell does not acknowledge input, so the reconnect has to be confirmed.
-  expect(terminal.screenText()).toContain('input paused');
-  terminal.type('\x1dr');
-  await settle();
-  expect(terminal.screenText()).not.toContain('input paused');
-
   terminal.type('\x1d=');
   await settle();
   expect(terminal.screenText()).toContain('all 2 open panes');
@@ -190,7 +184,9 @@ test('hands the terminal to a full-screen shell and takes it back', async () => 
   await cell(0).prints('\x1b[38;2;9;9;9mtrue colour');
   await settle();
   expect(terminal.wired).toContain('\x1b[38;2;9;9;9mtrue colour');
-  terminal.type('x\x1dd');
+  terminal.type('x');
+  await settle();
+  terminal.type('\x1dd');
   await settle();
   expect(cell(0).input).toBe('x');
   expect(terminal.screenText()).toContain('stays open for 10 minutes');

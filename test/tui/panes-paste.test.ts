@@ -35,7 +35,7 @@ test('uses bracketed paste when the program enables it, and escapes an embedded 
   expect(cell.input).toBe('\x1b[200~a\u241b[201~rm\r\x1b[201~');
 });
 
-test('rejects an oversized paste entirely, and warns if a disconnect interrupts one', async () => {
+test('rejects an oversized paste entirely', async () => {
   const world = new PaneWorld();
   const cell = await world.open();
   await cell.opens();
@@ -46,9 +46,4 @@ test('rejects an oversized paste entirely, and warns if a disconnect interrupts 
   expect(world.screen().message).toContain('input paused: the 16 MiB');
   world.consoles.run({ do: 'reconnect', pane: '1' });
   expect(world.screen().message).toBe('');
-  world.consoles.run({ do: 'paste', panes: ['1'], text: 'x'.repeat(200_000) });
-  await world.settle();
-  cell.cut();
-  await world.settle();
-  expect(world.screen().message).toContain('keystrokes may have been lost');
 });

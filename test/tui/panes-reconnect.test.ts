@@ -103,37 +103,4 @@ describe.each([
     expect(cell.runtime.processes.at(-1)?.input.join('')).toBe(typed);
     expect(terminal.screen()).not.toMatch(/input paused|pasting:/);
   });
-
-  test.each([0, 40])(
-    'with an older cell, pauses input until confirmed (prompt after %i lines)',
-    async (lines) => {
-      const world = new PaneWorld();
-      const terminal = open(world);
-      await world.settle();
-      await world.last.opens();
-      terminal.type('delete from t');
-      await world.settle();
-
-      world.last.cut();
-      terminal.type(' where');
-      await world.settle();
-      // This confirmation is ignored, because the screen is still out of date.
-      terminal.confirm();
-      terminal.type(' id=1');
-      await world.clock.advance(2_000);
-      await world.last.opens('cell-1.abc', true);
-      await world.last.prints(`\x1b[2J${'\r\n'.repeat(lines)}delete from t`);
-      await world.settle();
-      await world.clock.advance(60_000);
-      expect(terminal.screen()).toMatch(/input paused[^]*\] r to resume/);
-      expect(terminal.screen()).toContain('delete from t');
-
-      terminal.type(';\r');
-      terminal.confirm();
-      terminal.type('\x15');
-      await world.settle();
-      expect(world.cells.map(({ input }) => input)).toEqual(['delete from t', '\x15']);
-      expect(world.last.controls.map(({ kind }) => kind)).toEqual(['resize']);
-    },
-  );
 });

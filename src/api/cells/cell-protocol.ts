@@ -432,4 +432,4 @@ export type ServerMessage = z.infer<typeof serverMessageSchema>;
 export type Assignments = Extract<ServerMessage, { type: 'assignments' }>;
 
 /** Identifies the connecting cell. */
-export const cellLinkQuerySchema = z.object({ cell: cellIdSchema, protocol: z.string().optional() });
+export const cellLinkQuerySchema = z.object({ cell: cellIdSchema, protocol: z.coerce.number().optional() });

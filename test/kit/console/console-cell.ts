@@ -15,6 +15,7 @@ export class CellEnd {
   input = '';
   readonly #socket: Socket;
   #closed = false;
+  #offset = 0;
   /** Set to false to simulate a program that stops reading its input. */
   reads = true;
   #resume: () => void = () => undefined;
@@ -35,10 +36,18 @@ export class CellEnd {
     for await (const data of this.#socket.messages) {
       if (!this.reads) await new Promise<void>((resolve) => (this.#resume = resolve));
       const frame = typeof data === 'string' ? undefined : unpackFrame(data);
-      if (frame?.channel === 'stdin') this.input += new TextDecoder().decode(frame.payload);
-      else if (frame !== undefined)
-        this.controls.push(JSON.parse(new TextDecoder().decode(frame.payload)) as Control);
+      if (frame?.channel === 'stdin') await this.#receive(frame.payload);
+      else if (frame !== undefined) {
+        const control = JSON.parse(new TextDecoder().decode(frame.payload)) as Control;
+        if (control.kind === 'inputFrom') this.#offset = control.offset;
+        else this.controls.push(control);
+      }
     }
+  }
+  async #receive(bytes: Uint8Array): Promise<void> {
+    this.input += new TextDecoder().decode(bytes);
+    this.#offset += bytes.length;
+    await this.says({ kind: 'inputAck', offset: this.#offset }).catch(() => undefined);
   }
   readOn(): void {
     this.reads = true;
