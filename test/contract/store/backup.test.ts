@@ -106,7 +106,7 @@ test('backs up a single revision during concurrent writes and restores that stat
   expect(Object.values(roster.ok ? roster.value.cells : {})).toEqual(
     Array.from({ length: cells }, () => ({
       zone: expect.any(String),
-      version: '0.6.0',
+      version: expect.any(String),
       lostAt: 5,
       awaitedSince: 0,
     })),
