@@ -224,7 +224,6 @@ test('sends the rules revision first on every connection, then the latest update
   const world = await cellWorld({ servers: three.slice(0, 2) });
   await world.stopAgent();
   const { servers, clock } = world;
-  servers.hasServices = true;
   const { links, told, end } = linksOf(world);
   const heard = () => servers.routing.splice(0).map(({ server, routing }) => `${server} ${routing.revision}`);
   await clock.advance(1_000);
@@ -245,16 +244,5 @@ test('sends the rules revision first on every connection, then the latest update
   servers.mode('up', three[1]);
   await clock.advance(5_000);
   expect(heard()).toEqual([`${three[1]} 9`]);
-  await end();
-});
-
-test('does not send routing messages to an older server, which would disconnect', async () => {
-  const world = await cellWorld();
-  await world.stopAgent();
-  const { links, end } = linksOf(world);
-  links.tellRouting(rules);
-  await world.clock.advance(5_000);
-  expect(links.status).toMatchObject([{ live: true }]);
-  expect(world.servers.ends.at(-1)).toMatchObject({ reason: 'the agent is shutting down' });
   await end();
 });

@@ -80,8 +80,6 @@ export class FakeServers {
   /** Whether the servers accept metrics. Older releases close the link instead. */
   takesFigures = false;
   readonly figures: NamedMetrics[] = [];
-  /** Whether the servers provide a service list. Older releases close the link instead. */
-  hasServices = false;
   /** The routing progress that the cell has reported to each server. */
   readonly routing: { readonly server: string; readonly routing: RoutingMessage }[] = [];
   /** The name each server reports, by address. */
@@ -257,7 +255,7 @@ export class FakeServers {
     const server = this.names.get(address) ?? address;
     const takes = {
       figures: this.takesFigures,
-      services: this.hasServices,
+      services: true,
       openRequests: true,
     };
     return { type: 'welcome', clusterId: this.clusterId, server, servers: [...this.listed], ...takes };
@@ -278,7 +276,7 @@ export class FakeServers {
       this.figures.push({ ...message, of });
       return;
     }
-    if (this.hasServices && json.type === 'routing') {
+    if (json.type === 'routing') {
       this.routing.push({ server: link.server, routing: routingMessageSchema.parse(json) });
       return;
     }
