@@ -54,7 +54,10 @@ function holdsData({ name, users, isNew, isFreshUpload }: ProtectedVolume): bool
     );
 }
 
-/** Whether the host finds no file that changed after the upload. A move resets change times, so it counts as a change. */
+/**
+ * Whether the host finds no file that changed after the upload. A failed scan counts as a change, and so does a move,
+ * which resets change times.
+ */
 async function isUnchangedUpload(context: ApiContext, id: VolumeId, signal: AbortSignal): Promise<boolean> {
   const { state } = context.replica;
   const volume = volumeOf(state, id);
