@@ -110,7 +110,7 @@ check_shell_scripts() {
     return 0
   fi
   for script in install.sh scripts/*.sh scripts/test/*.sh test/rig/*.sh test/released/*.sh bin/skep .ci/run; do
-    if shellcheck "$script"; then
+    if shellcheck -x "$script"; then
       passed=$((passed + 1))
     else
       echo "FAIL shellcheck $script"
