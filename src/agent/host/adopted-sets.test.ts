@@ -70,6 +70,30 @@ test('detached data survives the removal of its Docker volume, which cannot be o
   expect(existsSync(join(volume, '../../skep-volumes/s1/rows'))).toBe(true);
 });
 
+test('an outdated copy does not return to its Docker volume, where Compose would start on it', async () => {
+  const { dataDir, volume, path, sh, folders } = await adopted();
+  await folders.detach('s1');
+  await folders.stamp('s1', { replacedIn: 2 });
+  await folders.remove('s1', new AbortController());
+
+  const files = join(dataDir, 'docker/skep-volumes/s1');
+  expect([await folders.list(), readdirSync(files)]).toEqual([[], ['rows']]);
+  expect(() => statSync(path)).toThrow('ELOOP');
+
+  sh(`docker() { echo "$@" >called; }; eval "$(tail -n 1 ${volume}/skep-set-s1)"`);
+  expect([existsSync(files), readdirSync(volume)]).toEqual([false, ['skep-set-s1']]);
+  expect(readFileSync(join(dataDir, 'called'), 'utf8')).toBe('volume rm shop_data\n');
+});
+
+test('an outdated copy that a hand-back has returned stays with Compose', async () => {
+  const { volume, path, folders } = await adopted();
+  await folders.detach('s1');
+  await folders.stamp('s1', { replacedIn: 2 });
+  await folders.attach('s1');
+  await folders.remove('s1', new AbortController());
+  expect([readdirSync(volume), readdirSync(path)]).toEqual([['_data'], ['rows']]);
+});
+
 const blocker = 'docker/volumes/shop_data/_data';
 test.each([
   ['before the rename', `rm ${blocker}; mv docker/skep-volumes/s1 ${blocker}`],

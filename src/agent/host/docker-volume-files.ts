@@ -47,6 +47,16 @@ rm ${shellWord(path)} && mv ${shellWord(movedTo)} ${shellWord(path)}\n`;
   if ((await orMissing(fs.readFile(mark, 'utf8'))) !== note) await writeDurably(mark, note);
 }
 
+/** Leaves a detached volume blocked for good, and explains how to delete it. Returns false if it is not blocked. */
+export async function keepBlocked({ name, path, movedTo }: DockerOrigin, id: string): Promise<boolean> {
+  if (movedTo === undefined || !(await isBlocked(path, id))) return false;
+  const note = `This volume's files are outdated, so Skep keeps them in ${movedTo}, where Docker cannot mount them.
+To delete the files and the volume, run:
+rm -r ${shellWord(movedTo)} ${shellWord(path)} && docker volume rm ${shellWord(name)}\n`;
+  await writeDurably(adoptedMark(path, id), note);
+  return true;
+}
+
 /** Gives up a blocked Docker volume without returning its data. */
 export async function unblock(path: string, id?: string): Promise<void> {
   if (!(await isBlocked(path, id))) return;

@@ -25,6 +25,7 @@ import {
   detach,
   followed,
   isBlocked,
+  keepBlocked,
   locate,
   orMissing,
   unblock,
@@ -216,17 +217,23 @@ class DiskFolders implements VolumeDirectories {
     // Even a rename can fail on a full disk, which is when removal matters most.
     await fs.rename(data, removed).catch(() => rm(data));
     await rm(removed);
-    const { docker, blockedPath } = (await this.#label(id)) ?? {};
-    const path = (await this.attach(id)) ? docker?.path : blockedPath;
-    if (path !== undefined) {
-      await unblock(path, id);
-      await fs.rm(adoptedMark(path, id), { force: true });
-    }
+    await this.#releaseDockerVolume(id);
     await rm(folder);
     this.#adoptedPaths.delete(id);
 
     // Otherwise, a power cut could bring back a copy that the servers have already forgotten.
     await onDisk(`delete volume copy ${id}`, () => orMissing(syncDirectory(this.root)));
+  }
+
+  /** Returns the files to their Docker volume, unless they are outdated and Compose would start on them. */
+  async #releaseDockerVolume(id: string): Promise<void> {
+    const { docker, blockedPath, replacedIn } = (await this.#label(id)) ?? {};
+    if (docker !== undefined && replacedIn !== undefined && (await keepBlocked(docker, id))) return;
+
+    const path = (await this.attach(id)) ? docker?.path : blockedPath;
+    if (path === undefined) return;
+    await unblock(path, id);
+    await fs.rm(adoptedMark(path, id), { force: true });
   }
 
   async scan(id: string, { isLive, signal }: Parameters<VolumeDirectories['scan']>[1]): Promise<Listing> {

@@ -114,11 +114,11 @@ async function oneSet(cli: Cli, name: string, which: string): Promise<Doomed> {
     }
 
     const docker = volume.adopted.name;
-    const kept = `Its outdated files remain in Docker volume ${docker} on ${set.cellId}, where Compose can start on them.`;
+    const kept = `Its outdated files remain on ${set.cellId}.`;
     return {
       text,
       question: `This removes ${setName(volume, set)} from Skep. ${kept}`,
-      done: `${done} ${kept} To delete them, run there: docker volume rm ${docker}`,
+      done: `${done} ${kept} To delete them, run there: docker volume rm ${docker}. If Docker refuses, follow the file skep-set-${set.id} in that volume's directory.`,
       query,
     };
   }
