@@ -256,9 +256,10 @@ test('every warning in the table suggests a fix', () => {
 test.each([
   ['ipc: host', '3 warning services.a.ipc: Containers cannot share this namespace.'],
   ['ipc: private', undefined],
-  ['pre_start: [{image: b, per_replica: true}, {command: x}]', '3 warning services.a.pre_start'],
-  ['post_start: [{command: x}]', '3 warning services.a.post_start'],
+  ['pre_start: [{image: b, per_replica: true}, {command: x}]', '3 refused services.a.pre_start'],
+  ['post_start: [{command: x}]', '3 refused services.a.post_start'],
   ['pre_stop: [{command: x}]', '3 refused services.a.pre_stop'],
+  ['umask: "0077"', '3 refused services.a.umask'],
   ['networks: {default: {ipv4_address: 10.0.0.1}}', '3 warning services.a.networks.default.ipv4_address'],
   ['ports: [{target: 1, name: web}]', '3 note services.a.ports[0].name'],
   ['deploy: {x-skep: {canary: 1}}', '3 refused services.a.deploy.x-skep'],
@@ -271,12 +272,11 @@ test.each([
 
 test('warns about the keys of recent Compose releases', () => {
   const { spec, findings } = translated(
-    'services: {a: {image: a, umask: "0077", networks: {default: {use_service_name_alias: false}}}}\njobs: {b: {image: b}}',
+    'services: {a: {image: a, networks: {default: {use_service_name_alias: false}}}}\njobs: {b: {image: b}}',
   );
   expect(spec).toBeDefined();
   expect(findings.map(({ severity, key }) => `${severity} ${key}`).sort()).toEqual([
     'warning jobs',
     'warning services.a.networks.default.use_service_name_alias',
-    'warning services.a.umask',
   ]);
 });

@@ -106,12 +106,12 @@ const rows: readonly Row[] = [
     'pre_stop hooks are not run, so data may be lost. Handle the stop signal in the application instead.',
   ),
   row(
-    'warning',
+    'refused',
     ofServices('post_start'),
     'post_start hooks are not run. Move the command to a separate service or into the entrypoint.',
   ),
   row(
-    'warning',
+    'refused',
     ofServices('pre_start'),
     'pre_start hooks are not run. Make each one a service, and depend on it with `condition: service_completed_successfully`.',
   ),
@@ -121,9 +121,9 @@ const rows: readonly Row[] = [
     "Jobs are not run. Make each one a service with a profile, and use 'skep task run --like' or x-skep.schedules.",
   ),
   row(
-    'warning',
+    'refused',
     ofServices('umask'),
-    "This option is ignored, so the container has the engine's default umask. Set the umask in the entrypoint instead.",
+    "The container would get the engine's default umask. Set the umask in the entrypoint instead.",
   ),
   row(
     'warning',
