@@ -1,4 +1,6 @@
 /** The states that lists and descriptions show. Imports no schemas, so that listing does not load zod. */
+
+import type { ActualLrp } from './actual-lrp.ts';
 import type { CellPresence } from './cell.ts';
 import type { CellSpec } from './cell-spec.ts';
 import { isPreparingDrain } from './pending-drain.ts';
@@ -36,3 +38,23 @@ export function taskListState({ state, failed }: Task): string {
   if (state !== 'COMPLETED') return state;
   return failed ? 'FAILED' : 'SUCCEEDED';
 }
+
+/** The instance's state in the API's lists. */
+export function instanceListState(actual: ActualLrp): string {
+  if (actual.presence === 'SUSPECT') return 'SUSPECT';
+  if (actual.presence === 'EVACUATING') return 'EVACUATING';
+  if (actual.retire !== undefined) return 'STOPPING';
+  if (actual.state === 'RUNNING' && !actual.routable) return 'NOT READY';
+  if (actual.state === 'UNCLAIMED' && actual.placementError !== undefined) return 'UNPLACED';
+  return actual.state;
+}
+
+const stateNames = new Map([
+  ['CLAIMED', 'STARTING'],
+  ['UNCLAIMED', 'WAITING'],
+  ['UNPLACED', 'WAITING'],
+  ['SUCCEEDED', 'COMPLETED'],
+]);
+
+/** The name that users see for a state in the API. */
+export const stateName = (state: string): string => stateNames.get(state) ?? state;

@@ -1,11 +1,19 @@
 /** `skep apps`: lists applications, or the services of one. */
 
 import type { ApplicationRow, ApplicationServiceView } from '../../api/applications/application-shapes.ts';
-import { verdictLines } from '../../api/failover/verdict.ts';
 import { someOf } from '../../base/core/text.ts';
 import type { ProcessGuid } from '../../model/ids.ts';
 import { withSidecarName } from '../../model/sidecar-use.ts';
-import { commitCell, followLines } from '../../wording/gitops/follow-text.ts';
+import {
+  addressFacts,
+  applicationState,
+  failoverFacts,
+  gitFacts,
+  readyText,
+} from '../../wording/descriptions/application.ts';
+import { factText } from '../../wording/descriptions/description.ts';
+import { commitCell } from '../../wording/gitops/follow-text.ts';
+import { trafficText } from '../../wording/routes/route-text.ts';
 import { sidecarCounts } from '../../wording/workloads/sidecar-text.ts';
 import { formatAge } from '../core/format.ts';
 import type { Column } from '../core/table.ts';
@@ -40,11 +48,7 @@ export function appsCommand(host: CliProcess): Command {
   return withGlobals(command);
 }
 
-const readyText = ({ ready, wanted, completed }: ApplicationRow | ApplicationServiceView): string =>
-  wanted === completed ? '' : `${ready}/${wanted - completed}`;
-
-const rateText = (rate: number | undefined): string =>
-  rate === undefined ? '' : String(Number(rate.toFixed(rate < 10 ? 1 : 0)));
+const rateText = (rate: number | undefined): string => (rate === undefined ? '' : trafficText(rate));
 
 /** During an outage, the WHY column describes the failover, and "unprotected" would seem to contradict it. */
 const failoverText = ({ failover, outage }: ApplicationRow): string =>
@@ -52,14 +56,7 @@ const failoverText = ({ failover, outage }: ApplicationRow): string =>
 
 const rowColumns = (now: number, hasCommits: boolean, hasFailover: boolean): Column<ApplicationRow>[] => [
   { title: 'NAME', cell: ({ name }) => name },
-  {
-    title: 'STATE',
-    cell({ state, health, isStopped }) {
-      if (state !== 'up') return state;
-      if (isStopped) return 'stopped';
-      return health === 'bad' || health === 'warn' ? 'unhealthy' : state;
-    },
-  },
+  { title: 'STATE', cell: applicationState },
   { title: 'READY', align: 'right', cell: readyText },
   { title: 'REVISION', align: 'right', cell: ({ revision }) => String(revision) },
   ...(hasCommits
@@ -132,18 +129,15 @@ export async function listServices(cli: Cli, given: string): Promise<undefined> 
     await printData(cli, view);
     return undefined;
   }
-  const { services, state, apply, revision, addresses } = view;
+  const { services, state, apply, revision } = view;
   const none = state === 'down' ? `${name} is down. To start it again: skep up` : `${name} has no services`;
   // Omit sidecars, because scripts pass these names to commands that expect an LRP.
   const rows = cli.format === 'name' ? services : services.flatMap(withSidecarRows);
   if (view.outage !== undefined && cli.format !== 'name') cli.note(view.outage);
   await printListing(cli, { columns: serviceColumns, rows, nameOf: ({ guid }) => guid, none });
   if (cli.format === 'name') return undefined;
-  if (addresses.length > 0) cli.note(`Addresses: ${addresses.join(', ')}`);
-  for (const { text } of view.follow ? followLines(view.follow) : []) cli.note(`Git: ${text}`);
-  if (view.failover !== undefined && view.outage === undefined)
-    for (const [at, line] of verdictLines(view.failover).entries())
-      cli.note(at === 0 ? `Failover: ${line}` : line);
+  for (const one of [...addressFacts(view), ...gitFacts(view), ...failoverFacts(view)])
+    cli.note(factText(one));
   if (state === 'up' || state === 'down') return undefined;
   const what = apply.kind === 'down' ? 'skep down' : `Revision ${revision}`;
   cli.print('');

@@ -8,6 +8,7 @@ import type { Why } from '../../api/status/why-shapes.ts';
 import { plural } from '../../base/core/text.ts';
 import { roughSpan } from '../../base/core/words.ts';
 import type { ClusterEvent } from '../../model/event.ts';
+import { instanceState } from '../../wording/descriptions/instance-status.ts';
 import { problemGroups } from '../../wording/status/problem-groups.ts';
 import { quorumLine, survivesText } from '../../wording/status/status-text.ts';
 import { whyGroups } from '../../wording/status/why-groups.ts';
@@ -15,7 +16,6 @@ import { escapeLines, escapeText } from './escape.ts';
 import type { Paint } from './format.ts';
 import { formatAge, formatTime } from './format.ts';
 import { groupLines } from './problem-prose.ts';
-import { instanceState } from './rows.ts';
 import { type Column, renderTable } from './table.ts';
 
 const dayMs = 86_400_000;

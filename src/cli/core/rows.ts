@@ -16,6 +16,7 @@ import { reservedDiskMb, reservedMb } from '../../model/resources.ts';
 import { nextStartOf } from '../../model/restart-policy.ts';
 import { rootlessText } from '../../model/rootless.ts';
 import type { Task } from '../../model/task.ts';
+import { instanceState } from '../../wording/descriptions/instance-status.ts';
 import { taskReason, taskState } from '../../wording/descriptions/task-status.ts';
 import { wantedPorts } from '../../wording/networking/service-text.ts';
 import { asleepWords, isAsleep } from '../../wording/workloads/autoscale-text.ts';
@@ -122,22 +123,6 @@ export function instanceColumns(now: number, rows: readonly InstanceView[]): Col
     { title: 'CONTAINER', wideOnly: true, cell: (lrp) => lrp.containerId?.slice(0, 12) ?? '' },
     { title: 'WHY', cell: (lrp) => instanceReason(lrp, now) },
   ];
-}
-
-const stateWords = {
-  UNCLAIMED: 'waiting',
-  CLAIMED: 'starting',
-  RUNNING: 'running',
-  CRASHED: 'crashed',
-  COMPLETED: 'completed',
-} as const;
-
-/** A short lowercase label for the instance's state. */
-export function instanceState(lrp: ActualLrp): string {
-  if (lrp.retire !== undefined) return 'stopping';
-  const state = lrp.state === 'RUNNING' && !lrp.routable ? 'not ready' : stateWords[lrp.state];
-  if (lrp.presence === 'ORDINARY') return state;
-  return `${state} (${lrp.presence === 'EVACUATING' ? 'being replaced' : 'suspect'})`;
 }
 
 function instanceAddress(lrp: ActualLrp): string {

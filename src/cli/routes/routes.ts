@@ -5,6 +5,7 @@ import {
   certificateCell,
   edgeLines,
   edgeProblems,
+  optionsLine,
   partColumns,
   readyText,
   routeProblemText,
@@ -82,7 +83,7 @@ async function list(cli: Cli, name: string | undefined, { lrp: guid, app }: Flag
       none,
     });
     cli.print('');
-    cli.print(`Options: ${settingsOf(first).join('; ') || 'none'}`);
+    cli.print(optionsLine(first));
   }
   for (const line of ['', ...edgeLines(edge)]) cli.note(line);
   warnAll(cli, edgeProblems(edge));

@@ -5,10 +5,10 @@ import { plural } from '../../base/core/text.ts';
 import { type SecretKind, secretNameSchema } from '../../model/secret.ts';
 import { type SecretId, secretText } from '../../model/secret-use.ts';
 import {
-  outdatedUserLines,
+  outdatedLines,
   secretInUseError,
   usersOfVersion,
-  userText,
+  usersText,
   versionText,
 } from '../../wording/secrets/secret-text.ts';
 import { escapeText } from '../core/escape.ts';
@@ -172,7 +172,7 @@ function listCommand(host: CliProcess, kind: SecretKind): Command {
             { title: 'NAME', cell: (row) => row.name },
             { title: 'VERSION', cell: (row) => `${row.versions[0].number}`, align: 'right' },
             { title: 'AGE', cell: (row) => formatAge(row.versions[0].at, now), align: 'right' },
-            { title: 'USED BY', cell: (row) => row.users.map(userText).join(', ') },
+            { title: 'USED BY', cell: usersText },
           ],
           rows,
           nameOf: (row) => row.name,
@@ -218,8 +218,7 @@ async function history(cli: Cli, id: SecretId): Promise<undefined> {
     nameOf: (row) => `${row.number}`,
     none: 'No versions.',
   });
-  const behind = secret.users.filter(({ state }) => state === 'behind');
-  for (const line of behind.flatMap((user) => outdatedUserLines(id, user))) cli.note(line);
+  for (const line of outdatedLines(secret)) cli.note(line);
 }
 
 function removeCommand(host: CliProcess, kind: SecretKind): Command {

@@ -5,6 +5,7 @@
 
 import type { ActualLrp } from '../../model/actual-lrp.ts';
 import { outerOf, withPort } from '../../model/address.ts';
+import { instanceListState } from '../../model/display-state.ts';
 import type { CellId, ProcessGuid } from '../../model/ids.ts';
 import { isBound } from '../../model/instance-problem.ts';
 import { lrpOf } from '../../store/core/definitions.ts';
@@ -16,7 +17,6 @@ import { explainRefusal } from '../../wording/status/why-instance.ts';
 import { instanceHealth, type RowHealth } from '../../wording/workloads/row-health.ts';
 import { healthValues, rowFacts, type SourceContext } from './health.ts';
 import { InstanceKeys, keyOf } from './instance-keys.ts';
-import { instanceState } from './lrp-counts.ts';
 import { clipText, noLabels, type Scope, usedValues, type ViewSource, valuesOf } from './source.ts';
 
 /** Returns all records at the row's index. Avoids `split`, since it runs for every row of a new list. */
@@ -92,7 +92,7 @@ export function instancesSource(context: SourceContext): ViewSource {
       const actual = instanceOf(state, key);
       if (actual === undefined || !isInScope(actual, scope)) return undefined;
       if (actual.presence !== 'ORDINARY') keys.noteExtra(key);
-      return instanceState(actual);
+      return instanceListState(actual);
     },
     healthOf: (state, key) => healthOf(state, key, context)?.health,
     values(state, key) {
@@ -101,7 +101,7 @@ export function instancesSource(context: SourceContext): ViewSource {
       if (actual === undefined || health === undefined) return undefined;
       return {
         instance: key,
-        state: instanceState(actual),
+        state: instanceListState(actual),
         ready: actual.state === 'RUNNING' ? actual.routable : null,
         cell: actual.cellId ?? '',
         crashes: actual.crashCount,

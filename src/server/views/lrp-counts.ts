@@ -3,7 +3,7 @@
  * and updated incrementally.
  */
 
-import type { ActualLrp } from '../../model/actual-lrp.ts';
+import { instanceListState } from '../../model/display-state.ts';
 import type { Millis, ProcessGuid } from '../../model/ids.ts';
 import {
   type InstanceProblem,
@@ -17,16 +17,6 @@ import type { ClusterState, Touched } from '../../store/core/state.ts';
 import type { ActualSlots } from '../../store/core/versioned.ts';
 import type { LrpSituation } from '../../wording/workloads/row-health.ts';
 import { valuesOf } from './source.ts';
-
-/** Returns the instance's display state, one of those in view-columns.ts. */
-export function instanceState(actual: ActualLrp): string {
-  if (actual.presence === 'SUSPECT') return 'SUSPECT';
-  if (actual.presence === 'EVACUATING') return 'EVACUATING';
-  if (actual.retire !== undefined) return 'STOPPING';
-  if (actual.state === 'RUNNING' && !actual.routable) return 'NOT READY';
-  if (actual.state === 'UNCLAIMED' && actual.placementError !== undefined) return 'UNPLACED';
-  return actual.state;
-}
 
 /** Counts are cached for LRPs with more instances than this. */
 const keptAbove = 100;
@@ -87,7 +77,7 @@ const healthy: Seen = { states: ['RUNNING'], crashes: 0, serves: true, trouble: 
 
 function see(slots: ActualSlots): Seen {
   const records = valuesOf(slots);
-  const states = recordsOf(slots).map(instanceState);
+  const states = recordsOf(slots).map(instanceListState);
   const trouble = instanceProblemOf(records);
   const { ordinary, suspect, evacuating } = records;
   const crashes = (ordinary ?? suspect ?? evacuating)?.crashCount ?? 0;

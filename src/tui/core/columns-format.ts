@@ -4,6 +4,7 @@ import type { ViewColumn } from '../../api/views/view-columns.ts';
 import type { Scalar } from '../../api/views/view-shapes.ts';
 import { formatMb, grouped } from '../../base/core/text.ts';
 import { roughSpan } from '../../base/core/words.ts';
+import { stateName } from '../../model/display-state.ts';
 import { summarizeMessage } from '../../wording/status/event-text.ts';
 import type { Settings } from './page.ts';
 
@@ -48,7 +49,7 @@ export const imageName = (image: string): string =>
 export function formatValue(value: Scalar | undefined, format: ColumnFormat, time: TimeWriting): string {
   if (value === null || value === undefined) return '-';
   if (typeof value === 'boolean') return value ? 'yes' : 'no';
-  if (typeof value === 'string') return value;
+  if (typeof value === 'string') return format === 'state' ? stateName(value) : value;
   switch (format) {
     case 'age':
       return time.times === 'age' ? roughSpan(time.now - value) : formatTime(value, time.times);

@@ -1,7 +1,12 @@
 /** Renders the description of a resource as lines of a text page. */
 
 import { roughSpan } from '../../base/core/words.ts';
-import type { Description, Fact, TimeFormat } from '../../wording/descriptions/description.ts';
+import {
+  type Description,
+  type Fact,
+  factText,
+  type TimeFormat,
+} from '../../wording/descriptions/description.ts';
 import { gap, heading, timeText, withLocalTimes } from './answer-lines.ts';
 import type { PageContext } from './page.ts';
 import type { TextLine } from './text-line.ts';
@@ -28,9 +33,8 @@ export const descriptionLines = (description: Description): TextLine[] =>
 export function summaryLines(description: Description, together: readonly string[]): TextLine[] {
   const shown = description.flatMap(({ facts }) => facts).filter(({ isDetail }) => isDetail !== true);
   const short = shown.filter(({ label = '' }) => together.includes(label));
-  const inline = ({ label, text }: Fact): string => (label ? `${label}: ${text}` : text);
   return shown.flatMap((one) => {
-    if (!short.includes(one)) return { text: inline(one), role: one.tone };
-    return one === short[0] ? { text: short.map(inline).join('   ') } : [];
+    if (!short.includes(one)) return { text: factText(one), role: one.tone };
+    return one === short[0] ? { text: short.map(factText).join('   ') } : [];
   });
 }

@@ -1,9 +1,9 @@
 import type { ActualLrp } from '../../model/actual-lrp.ts';
 import { neverRan } from '../../model/crash-cause.ts';
+import { stateName } from '../../model/display-state.ts';
 import { instanceName } from '../../model/instance-name.ts';
 import { lastCrash } from '../../model/old-reason.ts';
 import { lastCrashText } from '../../wording/workloads/crash-text.ts';
-import { stateName } from './actions/subject.ts';
 import type { LogLine } from './log-buffer.ts';
 import { type LogBuffer, linesOf } from './log-buffer.ts';
 

@@ -47,3 +47,6 @@ export function section(title: string | undefined, facts: readonly (Fact | undef
   const shown = present(facts);
   return shown.length === 0 ? [] : [{ title, facts: shown }];
 }
+
+/** The fact on one line, for places that do not align labels. */
+export const factText = ({ label, text }: Fact): string => (label ? `${label}: ${text}` : text);

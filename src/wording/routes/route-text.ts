@@ -66,10 +66,13 @@ export function settingsOf(route: Omit<RouteSpec, 'users'> & Pick<RouteView, 'us
   ].filter((text) => typeof text === 'string');
 }
 
+export const optionsLine = (route: RouteView): string => `Options: ${settingsOf(route).join('; ') || 'none'}`;
+
 const loginText = ({ guid, port, path, headers }: ForwardAuth): string =>
   `forward auth via ${withPort(guid, port)}${path}${headers ? ` (sets ${headers.join(', ')})` : ''}`;
 
-const figure = (value: number | undefined): string =>
+/** A request rate, latency or connection count. */
+export const trafficText = (value: number | undefined): string =>
   value === undefined ? '-' : String(Number(value.toFixed(value < 10 ? 1 : 0)));
 
 export interface TrafficCounts {
@@ -77,14 +80,14 @@ export interface TrafficCounts {
 }
 
 export const trafficColumns = [
-  { title: 'REQ/S', align: 'right', cell: ({ traffic }: TrafficCounts) => figure(traffic?.rate) },
-  { title: 'ERR/S', align: 'right', cell: ({ traffic }: TrafficCounts) => figure(traffic?.errorRate) },
+  { title: 'REQ/S', align: 'right', cell: ({ traffic }: TrafficCounts) => trafficText(traffic?.rate) },
+  { title: 'ERR/S', align: 'right', cell: ({ traffic }: TrafficCounts) => trafficText(traffic?.errorRate) },
   {
     title: 'MS',
     align: 'right',
-    cell: ({ traffic }: TrafficCounts) => figure(traffic?.rate ? traffic.latencyMs : undefined),
+    cell: ({ traffic }: TrafficCounts) => trafficText(traffic?.rate ? traffic.latencyMs : undefined),
   },
-  { title: 'OPEN', align: 'right', cell: ({ traffic }: TrafficCounts) => figure(traffic?.open) },
+  { title: 'OPEN', align: 'right', cell: ({ traffic }: TrafficCounts) => trafficText(traffic?.open) },
 ] as const;
 
 export interface TrafficRow extends TrafficCounts {

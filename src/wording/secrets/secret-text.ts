@@ -33,6 +33,12 @@ export const outdatedUserLines = (
   `To use the latest version: skep update ${guid} --${kind} ${name}`,
 ];
 
+export const usersText = ({ users }: SecretView): string => users.map(userText).join(', ');
+
+/** Explains each user that stays on an older version until an operator acts. */
+export const outdatedLines = (secret: SecretView): string[] =>
+  secret.users.flatMap((user) => (user.state === 'behind' ? outdatedUserLines(secret, user) : []));
+
 export function usersOfVersion({ users, versions: [newest] }: SecretView, number: number): string[] {
   return users
     .filter(({ versions }) => (versions.length === 0 ? number === newest.number : versions.includes(number)))

@@ -16,6 +16,7 @@
 import { listColumns, metricColumns, type ViewColumn, viewColumns } from '../../../api/views/view-columns.ts';
 import type { Scalar, ViewKind } from '../../../api/views/view-shapes.ts';
 import { didYouMean } from '../../../base/core/words.ts';
+import { stateName } from '../../../model/display-state.ts';
 import { type ColumnTest, parseColumnTest } from './view-column-test.ts';
 
 /** The data that a filter looks at. */
@@ -150,7 +151,8 @@ function textTest(kind: ViewKind, matches: (text: string) => boolean): (row: Fil
   return ({ values }) =>
     ids.some((id) => {
       const value = values[id];
-      return typeof value === 'string' && value !== '' && matches(value);
+      if (typeof value !== 'string' || value === '') return false;
+      return matches(value) || (id === 'state' && matches(stateName(value)));
     });
 }
 

@@ -101,12 +101,3 @@ export function problemText({
 }): string {
   return hint === undefined ? message : `${message}: ${hint}`;
 }
-
-const stateNames: Readonly<Record<string, string>> = {
-  CLAIMED: 'STARTING',
-  UNCLAIMED: 'WAITING',
-  UNPLACED: 'WAITING',
-};
-
-/** Returns the display name of an API state. */
-export const stateName = (state: string): string => stateNames[state] ?? state;

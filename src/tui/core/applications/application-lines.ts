@@ -1,46 +1,44 @@
 /** Formats an application's details for pages and panes. */
 
 import type { ApplicationRow, ApplicationView } from '../../../api/applications/application-shapes.ts';
-import { verdictLines } from '../../../api/failover/verdict.ts';
 import { stepWord } from '../../../wording/applications/application-text.ts';
-import { followLines } from '../../../wording/gitops/follow-text.ts';
+import {
+  addressFacts,
+  applicationState,
+  failoverFacts,
+  gitFacts,
+} from '../../../wording/descriptions/application.ts';
+import { type Fact, factText } from '../../../wording/descriptions/description.ts';
 import { personOf } from '../../../wording/status/event-text.ts';
 import { timeText, withLocalTimes } from '../answer-lines.ts';
 import { imageName } from '../columns-format.ts';
 import type { PageContext } from '../page.ts';
 import type { TextLine } from '../text-line.ts';
 
-export const gitLines = ({ follow }: ApplicationRow): TextLine[] =>
-  (follow ? followLines(follow) : []).map(({ text, needsLook }) => ({
-    text,
-    role: needsLook ? 'warn' : 'text',
-  }));
+/** Omits the labels to save space. */
+const linesOf = (facts: readonly Fact[]): TextLine[] =>
+  facts.map(({ text, tone }) => ({ text, role: tone ?? 'text' }));
 
-function failoverLines({ failover, outage }: ApplicationRow): TextLine[] {
-  if (failover === undefined || outage !== undefined) return [];
+export const gitLines = (row: ApplicationRow): TextLine[] => linesOf(gitFacts(row));
 
-  const isWarning = failover.isRequested && failover.state === 'unprotected';
-  return verdictLines(failover).map((text, at) => ({ text, role: isWarning && at === 0 ? 'warn' : 'text' }));
-}
+const statePhrases: Readonly<Record<string, string>> = {
+  changing: 'is deploying',
+  failed: 'failed to deploy',
+};
 
 export function headLines(row: ApplicationRow, context: PageContext): TextLine[] {
-  const { name, state, revision, at, by, addresses } = row;
-  const deployed = row.isStopped === true ? 'is stopped' : 'is up';
-  const stands = {
-    up: row.outage === undefined ? deployed : 'is affected by a host failure',
-    changing: 'is deploying',
-    failed: 'failed to deploy',
-    stopping: 'is stopping',
-    down: 'is down',
-  }[state];
+  const { name, state, revision, at, by, outage } = row;
+  const word = applicationState(row);
+  const phrase = statePhrases[word] ?? `is ${word}`;
+  const stands = state === 'up' && outage !== undefined ? 'is affected by a host failure' : phrase;
   return [
     {
       text: `${name} ${stands}: revision ${revision}, by ${personOf(by)} ${timeText(at, context)}`,
       role: state === 'failed' ? 'warn' : 'strong',
     },
     ...gitLines(row),
-    ...failoverLines(row).slice(0, row.failover?.isRequested ? 2 : 0),
-    ...(addresses.length === 0 ? [] : [{ text: `reachable at ${addresses.join(', ')}` }]),
+    ...linesOf(failoverFacts(row)).slice(0, row.failover?.isRequested ? 2 : 0),
+    ...addressFacts(row).map((one) => ({ text: factText(one) })),
   ];
 }
 
@@ -85,7 +83,7 @@ export const applicationReasons = (view: ApplicationView, context: PageContext):
     ? []
     : [{ text: withLocalTimes(view.why, context) }]),
   ...headLines({ ...view, failover: undefined }, context),
-  ...failoverLines(view),
+  ...linesOf(failoverFacts(view)),
   ...stepLines(view, context),
   { text: view.versions.map(({ service, image }) => `${service}=${imageName(image)}`).join('  ') },
 ];

@@ -5,6 +5,7 @@ import type {
   ApplicationView,
 } from '../../../api/applications/application-shapes.ts';
 import type { ViewColumn } from '../../../api/views/view-columns.ts';
+import { readyText } from '../../../wording/descriptions/application.ts';
 import type { Content, RowsContext } from '../lists/list-spec.ts';
 import type { Row } from '../page.ts';
 import { resourceOf } from '../resource.ts';
@@ -12,7 +13,7 @@ import { widthOf } from '../screen/text.ts';
 import type { Glyphs } from '../screen/theme.ts';
 import { localColumn } from '../table.ts';
 import type { TextLine } from '../text-line.ts';
-import { instanceSeverity, readyText, signOf, volumesOf } from './service-facts.ts';
+import { instanceSeverity, signOf, volumesOf } from './service-facts.ts';
 import { type Link, usersFirst, wiring } from './wiring.ts';
 
 /** Cannot collide with a service name, which never contains a space. */

@@ -5,14 +5,6 @@ import type {
 } from '../../../api/applications/application-shapes.ts';
 import type { Severity } from '../../../api/views/view-columns.ts';
 
-/** Excludes completed one-shot instances from the desired count. */
-export const readyText = ({
-  ready,
-  wanted,
-  completed,
-}: Pick<ApplicationView, 'ready' | 'wanted' | 'completed'>): string =>
-  wanted === completed ? '' : `${ready}/${wanted - completed}`;
-
 /** A starting service is not an error, but shows a warning until an instance is ready. */
 export const signOf = ({
   health,

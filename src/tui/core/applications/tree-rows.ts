@@ -9,13 +9,14 @@ import type { ViewRow } from '../../../api/views/view-shapes.ts';
 import { instanceName } from '../../../model/instance-name.ts';
 import { withSidecarName } from '../../../model/sidecar-use.ts';
 import { standbyCopyOf } from '../../../rules/standby.ts';
+import { readyText } from '../../../wording/descriptions/application.ts';
+import { instanceState } from '../../../wording/descriptions/instance-status.ts';
 import { commitCell } from '../../../wording/gitops/follow-text.ts';
 import { mirrorSummary } from '../../../wording/mirror/text.ts';
 import { routeProblemText } from '../../../wording/routes/route-text.ts';
 import { scheduleProblemText } from '../../../wording/schedules/schedule-text.ts';
 import { isRoutineSync } from '../../../wording/volumes/volume-copy-text.ts';
 import { sidecarCounts } from '../../../wording/workloads/sidecar-text.ts';
-import { stateName } from '../actions/subject.ts';
 import { answerOf, withLocalTimes } from '../answer-lines.ts';
 import { formatCount, imageName } from '../columns-format.ts';
 import { type Facts, rowsOf } from '../facts.ts';
@@ -31,7 +32,7 @@ import { failingPercent } from '../routes/traffic.ts';
 import { scheduleRow, schedulesWant } from '../schedules/schedule-pages.ts';
 import { localColumn } from '../table.ts';
 import { volumeRow, volumesWant } from '../volumes/volume-pages.ts';
-import { instanceSeverity, readyText, signOf } from './service-facts.ts';
+import { instanceSeverity, signOf } from './service-facts.ts';
 
 /** At 80 columns, the host column must leave space for CPU and memory. */
 const hostColumns = ({ size }: PageContext): number => (size.columns < 90 ? 10 : 20);
@@ -247,9 +248,8 @@ const instancesShown = 5;
 
 function instanceRows({ name, guid, instances }: ApplicationServiceView): Row[] {
   const all = instances.map((instance): Row => {
-    const { index, state, presence, cellId = '', routable } = instance;
-    const why =
-      presence !== 'ORDINARY' ? presence : state === 'RUNNING' && !routable ? 'NOT READY' : stateName(state);
+    const { index, presence, cellId = '' } = instance;
+    const why = instanceState(instance);
     return {
       key: `${instanceName(guid, index)} ${presence}`,
       parent: guid,

@@ -5,8 +5,8 @@ import type { InstanceView } from '../../../api/workloads/row-shapes.ts';
 import { formatBytes } from '../../../base/core/text.ts';
 import type { ActualLrp } from '../../../model/actual-lrp.ts';
 import { outerOf, withPort } from '../../../model/address.ts';
+import { instanceState } from '../../../wording/descriptions/instance-status.ts';
 import { endedSidecarsText } from '../../../wording/workloads/sidecar-text.ts';
-import { stateName } from '../actions/subject.ts';
 import { fact, gap, heading, present, timeText } from '../answer-lines.ts';
 import type { LogLine } from '../log-buffer.ts';
 import type { PageContext } from '../page.ts';
@@ -16,7 +16,8 @@ import type { TextLine } from '../text-line.ts';
 export function factLines(record: InstanceView, context: PageContext): readonly TextLine[] {
   const { state, presence, netInfo, retire } = record;
   const bad = state === 'CRASHED' || presence === 'SUSPECT';
-  const word = presence === 'ORDINARY' ? stateName(state) : `${stateName(state)}, ${presence}`;
+  // `since` is not reset by a readiness check or a stop request, which have their own lines below.
+  const word = instanceState({ state, presence, routable: true });
   const ports = netInfo?.ports.map(
     ({ containerPort, hostPort }) => `${withPort(outerOf(netInfo), hostPort)} to ${containerPort}`,
   );

@@ -6,8 +6,8 @@
 import type { Severity } from '../../../api/views/view-columns.ts';
 import { grouped } from '../../../base/core/text.ts';
 import { roughSpan } from '../../../base/core/words.ts';
+import { stateName } from '../../../model/display-state.ts';
 import { survivesText } from '../../../wording/status/status-text.ts';
-import { stateName } from '../actions/subject.ts';
 import { eventsOf } from '../answer-lines.ts';
 import { drawArea, sparkline } from '../chart.ts';
 import { formatTime } from '../columns-format.ts';

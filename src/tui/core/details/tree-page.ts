@@ -1,7 +1,8 @@
 /** The cluster as a tree: LRPs with their instances, or a cell with its LRPs. */
 
 import type { ViewQuery, ViewRow } from '../../../api/views/view-shapes.ts';
-import { instanceNamed, type Subject, stateName, subjectName } from '../actions/subject.ts';
+import { stateName } from '../../../model/display-state.ts';
+import { instanceNamed, type Subject, subjectName } from '../actions/subject.ts';
 import { type Facts, rowsOf } from '../facts.ts';
 import { cutRows } from '../lists/local-rows.ts';
 import { rowsPage } from '../lists/rows-page.ts';

@@ -6,6 +6,7 @@ import { type ViewColumn, viewColumns } from '../../../api/views/view-columns.ts
 import type { Scalar, ViewKind, ViewMessage, ViewRow } from '../../../api/views/view-shapes.ts';
 import { grouped } from '../../../base/core/text.ts';
 import { spanOf } from '../../../base/core/words.ts';
+import { stateName } from '../../../model/display-state.ts';
 import { formatValue } from '../columns-format.ts';
 
 export type ViewRows = Extract<ViewMessage, { type: 'rows' }>;
@@ -36,7 +37,7 @@ export function totalsLine(
 ): string {
   const states = Object.entries(counts)
     .filter(([name, count]) => name !== '' && count > 0)
-    .map(([name, count]) => `${grouped(count)} ${name}`);
+    .map(([name, count]) => `${grouped(count)} ${stateName(name)}`);
   const all = matched === total ? grouped(total) : `${grouped(matched)} of ${grouped(total)}`;
   const what = kind === 'lrps' ? 'LRPs' : kind;
   return `${all} ${what}${states.length === 0 ? '' : `: ${states.join(', ')}`}`;

@@ -8,6 +8,7 @@ import {
   viewColumns,
 } from '../../../api/views/view-columns.ts';
 import type { ViewKind, ViewQuery, ViewRow } from '../../../api/views/view-shapes.ts';
+import { stateName } from '../../../model/display-state.ts';
 import type { Millis } from '../../../model/ids.ts';
 import { reasonWithTimes } from '../../../wording/workloads/row-health.ts';
 import { columnsFor, formatClock } from '../columns-format.ts';
@@ -162,7 +163,7 @@ export function severityOf(kind: ViewKind, { values }: ViewRow): Severity | unde
 export function reasonOf(kind: ViewKind, row: ViewRow, now: Millis): string {
   const text = reasonWithTimes(row.values, now);
   if (text !== '' || severityOf(kind, row) === 'ok') return text;
-  return String(row.values['reason'] || (row.values['state'] ?? ''));
+  return String(row.values['reason'] || stateName(String(row.values['state'] ?? '')));
 }
 
 export const hasStates = (kind: ViewKind): boolean => Object.keys(stateSeverity[kind]).length > 0;

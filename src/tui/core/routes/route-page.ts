@@ -2,6 +2,7 @@
 
 import {
   edgeLines,
+  optionsLine,
   partColumns,
   type TrafficRow,
   trafficRows,
@@ -33,6 +34,7 @@ export const routeText = (name: string): TextSpec => ({
         traffic?.errorRate ? 'warn' : 'text',
       ),
       gap,
+      { text: optionsLine(trace.route) },
       ...(edge ? edgeLines(edge) : []).map((text) => ({ text })),
     ];
   },

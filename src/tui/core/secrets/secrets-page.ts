@@ -4,9 +4,9 @@ import type { RouteOutput } from '../../../api/endpoints.ts';
 import type { SecretView } from '../../../api/secrets/secret-routes.ts';
 import { type SecretId, secretText } from '../../../model/secret-use.ts';
 import {
-  outdatedUserLines,
+  outdatedLines,
   usersOfVersion,
-  userText,
+  usersText,
   versionText,
 } from '../../../wording/secrets/secret-text.ts';
 import { personOf } from '../../../wording/status/event-text.ts';
@@ -64,9 +64,8 @@ export const secretsPage = (of?: SecretId): Page =>
 
 /** Lists the secret's users, or explains why an LRP is on an old version and how to fix it. */
 function detailsOf(secret: SecretView): TextLine[] {
-  const behind = secret.users.find(({ state }) => state === 'behind');
-  if (behind) return outdatedUserLines(secret, behind).map((text) => ({ text, role: 'warn' }));
-  return [{ text: `Used by ${secret.users.map(userText).join(', ') || 'nothing'}` }];
+  const outdated = outdatedLines(secret).map((text): TextLine => ({ text, role: 'warn' }));
+  return outdated.length > 0 ? outdated : [{ text: `Used by ${usersText(secret) || 'nothing'}` }];
 }
 
 function listRow(secret: SecretView): Row {
@@ -75,7 +74,7 @@ function listRow(secret: SecretView): Row {
   return {
     key: secretText(secret),
     name,
-    values: { name, kind, version, at, by: personOf(by), users: users.map(userText).join(', ') },
+    values: { name, kind, version, at, by: personOf(by), users: usersText(secret) },
     severity: users.some(({ state }) => state === 'behind') ? 'warn' : undefined,
     details: () => detailsOf(secret),
     keys: { enter: opens(() => secretsPage(secret)), ...secretKeys(secret, version) },
