@@ -2,6 +2,7 @@
 
 import { expect, test, vi } from 'vitest';
 import { parsedLine } from '../../../test/kit/cli/parsed-line.ts';
+import { refusal } from '../../../test/kit/refusal.ts';
 
 vi.setConfig({ testTimeout: 120_000 });
 
@@ -30,8 +31,20 @@ test.each([
   ['volume backup data --drill', 'volume drill data'],
   ['debug newer --before 0.3.0', 'debug newer'],
 ])('skep %s is a usage error, and skep %s replaces it', async (removed, replacement) => {
-  await expect(parsedLine(removed.split(' '))).rejects.toThrow(/unknown (option|command)|takes no arguments/);
+  const { message, hint } = await refusal(parsedLine(removed.split(' ')));
+  expect(message).toMatch(/unknown (option|command)|takes no arguments/);
+  expect(hint ?? '').not.toContain('did you mean --');
   await expect(parsedLine(replacement.split(' '))).resolves.toHaveProperty('command');
+});
+
+test.each([
+  ['ps --hots h1', '--host'],
+  ['ps --hepl', '--help'],
+  ['ps --no-header', '--no-headers'],
+  ['run web web:1 --memroy=1G', '--memory'],
+  ['update web --work-dir /srv', '--workdir'],
+])('skep %s suggests %s', async (line, flag) => {
+  expect((await refusal(parsedLine(line.split(' ')))).hint).toContain(`did you mean ${flag}?`);
 });
 
 test.each([

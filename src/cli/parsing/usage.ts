@@ -5,6 +5,7 @@
 import { type CommanderError } from 'commander';
 import { SkepError } from '../../base/core/errors.ts';
 import { plural } from '../../base/core/text.ts';
+import { nearest } from '../../base/core/words.ts';
 import { wayForArguments, wayForFlag } from '../core/compose-words.ts';
 import { type Command } from './command.ts';
 
@@ -48,8 +49,10 @@ export function usageOf(command: Command): string {
 export function usageError(command: Command, error: CommanderError): Error {
   if (error.exitCode === 0 || error.code === 'commander.help') return error;
   const [said = '', suggestion = ''] = error.message.replace(/^error: /, '').split('\n');
-  const meant = /^\(Did you mean (.*)\?\)$/.exec(suggestion)?.[1];
   const unknown = /^unknown option '(.*)'$/.exec(said)?.[1];
+  const meant = unknown
+    ? misspelledFlag(command, unknown)
+    : /^\(Did you mean (.*)\?\)$/.exec(suggestion)?.[1];
   const way = unknown && wayForFlag(commandWords(command), unknown);
   if (way) return new SkepError('InvalidRequest', said, { hint: way });
   const hints = [
@@ -59,6 +62,20 @@ export function usageError(command: Command, error: CommanderError): Error {
   ];
   const hint = wayForArguments(commandWords(command), command.args) ?? hints.join(' ');
   return new SkepError('InvalidRequest', reasonOf(command, error.code, said), { hint });
+}
+
+/**
+ * Finds the flag that `typed` is a typo of. Commander's own guess allows three edits, which turns one short word into
+ * another, such as `--dir` into `--disk`. The dashes and `no-` do not count towards the length.
+ */
+function misspelledFlag({ options }: Command, typed: string): string | undefined {
+  const [, prefix, name] = /^(--(?:no-)?)([^=]+)/.exec(typed) ?? [];
+  if (prefix === undefined || name === undefined) return undefined;
+
+  const flags = ['--help', ...options.flatMap(({ long, hidden }) => (hidden ? [] : (long ?? [])))];
+  const names = flags.filter((flag) => flag.startsWith(prefix)).map((flag) => flag.slice(prefix.length));
+  const found = nearest(name, names);
+  return found && prefix + found;
 }
 
 function reasonOf(command: Command, code: string, said: string): string {
