@@ -1,7 +1,10 @@
 import { X509Certificate } from 'node:crypto';
-import { afterEach, beforeEach, expect, test } from 'vitest';
+import { afterEach, beforeEach, expect, onTestFinished, test } from 'vitest';
+import { buildCell, clusterRecords } from '../../../test/kit/builders.ts';
+import { rawHttp } from '../../../test/kit/raw-http.ts';
 import { refusal } from '../../../test/kit/refusal.ts';
 import { startTlsServer, type TlsServer } from '../../../test/kit/tls-server.ts';
+import { until } from '../../../test/kit/wait.ts';
 import { parseToken } from '../../api/auth/joining.ts';
 import { certificateFacts } from '../../base/node/x509-facts.ts';
 import { x509Maker } from '../../base/node/x509-maker.ts';
@@ -25,11 +28,9 @@ async function tokenFor(role: Role, uses = 1, ttlMs = 60_000) {
   return { tokenId: id, secret, role };
 }
 
-async function joinAs(
-  name: string,
-  token: { tokenId: string; secret: string; role: Role },
-  request?: string,
-) {
+type Token = Awaited<ReturnType<typeof tokenFor>>;
+
+async function joinRequest(name: string, token: Token, request?: string) {
   const made = await x509Maker.request(name);
   const storeRequest = token.role === 'server' ? { storeRequest: made.request } : {};
   const body = {
@@ -39,9 +40,49 @@ async function joinAs(
     request: request ?? made.request,
     ...storeRequest,
   };
-  const answer = await server.client().call('join', { body }, limits);
-  return { answer, key: made.key };
+  return { body, key: made.key };
 }
+
+async function joinAs(name: string, token: Token, request?: string) {
+  const { body, key } = await joinRequest(name, token, request);
+  return { answer: await server.client().call('join', { body }, limits), key };
+}
+
+/** Joins without the release header, as 0.5.0 does. */
+async function joinAsPreviousRelease(name: string, token: Token) {
+  const body = JSON.stringify((await joinRequest(name, token)).body);
+  const headers = `host: skep\r\ncontent-type: application/json\r\ncontent-length: ${body.length}`;
+  const ca = server.authorities.cluster.certificate;
+  const connection = await rawHttp(server.listening.address, { current: () => ({ ca }) });
+  onTestFinished(() => connection.close());
+  return await connection.ask(`POST /v1/auth/join HTTP/1.1\r\n${headers}\r\n\r\n${body}`);
+}
+
+async function addHost(version: string): Promise<void> {
+  const records = clusterRecords({ cells: [buildCell('h1', { version })] });
+  await server.bbs.commit([{ compare: [], puts: records.map(([key, value]) => ({ key, value })) }], limits);
+  await until(() => server.replica.state.cells.size === 1);
+}
+
+test('an upgraded cluster refuses a 0.5.0 server without using up its token', async () => {
+  await addHost('0.6.0');
+  const token = await tokenFor('server');
+  expect(await joinAsPreviousRelease('server-1', token)).toMatchObject({
+    status: 400,
+    body: expect.stringContaining('a new server must run Skep 0.6'),
+  });
+  expect((await joinAs('server-1', token)).answer.store).toBeDefined();
+});
+
+test.each([
+  ['cell', '0.6.0'],
+  ['server', '0.5.0'],
+] as const)('a 0.5.0 %s can join a cluster with a %s host', async (role, version) => {
+  await addHost(version);
+  expect(await joinAsPreviousRelease('new-1', await tokenFor(role))).toMatchObject({
+    body: expect.stringContaining('BEGIN CERTIFICATE'),
+  });
+});
 
 test('a cell joins and is then identified by its certificate', async () => {
   const { answer, key } = await joinAs('cell-1', await tokenFor('cell'));
