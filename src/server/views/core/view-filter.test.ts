@@ -192,3 +192,8 @@ test.each(viewKinds.filter((kind) => released[kind] !== undefined))(
     }
   },
 );
+
+test.each(['completed', 'succeeded'])('finds a task by its displayed or API state: %s', (text) => {
+  const task: FilterRow = { values: { task: 'dump', state: 'SUCCEEDED' }, labels: {} };
+  expect(matches(text, task, 'tasks')).toBe(true);
+});

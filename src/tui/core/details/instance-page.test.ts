@@ -50,12 +50,12 @@ describe('data requests', () => {
 test('a filter can hide non-matching lines, and Escape clears it before leaving the page', () => {
   const { driver } = open();
   driver.send(records(actualOf(0)));
-  expect(driver.screen()).toContain('RUNNING');
+  expect(driver.screen()).toContain('running since');
   driver.send({ kind: 'action', action: 'highlight' });
   driver.send({ kind: 'filter', text: 'no such words' });
   expect(driver.screen()).toContain('no matching lines');
   driver.send({ kind: 'filter', text: 'STATE' });
-  expect(driver.screen()).toContain('RUNNING');
+  expect(driver.screen()).toContain('running since');
   expect(driver.screen()).not.toContain('no matching lines');
   expect(driver.page.filter).toBe('STATE');
   expect(driver.send({ kind: 'action', action: 'escape' })).toEqual([]);
@@ -97,8 +97,8 @@ describe('content', () => {
   test('shows a suspect instance along with its replacement', () => {
     const { driver } = open();
     driver.send(records({ ...actualOf(0), presence: 'SUSPECT' }, actualOf(36)));
-    expect(driver.screen()).toContain('RUNNING, SUSPECT since');
-    expect(driver.screen()).toContain('WAITING since');
+    expect(driver.screen()).toContain('running (suspect) since');
+    expect(driver.screen()).toContain('waiting since');
   });
   test('escapes control characters in health check output', () => {
     const { driver } = open();
@@ -113,7 +113,7 @@ describe('content', () => {
     for (const want of ['why', 'instance'])
       driver.send({ kind: 'data', want, data: { kind: 'broken', error } });
     expect(driver.screen().match(/no server answers/g)).toHaveLength(1);
-    expect(driver.screen()).toContain('RUNNING since');
+    expect(driver.screen()).toContain('running since');
   });
   test('shows the duration of each run', () => {
     const { driver } = open();
