@@ -152,7 +152,7 @@ export const applicationShape = {
 /** The spec that a client sends. `specProblem` checks it for consistency. */
 export const applicationSpecSchema = z.strictObject({
   ...applicationShape,
-  /** Services for which the file sets no restart policy. Those that are new workers get `noRestart`. */
+  /** Services for which the file sets no restart policy. Those that are new workers stay stopped if they fail. */
   withoutRestartPolicy: z.array(serviceKeySchema).max(limits.services).optional(),
 });
 export type ApplicationSpec = z.infer<typeof applicationSpecSchema>;

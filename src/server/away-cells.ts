@@ -25,6 +25,14 @@ export function awayCells(state: ClusterState): AwayCell[] {
   return [...away.values()].sort((a, b) => (a.cellId < b.cellId ? -1 : 1));
 }
 
+/** Like `awayCells`, but marks the hosts that are only missing because their release is too old. */
+export function offlineHosts({ dispatcher }: ApiContext, state: ClusterState): AwayCell[] {
+  const refused = dispatcher.refusedHosts();
+  return awayCells(state).map((cell) =>
+    refused.has(cell.cellId) ? { ...cell, refusedVersion: refused.get(cell.cellId) } : cell,
+  );
+}
+
 /** Whether the brain still waits for a cell that has not connected since the restore. */
 export function isAwaitedCell(state: ClusterState, cellId: CellId): boolean {
   const member = state.cells.has(cellId) ? undefined : memberOf(state, cellId);

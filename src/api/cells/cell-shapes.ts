@@ -16,6 +16,8 @@ export const lostCellSchema = z.object({
   lostAt: z.number(),
   /** True if the host has not connected since the restore at `lostAt`. */
   isUnheard: z.boolean().optional(),
+  /** The host's Skep version, if the host is running but the cluster refuses it as too old. */
+  refusedVersion: z.string().optional(),
   /** Set if the host was drained before it went offline. */
   drained: z.object({ by: z.string(), reason: z.string() }).optional(),
 });

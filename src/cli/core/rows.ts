@@ -19,6 +19,7 @@ import type { Task } from '../../model/task.ts';
 import { instanceState } from '../../wording/descriptions/instance-status.ts';
 import { taskReason, taskState } from '../../wording/descriptions/task-status.ts';
 import { wantedPorts } from '../../wording/networking/service-text.ts';
+import { unsupportedText } from '../../wording/release-text.ts';
 import { asleepWords, isAsleep } from '../../wording/workloads/autoscale-text.ts';
 import { lastCrashText } from '../../wording/workloads/crash-text.ts';
 import { endedSidecarsText, imageWithSidecars } from '../../wording/workloads/sidecar-text.ts';
@@ -207,15 +208,18 @@ export function cellRowColumns(now: number): Column<CellView | AwayCell>[] {
 }
 
 function awayCellText(cell: AwayCell, title: string, now: number): string {
-  const { cellId, zone, drained, isUnheard } = cell;
+  const { cellId, zone, drained, isUnheard, refusedVersion } = cell;
   switch (title) {
     case 'CELL':
       return cellId;
     case 'STATE':
+      if (refusedVersion !== undefined) return 'too old';
       if (drained !== undefined) return 'drained, off';
       return isUnheard === true ? 'not seen' : 'lost';
     case 'ZONE':
       return zone;
+    case 'VERSION':
+      return refusedVersion ?? '';
     case 'WHY':
       return awayReason(cell, now);
     default:
@@ -223,7 +227,8 @@ function awayCellText(cell: AwayCell, title: string, now: number): string {
   }
 }
 
-function awayReason({ lostAt, drained, isUnheard }: AwayCell, now: number): string {
+function awayReason({ lostAt, drained, isUnheard, refusedVersion }: AwayCell, now: number): string {
+  if (refusedVersion !== undefined) return unsupportedText('it', refusedVersion);
   if (drained !== undefined) return byWhom(drained);
   const age = formatAge(lostAt, now);
   return isUnheard === true ? `since the restore, ${age} ago` : `not seen for ${age}`;

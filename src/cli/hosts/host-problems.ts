@@ -16,10 +16,13 @@ export async function printHostProblems(cli: Cli, host: string, running?: string
   }
 }
 
-/** Prints what is happening to a lost host's applications, if they use failover. */
+/** Prints what a lost host's history cannot tell: that it is refused as too old, or that its applications are failing over. */
 export async function printHostOutage(cli: Cli, host: string): Promise<void> {
   if (isMachineOutput(cli) || cli.format === 'name') return;
 
   const { problemList } = await cli.client.call('status', {}, cli);
-  for (const { subject, outage } of problemList) if (subject === host && outage) cli.print(outage.headline);
+  for (const { code, text, outage } of problemList.filter(({ subject }) => subject === host)) {
+    if (code === 'cell.unsupported') cli.print(text);
+    if (outage) cli.print(outage.headline);
+  }
 }

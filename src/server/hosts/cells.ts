@@ -11,7 +11,7 @@ import { cellSpecKey, rosterKey } from '../../store/core/keys.ts';
 import type { ClusterState } from '../../store/core/state.ts';
 import { keptForVolumes } from '../../store/core/volumes.ts';
 import { memberKey } from '../auth/records.ts';
-import { awayCells } from '../away-cells.ts';
+import { offlineHosts } from '../away-cells.ts';
 import { type ApiContext, type Call, currentState, type Handler } from '../context.ts';
 import { usageField } from '../live-metrics.ts';
 import { noSuchCell } from '../lookup.ts';
@@ -66,7 +66,7 @@ const listCells: Handler<'listCells'> = async (context, { query }, call) => {
   const page = pageOf(inOrder(state.cells, state.order.cells, query.after), query.limit, ({ value }) =>
     usedView(context, state, value.cellId),
   );
-  const lost = query.after === undefined ? awayCells(state) : [];
+  const lost = query.after === undefined ? offlineHosts(context, state) : [];
   return { ...page, lost, revision: state.revision };
 };
 

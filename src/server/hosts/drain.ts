@@ -6,7 +6,7 @@ import type { Drain } from '../../model/cell-spec.ts';
 import type { CellId, Millis } from '../../model/ids.ts';
 import type { ActualRef, ClusterState } from '../../store/core/state.ts';
 import { lrpsMounting } from '../../store/core/volumes.ts';
-import { awayCells } from '../away-cells.ts';
+import { offlineHosts } from '../away-cells.ts';
 import { currentState, type Handler } from '../context.ts';
 import { noSuchCell } from '../lookup.ts';
 import { updatesBeforeDrain } from '../updates/at-risk.ts';
@@ -21,7 +21,7 @@ const getDrain: Handler<'getDrain'> = async (context, { params }, call) => {
   const spec = state.cellSpecs.get(cellId)?.value;
   const present = state.cells.has(cellId);
   const claims = [...(state.claimsByCell.get(cellId)?.values() ?? [])];
-  const away = present ? undefined : awayCells(state).find((one) => one.cellId === cellId);
+  const away = present ? undefined : offlineHosts(context, state).find((one) => one.cellId === cellId);
   if (!isKnown(state, cellId)) throw noSuchCell(state, cellId);
   const left = { ordinary: 0, evacuating: 0, suspect: 0, tasks: state.tasksByCell.get(cellId)?.size ?? 0 };
   // Instances of global services are not replaced when their cell is lost.

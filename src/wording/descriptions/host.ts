@@ -10,6 +10,7 @@ import type { CellSpec } from '../../model/cell-spec.ts';
 import { hostState, isHostDrained } from '../../model/display-state.ts';
 import { isPreparingDrain } from '../../model/pending-drain.ts';
 import { requiredTagsOf } from '../../model/rootless.ts';
+import { unsupportedText } from '../release-text.ts';
 import { offerFacts } from '../workloads/option-facts.ts';
 import { type Description, type Fact, fact, present, section, type TimeFormat } from './description.ts';
 
@@ -51,6 +52,7 @@ export function describeOfflineHost(drain: DrainView, time: TimeFormat): Descrip
   const offline = done ? 'drained, not connected' : 'not connected';
   return section(undefined, [
     fact('state', isLost ? `lost for ${time.duration(time.now - away.lostAt)}` : offline, 'strong'),
+    fact('why', away?.refusedVersion && unsupportedText('it', away.refusedVersion), 'bad'),
     ...requestFacts(spec, done, time),
     paceFact(drain, time),
     fact('holds', workloadsText(left)),
