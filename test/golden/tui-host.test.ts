@@ -104,7 +104,7 @@ test('Tab and the mouse reach the instances and processes', () => {
 });
 
 test.each([
-  ['ResourceNotFound', "This server's Skep version cannot list disks"],
+  ['ResourceNotFound', 'no disks found'],
   ['InvalidRequest', 'the agent is too old'],
 ] as const)('after %s for the disks, the rest of the page works', (code, text) => {
   const app = openPage(undefined, {

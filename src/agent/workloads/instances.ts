@@ -183,7 +183,7 @@ export class Instances {
    * Removes the retained containers whose LRPs no longer exist, and releases those whose instances run again.
    */
   heardOfKept(asked: readonly Container[], { kept, replaced = [] }: CellRequestResult<'confirm'>): void {
-    this.#removeAll(this.#kept.heard(asked, kept, this.#cell.clock.now()));
+    if (kept !== undefined) this.#removeAll(this.#kept.heard(asked, kept));
     for (const { instanceGuid, isOutdated } of replaced)
       this.#units.workers.run(`kept ${instanceGuid}`, async () => {
         const own = this.#kept.withFiles.filter(({ identity }) => identity.instanceGuid === instanceGuid);

@@ -2,7 +2,6 @@ import { expect, test } from 'vitest';
 import type { Container } from '../core/container.ts';
 import { keptContainers } from './kept-containers.ts';
 
-const hour = 3_600_000;
 const dead = (id: string, index = 0, finishedAt = 0): Container => ({
   id,
   identity: { clusterId: 'k', cellId: 'a', kind: 'lrp', guid: 'web', index, instanceGuid: `i-${id}` },
@@ -32,8 +31,8 @@ test('keeps a container until its LRP is removed', () => {
   const kept = keptContainers();
   const [a, b] = [dead('a', 0), dead('b', 1)];
   for (const one of [a, b]) kept.keep(one, 0);
-  expect(kept.heard([a, b], ['i-a', 'i-b'], 1_000 * hour)).toEqual([]);
-  expect(ids(kept.heard([a, b], ['i-b'], 1_001 * hour))).toEqual(['a']);
+  expect(kept.heard([a, b], ['i-a', 'i-b'])).toEqual([]);
+  expect(ids(kept.heard([a, b], ['i-b']))).toEqual(['a']);
   expect(ids(kept.all)).toEqual(['b']);
 });
 
@@ -42,17 +41,8 @@ test('ignores a response about a container that has since been replaced', () => 
   const old = dead('old');
   kept.keep(old, 0);
   kept.keep(dead('new', 0, 10), 10);
-  expect(kept.heard([old], [], 20)).toEqual([]);
+  expect(kept.heard([old], [])).toEqual([]);
   expect(kept.has('new')).toBe(true);
-});
-
-test('with an older server, drops a container a day after its LRP was last confirmed', () => {
-  const kept = keptContainers();
-  const a = dead('a');
-  kept.keep(a, 0);
-  kept.heard([a], ['i-a'], 10 * hour);
-  expect(kept.heard([a], undefined, 33 * hour)).toEqual([]);
-  expect(ids(kept.heard([a], undefined, 34 * hour))).toEqual(['a']);
 });
 
 test('release drops only the given container', () => {

@@ -10,15 +10,11 @@ import { type Container, containerKey } from '../core/container.ts';
 
 /** The maximum number of retained containers across all indexes. */
 export const keptMax = 256;
-/** Retention period when the servers are too old to report which LRPs exist. */
-const unheardMs = 24 * 3_600_000;
 
 interface Kept {
   readonly container: Container;
   readonly endedAt: Millis;
   readonly end: LogEnd;
-  /** When a server last confirmed that the LRP exists. */
-  heardAt: Millis;
   /** Why it is retained. */
   readonly hasCrashed: boolean;
   hasFiles: boolean;
@@ -54,9 +50,9 @@ export interface KeptContainers {
   /**
    * Applies a server's response, and returns the containers to remove.
    * @param asked the containers in the request
-   * @param wanted instance GUIDs of those whose LRP exists, or undefined if the server is too old to report them
+   * @param wanted instance GUIDs of those whose LRP exists
    */
-  heard(asked: readonly Container[], wanted: readonly string[] | undefined, now: Millis): Container[];
+  heard(asked: readonly Container[], wanted: readonly string[]): Container[];
   /** Evicts the oldest containers and returns them for removal. */
   giveUp(count: number): Container[];
 }
@@ -103,7 +99,7 @@ export function keptContainers(): KeptContainers {
       );
       if (others.some((one) => one.endedAt > endedAt)) return [container];
       const replaced = drop(others);
-      kept.set(name, { container, endedAt, end, heardAt: now, ...why });
+      kept.set(name, { container, endedAt, end, ...why });
       return [...replaced, ...giveUp(Math.max(0, kept.size - keptMax))];
     },
     endOf: (containerId) =>
@@ -119,16 +115,14 @@ export function keptContainers(): KeptContainers {
         ({ container }) => containerKey(container.identity) === containerKey({ ...query, sidecar }),
       )?.container;
     },
-    heard(asked, wanted, now) {
-      const names = wanted && new Set(wanted);
-      return asked.filter((container) => {
-        const entry = kept.get(nameOf(container));
-        if (entry?.container.id !== container.id) return false;
-        const isWanted = names?.has(container.identity.instanceGuid) ?? now - entry.heardAt < unheardMs;
-        if (!isWanted) kept.delete(nameOf(container));
-        else if (names !== undefined) entry.heardAt = now;
-        return !isWanted;
-      });
+    heard(asked, wanted) {
+      const gone = asked.filter(
+        (container) =>
+          kept.get(nameOf(container))?.container.id === container.id &&
+          !wanted.includes(container.identity.instanceGuid),
+      );
+      for (const container of gone) kept.delete(nameOf(container));
+      return gone;
     },
     giveUp,
   };

@@ -298,12 +298,8 @@ function factsOf(
 ): ClusterFacts {
   return {
     problems: status.problemList,
-    server: status.server,
     servers: status.servers,
     cells: cells.map(({ presence }) => presence),
-    hasLeader: status.leader !== undefined,
-    stale: status.stale,
-    corruptKeys: status.corrupt.map(({ key }) => key),
     offsetsMs,
   };
 }

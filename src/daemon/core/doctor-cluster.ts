@@ -6,21 +6,12 @@ import type { ProblemCode } from '../../api/status/problem-codes.ts';
 import type { Problem } from '../../api/status/status-shapes.ts';
 import { plural } from '../../base/core/text.ts';
 import { uncheckedText } from '../../model/quorum.ts';
-import {
-  type CellEngine,
-  engineProblems,
-  recordProblems,
-  type ServerFacts,
-  type ServerState,
-  serverProblems,
-  votesOf,
-} from '../../wording/status/cluster-problems.ts';
+import { type CellEngine, type ServerState, votesOf } from '../../wording/status/cluster-problems.ts';
 
-export interface ClusterFacts extends ServerFacts {
-  readonly problems?: readonly Problem[] | undefined;
+export interface ClusterFacts {
+  readonly problems: readonly Problem[];
   readonly servers: readonly (ServerState & { readonly version: string })[];
   readonly cells: readonly (CellEngine & { readonly version: string })[];
-  readonly corruptKeys: readonly string[];
   /** How far each server's clock is ahead of this one. */
   readonly offsetsMs: readonly {
     readonly server: string;
@@ -45,12 +36,7 @@ const codesOf = {
 } as const satisfies Record<string, readonly ProblemCode[]>;
 
 export function clusterChecks(facts: ClusterFacts): Check[] {
-  const { cells, corruptKeys } = facts;
-  const problems = facts.problems ?? [
-    ...serverProblems(facts),
-    ...engineProblems(cells),
-    ...recordProblems(corruptKeys),
-  ];
+  const { cells, problems } = facts;
   const byCode = Map.groupBy(problems, ({ code }) => code);
   const found = (id: keyof typeof codesOf): Check | undefined =>
     printed(id, codesOf[id].map((code) => byCode.get(code)).find((some) => some !== undefined) ?? [])[0];

@@ -1,5 +1,11 @@
 import { expect, test } from 'vitest';
 import type { Check } from '../../api/status/doctor-shapes.ts';
+import {
+  engineProblems,
+  recordProblems,
+  type ServerFacts,
+  serverProblems,
+} from '../../wording/status/cluster-problems.ts';
 import { type ClusterFacts, clusterChecks } from './doctor-cluster.ts';
 import { backupChecks, etcdChecks, reachChecks, type StoreMetrics } from './doctor-store.ts';
 
@@ -9,7 +15,21 @@ const findings = (checks: readonly Check[]): Record<string, string> =>
   );
 
 const server = (name: string, health: string, version = '1.0.0') => ({ server: name, health, version });
-const well: ClusterFacts = {
+
+type Cluster = Omit<ServerFacts, 'servers'> &
+  Omit<ClusterFacts, 'problems'> & { readonly corruptKeys: readonly string[] };
+
+/** Adds the problems that a server would report. */
+const withProblems = (cluster: Cluster): ClusterFacts => ({
+  ...cluster,
+  problems: [
+    ...serverProblems(cluster),
+    ...engineProblems(cluster.cells),
+    ...recordProblems(cluster.corruptKeys),
+  ],
+});
+
+const well: Cluster = {
   server: 'a',
   servers: [server('a', 'leader'), server('b', 'follower'), server('c', 'follower')],
   cells: [{ cellId: 'a', version: '1.0.0', engine: { ok: true } }],
@@ -19,7 +39,7 @@ const well: ClusterFacts = {
   offsetsMs: [{ server: 'a', offsetMs: -300, errorMs: 5 }],
 };
 
-test.each<[string, Partial<ClusterFacts>, Record<string, string>]>([
+test.each<[string, Partial<Cluster>, Record<string, string>]>([
   ['well', {}, {}],
   [
     'one of three servers is unresponsive',
@@ -74,8 +94,8 @@ test.each<[string, Partial<ClusterFacts>, Record<string, string>]>([
   ],
   ['no cells', { cells: [] }, { engines: 'bad' }],
   ['an unreadable record', { corruptKeys: ['/skep/v1/desired/x'] }, { records: 'bad' }],
-])('derives cluster checks for an older server without a problem list: %s', (_what, change, wanted) => {
-  expect(findings(clusterChecks({ ...well, ...change }))).toEqual(wanted);
+])('derives cluster checks from the state of the servers and hosts: %s', (_what, change, wanted) => {
+  expect(findings(clusterChecks(withProblems({ ...well, ...change })))).toEqual(wanted);
 });
 
 test("derives cluster checks from the server's problem list", () => {
@@ -166,19 +186,21 @@ test('summarizes reachable ports in one check, and reports each unreachable one'
 });
 
 test('counts a server that is also a cell as one host', () => {
-  expect(clusterChecks(well).find(({ id }) => id === 'versions')?.value).toBe('1.0.0 on 3 hosts');
+  expect(clusterChecks(withProblems(well)).find(({ id }) => id === 'versions')?.value).toBe(
+    '1.0.0 on 3 hosts',
+  );
 });
 
 test.each([
   [1, 'cannot tolerate a server failure'],
   [3, 'can tolerate 1 server failure'],
 ])('a cluster of %i %s', (count, text) => {
-  const [quorum] = clusterChecks({ ...well, servers: well.servers.slice(0, count) });
+  const [quorum] = clusterChecks(withProblems({ ...well, servers: well.servers.slice(0, count) }));
   expect(quorum?.value).toContain(text);
 });
 
 test('unchecked connections leave the fault tolerance unknown', () => {
   const servers = well.servers.map((one, index) => ({ ...one, arePeersUnchecked: index === 1 }));
-  const [quorum] = clusterChecks({ ...well, servers });
+  const [quorum] = clusterChecks(withProblems({ ...well, servers }));
   expect(quorum).toMatchObject({ verdict: 'warn', value: expect.stringContaining('tolerance is unknown') });
 });

@@ -1,7 +1,4 @@
-/**
- * Detects server, container engine and record problems. Uses only fields that every release returns, so `skep doctor`
- * works with servers too old to send a problem list.
- */
+/** Detects server, container engine and record problems. */
 
 import {
   type FoundProblem,

@@ -15,7 +15,7 @@ export interface CellQuestion {
   readonly instanceGuid: string;
   /** Asks whether the cell has the log of this instance, which crashed there. */
   readonly crashed?: { readonly guid: string; readonly index: number };
-  /** The record shows only that the instance is starting. The response notes if its cell is too old to give details. */
+  /** The record shows only that the instance is starting. */
   readonly isStarting: boolean;
 }
 

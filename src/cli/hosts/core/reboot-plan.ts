@@ -33,14 +33,6 @@ export const possibleMoves = ({ volumeMoves = [] }: RebootPlan) =>
 
 /** The plan for `--move-volumes`: only services whose volumes cannot move wait for the host. */
 export function withVolumesMoved(plan: RebootPlan): RebootPlan {
-  if (plan.volumeMoves === undefined && plan.pauses.length > 0) {
-    const refusal = {
-      text: 'the server is too old for --move-volumes',
-      hint: 'upgrade Skep first: skep upgrade',
-    };
-    return { refusal, ...plan };
-  }
-
   const moved = new Set(possibleMoves(plan).flatMap(({ volumes }) => volumes));
   const notes = (plan.volumeMoves ?? []).map(({ volumes, to, obstacle }) =>
     to === undefined

@@ -133,11 +133,9 @@ export function disksContent(host: string, context: RowsContext, pages: PageFact
   };
 }
 
-/** Why a panel is empty. A list records a missing endpoint as a problem without text. */
+/** Why a panel is empty. A list records `ResourceNotFound` as a problem without text. */
 export function missingAnswerText(context: RowsContext, want: string): string {
   const { answers, problems } = context.facts;
-  if (want in answers) return `no ${want} found`;
-  if (problems[want] === '')
-    return `This server's Skep version cannot list ${want}. To upgrade: skep upgrade`;
+  if (want in answers || problems[want] === '') return `no ${want} found`;
   return problems[want] ?? waitingText(context, `its ${want}`);
 }
