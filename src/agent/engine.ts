@@ -45,11 +45,6 @@ export interface Engine {
   readonly done: Promise<void>;
 }
 
-/** Whether the engine failed to respond. The operation may still have happened, so check the state again. */
-export function isNoAnswer(error: unknown): boolean {
-  return error instanceof SkepError && (error.code === 'Unavailable' || error.code === 'Timeout');
-}
-
 export interface EngineOptions {
   readonly runtime: Pick<Runtime, 'info'>;
   readonly clock: Clock;

@@ -7,18 +7,12 @@ import type {
 } from '../api/applications/compose-projects.ts';
 import type { Layer } from '../api/applications/container-data.ts';
 import type { ForeignContainer } from '../api/applications/foreign-shapes.ts';
+import type { WritableMount } from './core/container.ts';
 
 export interface ForeignVolume {
   readonly name: string;
   /** The volume's directory on this host. Undefined if a driver or options determine its location. */
   readonly path: string | undefined;
-}
-
-interface EngineMount {
-  readonly source: string;
-  readonly target: string;
-  /** Undefined for a bind mount. */
-  readonly volume?: string | undefined;
 }
 
 export interface EngineContainer {
@@ -33,8 +27,8 @@ export interface EngineContainer {
   readonly composeService?: string | undefined;
   readonly composeDirectory?: string | undefined;
   /** The container's writable mounts. */
-  readonly mounts: readonly EngineMount[];
-  readonly readOnlyMounts: readonly EngineMount[];
+  readonly mounts: readonly WritableMount[];
+  readonly readOnlyMounts: readonly WritableMount[];
 }
 
 export interface Foreign {

@@ -6,7 +6,7 @@
 
 import { type Clock, pause, toNextBeat, type WakeableSleep, wakeableSleep } from '../base/clock.ts';
 import { backoffMs } from '../base/core/backoff.ts';
-import { messageOf, SkepError } from '../base/core/errors.ts';
+import { isNotFound, messageOf } from '../base/core/errors.ts';
 import type { Rng } from '../base/core/rng.ts';
 import type { Log } from '../base/log.ts';
 import type { CellPresence } from '../model/cell.ts';
@@ -173,8 +173,7 @@ class PresenceKeeper implements Presence {
    */
   #afterFailure(error: unknown, failures: number): number {
     const { log, rng } = this.#options;
-    const isGone = error instanceof SkepError && error.code === 'ResourceNotFound';
-    if (isGone) {
+    if (isNotFound(error)) {
       this.#lease = undefined;
       this.#registered = false;
       log.warn('presence.lease_gone', {});

@@ -1,5 +1,6 @@
 /** Validates external input. Errors list each invalid field, its value and the rule it breaks. */
 import { z } from 'zod';
+import { isRecord } from '../base/core/collections.ts';
 import { SkepError, type Violation, violationsText } from '../base/core/errors.ts';
 import { didYouMean } from '../base/core/words.ts';
 
@@ -102,9 +103,6 @@ function unknownFields(input: unknown, output: unknown, parent: string, known: r
     return unknownFields(value, output[key], parent === '' ? key : `${parent}.${key}`, []);
   });
 }
-
-const isRecord = (value: unknown): value is Record<string, unknown> =>
-  typeof value === 'object' && value !== null && !Array.isArray(value);
 
 function knownFields(schema: z.ZodType): readonly string[] {
   return schema instanceof z.ZodObject ? Object.keys(schema.shape) : [];

@@ -1,6 +1,6 @@
-import { expect, it } from 'vitest';
+import { expect, it, vi } from 'vitest';
 import { virtualClock } from '../../test/kit/virtual-clock.ts';
-import { pause, toNextBeat, wakeableSleep, within } from './clock.ts';
+import { abortable, closeOnAbort, pause, toNextBeat, wakeableSleep, within } from './clock.ts';
 
 function pausing() {
   const clock = virtualClock();
@@ -82,4 +82,29 @@ it('wakeableSleep ends on timeout, on end() and on abort', async () => {
   stop.abort();
   expect(await Promise.all([whole, ended, stopped, rest.take(100)])).toEqual([true, false, false, false]);
   expect(clock.pendingTimers).toBe(0);
+});
+
+it('closeOnAbort closes on abort, or at once if the signal has already aborted', () => {
+  const [stop, close] = [new AbortController(), vi.fn<() => void>()];
+  closeOnAbort(stop.signal, close);
+  expect(close).toHaveBeenCalledTimes(0);
+  stop.abort();
+  expect(close).toHaveBeenCalledTimes(1);
+  closeOnAbort(stop.signal, close);
+  expect(close).toHaveBeenCalledTimes(2);
+});
+
+it('closeOnAbort stops listening once the caller has closed', () => {
+  const [stop, close] = [new AbortController(), vi.fn<() => void>()];
+  closeOnAbort(stop.signal, close)();
+  stop.abort();
+  expect(close).toHaveBeenCalledTimes(1);
+});
+
+it("abortable returns the result, or rejects with the signal's reason", async () => {
+  const stop = new AbortController();
+  expect(await abortable(Promise.resolve(1), stop.signal)).toBe(1);
+  const waiting = abortable(new Promise(() => undefined), stop.signal);
+  stop.abort(new Error('cancelled'));
+  await expect(waiting).rejects.toThrow('cancelled');
 });

@@ -15,6 +15,12 @@ export interface Timer {
   cancel(): void;
 }
 
+/** What a long operation needs in order to wait and to be cancelled. */
+export interface Cancellable {
+  readonly clock: Clock;
+  readonly signal: AbortSignal;
+}
+
 /** Sleeps for `ms`. Returns false instead of throwing if the signal aborts, which suits loop conditions. */
 export async function pause(clock: Pick<Clock, 'sleep'>, ms: number, signal: AbortSignal): Promise<boolean> {
   try {
@@ -67,6 +73,36 @@ export function untilAborted(signal: AbortSignal): Promise<never> {
     if (signal.aborted) return reject(signal.reason as Error);
     signal.addEventListener('abort', () => reject(signal.reason as Error), { once: true });
   });
+}
+
+/** Resolves when the signal aborts. */
+export function whenAborted(signal: AbortSignal): Promise<void> {
+  if (signal.aborted) return Promise.resolve();
+  return new Promise((resolve) => signal.addEventListener('abort', () => resolve(), { once: true }));
+}
+
+/** Stops waiting for `work` when the signal aborts, and rejects with its reason. The work itself continues. */
+export function abortable<T>(work: Promise<T>, signal: AbortSignal): Promise<T> {
+  return new Promise((resolve, reject) => {
+    const stop = (): void => reject(signal.reason as Error);
+    if (signal.aborted) stop();
+    signal.addEventListener('abort', stop, { once: true });
+    work.then(resolve, reject).finally(() => signal.removeEventListener('abort', stop));
+  });
+}
+
+/**
+ * Calls `close` when the signal aborts, or at once if it already has.
+ * @returns a function for the caller's `finally` block, which also calls `close` and stops listening
+ */
+export function closeOnAbort(signal: AbortSignal, close: () => unknown): () => void {
+  const end = (): void => {
+    signal.removeEventListener('abort', end);
+    close();
+  };
+  if (signal.aborted) end();
+  else signal.addEventListener('abort', end);
+  return end;
 }
 
 /**

@@ -1,7 +1,8 @@
 /** Lists and ends the console sessions that cells keep. */
 
 import { type ConsoleList, consoleListSchema } from '../api/cells/console-shapes.ts';
-import { type Clock, withDeadline } from '../base/clock.ts';
+import { type Clock, closeOnAbort, withDeadline } from '../base/clock.ts';
+import { mapConcurrently } from '../base/core/collections.ts';
 import { SkepError } from '../base/core/errors.ts';
 import type { CellId } from '../model/ids.ts';
 import type { Client } from './client.ts';
@@ -25,20 +26,16 @@ export interface ConsoleLists {
 
 /** Queries each cell, listing those that do not respond within 5 s as failures. Throws only on abort. */
 export async function listConsoles(asking: Asking, cells: readonly CellId[]): Promise<ConsoleLists> {
-  const waiting = [...cells];
   const lists: ConsoleList[] = [];
   const failures: { cell: CellId; error: unknown }[] = [];
-  async function worker(): Promise<void> {
-    for (let cell = waiting.shift(); cell !== undefined; cell = waiting.shift()) {
-      try {
-        lists.push(await askCell(asking, cell));
-      } catch (error) {
-        asking.signal.throwIfAborted();
-        failures.push({ cell, error });
-      }
+  await mapConcurrently(cells, askedAtOnce, async (cell) => {
+    try {
+      lists.push(await askCell(asking, cell));
+    } catch (error) {
+      asking.signal.throwIfAborted();
+      failures.push({ cell, error });
     }
-  }
-  await Promise.all(Array.from({ length: askedAtOnce }, worker));
+  });
   return { lists, failures };
 }
 
@@ -47,14 +44,12 @@ function askCell({ client, clock, signal }: Asking, cell: CellId): Promise<Conso
     new SkepError('Unavailable', `${cell} did not respond within ${answerDeadlineMs / 1_000} s`);
   return withDeadline(clock, answerDeadlineMs, signal, late, async (within) => {
     const socket = await client.openStream({ kind: 'consoles', cell }, { signal: within });
-    const stop = (): void => socket.close();
-    within.addEventListener('abort', stop, { once: true });
+    const close = closeOnAbort(within, () => socket.close());
     try {
       for await (const answer of readData(socket, consoleListSchema)) return answer;
       throw new SkepError('Unavailable', 'empty response from the host');
     } finally {
-      within.removeEventListener('abort', stop);
-      socket.close();
+      close();
     }
   });
 }
@@ -68,8 +63,7 @@ export async function closeConsole(
   session: string,
 ): Promise<void> {
   const socket = await client.openStream({ kind: 'console', session }, { signal });
-  const stop = (): void => socket.close();
-  signal.addEventListener('abort', stop, { once: true });
+  const close = closeOnAbort(signal, () => socket.close());
   try {
     for await (const message of readStream(socket)) {
       if (message.kind === 'data') continue;
@@ -80,8 +74,7 @@ export async function closeConsole(
       if (control.kind === 'exit') return;
     }
   } finally {
-    signal.removeEventListener('abort', stop);
-    socket.close();
+    close();
   }
   signal.throwIfAborted();
   throw new SkepError('Unavailable', `the connection was lost while closing console ${session}`, {

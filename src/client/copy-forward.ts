@@ -1,6 +1,7 @@
 /** The client's end of a stream of `skep cp` or `skep forward`. api/cells/copy-forward.ts describes it. */
 import { type Control, framePacker } from '../api/cells/stream-frames.ts';
 import { LostStream } from '../api/volumes/backup-asks.ts';
+import { closeOnAbort } from '../base/clock.ts';
 import { errorFromBody, SkepError } from '../base/core/errors.ts';
 import type { Client } from './client.ts';
 import { readStream, sendControl } from './stream.ts';
@@ -26,12 +27,7 @@ export async function openDataStream(
   { signal, onNotice }: { readonly signal: AbortSignal; onNotice(notice: Notice): void },
 ): Promise<DataStream> {
   const socket = await client.openStream(query, { signal });
-  const close = (): void => {
-    signal.removeEventListener('abort', close);
-    socket.close(1000, 'the stream has ended');
-  };
-  signal.addEventListener('abort', close);
-  if (signal.aborted) close();
+  const close = closeOnAbort(signal, () => socket.close(1000, 'the stream has ended'));
   const messages = readStream(socket);
   let hasExited = false;
 

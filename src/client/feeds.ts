@@ -1,6 +1,7 @@
 /** Exposes server-to-client WebSockets as async iterables. */
 
 import type { WatchMessage } from '../api/endpoints.ts';
+import { closeOnAbort } from '../base/clock.ts';
 import { SkepError } from '../base/core/errors.ts';
 import type { Socket } from '../base/socket.ts';
 import type { ClusterEvent } from '../model/event.ts';
@@ -31,16 +32,14 @@ async function* feed<T>(open: () => Promise<Socket>, signal: AbortSignal): Async
     if (signal.aborted) return;
     throw error;
   }
-  const stop = (): void => socket.close();
-  signal.addEventListener('abort', stop, { once: true });
+  const close = closeOnAbort(signal, () => socket.close());
   try {
     for await (const message of socket.messages) {
       if (signal.aborted) return;
       yield parsed(String(message)) as T;
     }
   } finally {
-    signal.removeEventListener('abort', stop);
-    socket.close();
+    close();
   }
   if (signal.aborted) return;
   const { code, reason } = await socket.closed;

@@ -1,5 +1,6 @@
 /** Searches the logs that cells keep. */
 import { type LogMessage, type LogSearch, logMessageSchema } from '../api/logs/log-search.ts';
+import { closeOnAbort } from '../base/clock.ts';
 import { SkepError } from '../base/core/errors.ts';
 import { parseJson } from '../base/core/read-json.ts';
 import type { LogReader } from './log-source.ts';
@@ -10,9 +11,7 @@ export async function* searchLogs(
   query: LogSearch,
 ): AsyncGenerator<LogMessage> {
   const socket = await client.openLogs(query, { signal });
-  const close = (): void => socket.close();
-  if (signal.aborted) close();
-  signal.addEventListener('abort', close, { once: true });
+  const close = closeOnAbort(signal, () => socket.close());
   try {
     for await (const data of socket.messages) {
       const message = logMessageSchema.safeParse(typeof data === 'string' ? parseJson(data) : undefined).data;
@@ -21,7 +20,6 @@ export async function* searchLogs(
       if (message.type === 'end') return;
     }
   } finally {
-    signal.removeEventListener('abort', close);
     close();
   }
   if (signal.aborted) return;

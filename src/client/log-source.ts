@@ -3,7 +3,7 @@
 import type { LogEnd } from '../api/cells/log-end.ts';
 import { type LogFrame, logFrameSchema } from '../api/cells/stream-frames.ts';
 import type { LastStored } from '../api/logs/log-search.ts';
-import { type Clock, pause } from '../base/clock.ts';
+import { type Clock, closeOnAbort, pause } from '../base/clock.ts';
 import { SkepError } from '../base/core/errors.ts';
 import { parseJson } from '../base/core/read-json.ts';
 import type { Client } from './client.ts';
@@ -101,8 +101,7 @@ async function readOnce(
     ...(resumeAt === undefined ? {} : { since: resumeAt }),
   };
   const socket = await client.openStream(options, { signal });
-  const close = (): void => socket.close();
-  signal.addEventListener('abort', close, { once: true });
+  const close = closeOnAbort(signal, () => socket.close());
   try {
     for await (const message of readStream(socket)) {
       if (message.kind === 'data') {
@@ -121,8 +120,7 @@ async function readOnce(
       }
     }
   } finally {
-    signal.removeEventListener('abort', close);
-    socket.close();
+    close();
   }
   if (signal.aborted) return {};
   const end = await socket.closed;

@@ -7,7 +7,7 @@ import {
   nameKinds,
   partsOfName,
 } from '../api/names.ts';
-import { SkepError } from '../base/core/errors.ts';
+import { ignoreNotFound } from '../base/core/errors.ts';
 import type { ProcessGuid } from '../model/ids.ts';
 import type { CallLimits, Client } from './client.ts';
 import { allPages } from './pages.ts';
@@ -54,10 +54,6 @@ const lists: Readonly<Record<NameKind, List>> = {
     return rows.map(({ name, targets }) => ({ name, lrps: guidsOf(targets) }));
   },
 };
-
-function ignoreNotFound(error: unknown): undefined {
-  if (!(error instanceof SkepError) || error.code !== 'ResourceNotFound') throw error;
-}
 
 export async function listNames(
   client: Caller,

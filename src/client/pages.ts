@@ -1,5 +1,8 @@
 /** Paginated lists. */
 
+import type { CellView } from '../api/endpoints.ts';
+import type { Asking } from './console-sessions.ts';
+
 interface Page<T> {
   readonly rows: readonly T[];
   readonly next?: string | undefined;
@@ -16,3 +19,7 @@ export async function allPages<T>(page: (after: string | undefined) => Promise<P
   } while (after !== undefined);
   return rows;
 }
+
+/** Lists the connected hosts. */
+export const allHosts = ({ client, signal }: Pick<Asking, 'client' | 'signal'>): Promise<CellView[]> =>
+  allPages((after) => client.call('listCells', { query: after === undefined ? {} : { after } }, { signal }));

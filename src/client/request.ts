@@ -15,7 +15,7 @@ import {
 } from '../api/paths.ts';
 import type { TlsSource } from '../base/certificates.ts';
 import { connectionError } from '../base/connection-error.ts';
-import { errorFromBody, SkepError } from '../base/core/errors.ts';
+import { errorFromBody, isNotFound, SkepError } from '../base/core/errors.ts';
 import { parseJson } from '../base/core/read-json.ts';
 import { currentRelease } from '../model/release.ts';
 import type { Tunnel } from './options.ts';
@@ -95,9 +95,7 @@ export async function requestJson(
 
 /** Whether the error means that the server's release does not have this route. */
 export const isUnknownRoute = (error: unknown): boolean =>
-  error instanceof SkepError &&
-  error.code === 'ResourceNotFound' &&
-  error.message.startsWith('there is nothing at ');
+  isNotFound(error) && error.message.startsWith('there is nothing at ');
 
 /** An unknown route suggests an older server, because this client calls only routes from its own release. */
 function explained(error: SkepError, { address }: Endpoint): SkepError {

@@ -4,6 +4,7 @@ import { existsSync, readFileSync } from 'node:fs';
 import { hostname } from 'node:os';
 import { join } from 'node:path';
 import { type Document, isMap, isNode, LineCounter, parseDocument } from 'yaml';
+import { isRecord } from '../base/core/collections.ts';
 import { messageOf, SkepError } from '../base/core/errors.ts';
 import { writeDurablySync } from '../base/durable.ts';
 import type { Log } from '../base/log.ts';
@@ -127,10 +128,6 @@ function readSource(file: string, mustExist: boolean): string {
   }
 }
 
-function isPlain(value: unknown): value is Record<string, unknown> {
-  return typeof value === 'object' && value !== null && !Array.isArray(value);
-}
-
 /** Merges objects; later layers win. */
 function merge(...layers: ConfigOverrides[]): Record<string, unknown> {
   const result: Record<string, unknown> = {};
@@ -138,7 +135,7 @@ function merge(...layers: ConfigOverrides[]): Record<string, unknown> {
     for (const [name, value] of Object.entries(layer)) {
       if (value === undefined) continue;
       const before = result[name];
-      result[name] = isPlain(before) && isPlain(value) ? merge(before, value) : value;
+      result[name] = isRecord(before) && isRecord(value) ? merge(before, value) : value;
     }
   }
   return result;
@@ -155,7 +152,7 @@ interface Origin {
 function report(problem: ConfigProblem, origin: Origin): string {
   const field = problem.path.join('.') || '(file)';
   const value = valueAt(origin.merged, problem.path);
-  const shown = value === undefined || isPlain(value) ? '' : ` (got ${JSON.stringify(value)})`;
+  const shown = value === undefined || isRecord(value) ? '' : ` (got ${JSON.stringify(value)})`;
   const where = valueAt(origin.flags, problem.path) === undefined ? inFile(problem.path, origin) : 'flag';
   return `${where}: ${field}: ${problem.reason}${shown}`;
 }

@@ -6,6 +6,7 @@
 import { mkdirSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { type HostWatch, watchHost } from '../agent/host/host-watch.ts';
+import { whenAborted } from '../base/clock.ts';
 import { isShortage } from '../base/core/errno.ts';
 import { messageOf, SkepError } from '../base/core/errors.ts';
 import type { MetricPart } from '../base/core/metric-catalogue.ts';
@@ -189,7 +190,7 @@ async function run(
     return running;
   };
   const server = hostRole(context, startServer, until);
-  const cell = config.cell.enabled ? runCell(context, server, settings, restart, until) : untilAborted(until);
+  const cell = config.cell.enabled ? runCell(context, server, settings, restart, until) : whenAborted(until);
   const stalls = watchStalls(context.clock, log, until);
   const watching = base.lacks.run(until, () => firewall?.troubles ?? []);
 
@@ -217,11 +218,4 @@ async function openMetrics({ config, metrics, log }: BaseContext): Promise<Metri
   const listener = await listenMetrics({ ...target, metrics, log });
   log.info('metrics.listening', { host: target.host, port: listener.port });
   return listener;
-}
-
-function untilAborted(signal: AbortSignal): Promise<void> {
-  return new Promise((resolve) => {
-    if (signal.aborted) return resolve();
-    signal.addEventListener('abort', () => resolve(), { once: true });
-  });
 }

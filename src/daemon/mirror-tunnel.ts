@@ -8,6 +8,7 @@ import { type TunnelLayout, tunnelConfig, tunnelDomain } from '../agent/mirror/c
 import type { MirrorTunnel, TunnelRoutes } from '../agent/mirror/ports.ts';
 import type { Clock } from '../base/clock.ts';
 import { writeDurably } from '../base/durable.ts';
+import { certificatesIn } from '../base/node/x509-facts.ts';
 import { x509Maker } from '../base/node/x509-maker.ts';
 import { isUnderSystemd } from '../base/systemd.ts';
 import { replacedFilesIn } from '../router/core/running-program.ts';
@@ -52,11 +53,6 @@ export async function createDirectory(path: string, mode: number): Promise<void>
   await mkdir(path, { recursive: true, mode: 0o700 });
   await chmod(path, mode);
 }
-
-const certificatesIn = (pem: string): X509Certificate[] =>
-  (pem.match(/-----BEGIN CERTIFICATE-----[^-]+-----END CERTIFICATE-----/g) ?? []).map(
-    (one) => new X509Certificate(one),
-  );
 
 const authorityIn = (pem: string): string => certificatesIn(pem).at(-1)?.toString() ?? '';
 

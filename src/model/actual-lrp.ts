@@ -25,7 +25,6 @@ import { protocolSchema } from './service.ts';
 import { clipReason } from './workload.ts';
 
 export const actualStates = ['UNCLAIMED', 'CLAIMED', 'RUNNING', 'CRASHED', 'COMPLETED'] as const;
-export type ActualState = (typeof actualStates)[number];
 
 /**
  * `ORDINARY`: the current instance. `SUSPECT`: its cell is lost. `EVACUATING`: a drain or update is replacing it. The
@@ -291,7 +290,7 @@ export function start(lrp: ActualLrp, report: StartReport, now: Millis): ActualM
   return !restarted && sameRecord(lrp, next) ? { ok: true, changed: false, next: lrp } : moved(next, {}, now);
 }
 
-/** Older cells send no cause, so drop the previous crash's cause to avoid pairing it with the new reason. */
+/** Drops the previous crash's cause, so that it is never paired with the new reason. */
 function withReason(lrp: ActualLrp, reason: string, cause: CrashCause | undefined): ActualLrp {
   const { crashCause: _old, ...rest } = lrp;
   return { ...rest, crashReason: clipReason(reason), ...recordedCause(cause) };

@@ -78,7 +78,6 @@ export const channelHealthSchema = z.object({
   sentAt: z.number().optional(),
   failure: z.object({ since: z.number(), reason: z.string() }).optional(),
 });
-export type ChannelHealth = z.infer<typeof channelHealthSchema>;
 
 /** All alerts share one record, so an alert storm costs only a few writes. */
 export const alertStateSchema = z.object({

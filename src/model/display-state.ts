@@ -8,7 +8,7 @@ import type { Task } from './task.ts';
 
 export type HostState = 'ready' | 'cordoned' | 'draining' | 'drained' | 'engine down' | 'lost';
 
-interface HostRecords {
+export interface HostRecords {
   /** Undefined while the host is offline. */
   readonly presence: CellPresence | undefined;
   readonly spec?: CellSpec | undefined;

@@ -62,4 +62,3 @@ export const grantsSchema = z.object({
   at: z.number(),
   by: z.string(),
 });
-export type Grants = Readonly<z.infer<typeof grantsSchema>>;

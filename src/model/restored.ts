@@ -112,7 +112,6 @@ export type Strays = Readonly<z.infer<typeof straysSchema>>;
 
 /** An LRP removed after the restore. Its strays are stopped too, including any found later. */
 export const strayEndSchema = z.object({ v: z.literal(1), guid: processGuidSchema, at: z.number() });
-export type StrayEnd = Readonly<z.infer<typeof strayEndSchema>>;
 
 /**
  * Whether a container without a record is a stray and keeps running.

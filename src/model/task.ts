@@ -22,7 +22,6 @@ import { awaitsCallback } from './task-callback.ts';
 import { clipReason, workloadShape } from './workload.ts';
 
 export const taskStates = ['PENDING', 'RUNNING', 'COMPLETED', 'RESOLVING'] as const;
-export type TaskState = (typeof taskStates)[number];
 
 const specShape = {
   ...workloadShape,

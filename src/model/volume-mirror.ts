@@ -102,7 +102,6 @@ export const fallbackSchema = z.object({
   /** Why commits still wait for that follower. */
   outage: z.string().optional(),
 });
-export type Fallback = Readonly<z.infer<typeof fallbackSchema>>;
 
 export const newMirror: Mirror = { term: 0, followers: [], mayFallBack: true };
 

@@ -3,7 +3,7 @@
  * networks exist, and the cell reports their containers.
  */
 import { type Clock, untilAborted, withDeadline } from '../base/clock.ts';
-import { messageOf, SkepError } from '../base/core/errors.ts';
+import { isNoAnswer, messageOf, SkepError } from '../base/core/errors.ts';
 import type { Rng } from '../base/core/rng.ts';
 import type { Log } from '../base/log.ts';
 import { startLoop } from '../base/loop.ts';
@@ -259,9 +259,6 @@ const keyOf = ({ name, application, subnet, bridge }: AppNetwork): string =>
   [name, application, subnet, bridge].join(' ');
 
 const asOther = (network: AppNetwork): OtherNetwork => ({ ...network, subnets: [network.subnet] });
-
-const isNoAnswer = (error: unknown): boolean =>
-  error instanceof SkepError && (error.code === 'Unavailable' || error.code === 'Timeout');
 
 const tooLate = (): SkepError =>
   new SkepError(

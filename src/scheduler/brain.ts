@@ -2,37 +2,14 @@
  * The scheduler, which Diego calls the brain. While this server is the leader, it reconciles the actual state with the
  * desired state. Every write is fenced, so a former leader cannot change anything.
  */
-import type { Clock, Timer } from '../base/clock.ts';
+import type { Timer } from '../base/clock.ts';
 import { SkepError } from '../base/core/errors.ts';
-import type { Rng } from '../base/core/rng.ts';
 import type { Log } from '../base/log.ts';
 import { startLoop } from '../base/loop.ts';
 import { defaults } from '../model/defaults.ts';
-import type { Bbs } from '../store/bbs.ts';
 import type { LeaderTerm } from '../store/election.ts';
-import type { Replica } from '../store/replica.ts';
-import type { BrainObserver, CellContactSource, PassSummary, RouteWatch } from './ports.ts';
-import { Term } from './term.ts';
-
-export interface BrainOptions {
-  readonly bbs: Bbs;
-  readonly replica: Replica;
-  readonly clock: Clock;
-  readonly rng: Rng;
-  readonly log: Log;
-  readonly serverName: string;
-  /**
-   * When this server became reachable, on the monotonic clock. Cells could not renew their leases before that, so the
-   * first pass waits up to one lease period for missing cells that have work.
-   */
-  readonly servingSince?: number;
-  /** Reports unresponsive cells before each auction. Without it, every registered cell is assumed to respond. */
-  readonly ear?: CellContactSource;
-  /** Before an instance stops, the brain waits until all hosts have stopped sending connections to it. */
-  readonly routes?: RouteWatch;
-  /** Notified of every decision, for the trace and the metrics. */
-  readonly observers?: readonly BrainObserver[];
-}
+import type { PassSummary } from './ports.ts';
+import { type BrainOptions, Term } from './term.ts';
 
 /** Counters for the current leadership term. All zero on a follower. */
 export interface BrainStats {

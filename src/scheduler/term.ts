@@ -40,17 +40,27 @@ import type { BrainObserver, CellContactSource, RouteWatch } from './ports.ts';
 import { placedTasks, withRequest } from './request-trace.ts';
 import { TermWriter } from './term-writer.ts';
 
-export interface TermOptions {
+export interface BrainOptions {
   readonly bbs: Bbs;
   readonly replica: Replica;
   readonly clock: Clock;
   readonly rng: Rng;
   readonly log: Log;
   readonly serverName: string;
-  /** See `BrainOptions`. */
+  /**
+   * When this server became reachable, on the monotonic clock. Cells could not renew their leases before that, so the
+   * first pass waits up to one lease period for missing cells that have work.
+   */
   readonly servingSince?: number;
+  /** Reports unresponsive cells before each auction. Without it, every registered cell is assumed to respond. */
   readonly ear?: CellContactSource;
+  /** Before an instance stops, the brain waits until all hosts have stopped sending connections to it. */
   readonly routes?: RouteWatch;
+  /** Notified of every decision, for the trace and the metrics. */
+  readonly observers?: readonly BrainObserver[];
+}
+
+export interface TermOptions extends BrainOptions {
   readonly observers: readonly BrainObserver[];
   readonly term: LeaderTerm;
   /** Aborts when the term ends, for whatever reason. */

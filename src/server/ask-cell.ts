@@ -8,7 +8,7 @@ import {
   type QuestionParams,
 } from '../api/cells/cell-questions.ts';
 import { controlSchema, unpackFrame } from '../api/cells/stream-frames.ts';
-import { withDeadline } from '../base/clock.ts';
+import { closeOnAbort, withDeadline } from '../base/clock.ts';
 import { isErrorCode, messageOf, SkepError } from '../base/core/errors.ts';
 import type { Socket } from '../base/socket.ts';
 import type { CellId } from '../model/ids.ts';
@@ -39,15 +39,11 @@ export async function askCell<N extends QuestionName>(
     new SkepError('Timeout', `the host did not respond within ${deadlineMs / 1_000} s`);
   return await withDeadline(clock, deadlineMs, signal, late, async (within) => {
     const socket = await dispatcher.openStream(cellId, request(params), { signal: within });
-    const stop = (): void => socket.close(1000, 'request cancelled');
-    // The time may have run out just when the cell connected.
-    if (within.aborted) stop();
-    within.addEventListener('abort', stop, { once: true });
+    const close = closeOnAbort(within, () => socket.close(1000, 'request cancelled'));
     try {
       return (await answerOn(socket, answer)) as QuestionAnswer<N>;
     } finally {
-      within.removeEventListener('abort', stop);
-      stop();
+      close();
     }
   });
 }

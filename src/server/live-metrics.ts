@@ -7,6 +7,7 @@ import type { MeasureOrder } from '../api/cells/cell-protocol.ts';
 import type { NamedMetrics } from '../api/cells/metrics-message.ts';
 import { type ContainerMetrics, type HostMetrics, sumOf } from '../api/cells/usage-shapes.ts';
 import type { Clock } from '../base/clock.ts';
+import { appendTo } from '../base/core/collections.ts';
 import type { CellId, Millis, ProcessGuid } from '../model/ids.ts';
 import { recordsOf } from '../store/core/lookups.ts';
 import type { ClusterState } from '../store/core/state.ts';
@@ -177,7 +178,7 @@ export class LiveMetrics {
     for (const slots of held.values()) {
       for (const { cellId, instanceGuid } of recordsOf(slots)) {
         const metrics = this.of(cellId, instanceGuid);
-        if (cellId !== undefined && metrics !== undefined) addTo(byCell, cellId, metrics);
+        if (cellId !== undefined && metrics !== undefined) appendTo(byCell, cellId, metrics);
       }
     }
     const parts = new Map<CellId, Part>();
@@ -197,7 +198,7 @@ export class LiveMetrics {
     const byLrp = new Map<ProcessGuid, ContainerMetrics[]>();
     for (const { guid, record } of state.claimsByCell.get(cellId)?.values() ?? []) {
       const metrics = this.#parts.has(guid) ? this.of(cellId, record.value.instanceGuid) : undefined;
-      if (metrics !== undefined) addTo(byLrp, guid, metrics);
+      if (metrics !== undefined) appendTo(byLrp, guid, metrics);
     }
     for (const [guid, parts] of this.#parts) this.#putPart(parts, cellId, byLrp.get(guid) ?? []);
   }
@@ -213,12 +214,6 @@ export class LiveMetrics {
   #forgetOld(now: Millis): void {
     for (const [cellId, { at }] of this.#reports) if (now - at > validMs) this.#reports.delete(cellId);
   }
-}
-
-function addTo<K>(lists: Map<K, ContainerMetrics[]>, key: K, metrics: ContainerMetrics): void {
-  const list = lists.get(key);
-  if (list === undefined) lists.set(key, [metrics]);
-  else list.push(metrics);
 }
 
 /** Containers sampled between full reports are treated as changed. */

@@ -46,27 +46,25 @@ const portionSize = 1_000;
  * Sorts keys in batches of 1,000. Each batch scans all keys, which is much cheaper than sorting them all. Use it for
  * rarely needed lists.
  * @param keys called again for each batch
- * @param including whether `from` itself is included
  */
 export function* keysInOrder<K extends string>(
   keys: () => Iterable<K>,
   from: string | undefined,
-  including: boolean,
 ): Generator<K> {
-  let portion = smallest(keys(), from, including);
+  let portion = smallest(keys(), from);
   while (portion.length > 0) {
     yield* portion;
     if (portion.length < portionSize) return;
-    portion = smallest(keys(), portion.at(-1), false);
+    portion = smallest(keys(), portion.at(-1));
   }
 }
 
 /** The next batch of keys after `from`. */
-function smallest<K extends string>(keys: Iterable<K>, from: string | undefined, including: boolean): K[] {
+function smallest<K extends string>(keys: Iterable<K>, from: string | undefined): K[] {
   const picked: K[] = [];
   let bound: string | undefined;
   for (const key of keys) {
-    if (from !== undefined && (key < from || (key === from && !including))) continue;
+    if (from !== undefined && key <= from) continue;
     if (bound !== undefined && key >= bound) continue;
     picked.push(key);
     if (picked.length < 4 * portionSize) continue;

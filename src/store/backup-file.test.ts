@@ -6,7 +6,7 @@ import { afterEach, beforeEach, expect, test } from 'vitest';
 import { runningCluster } from '../../bench/running-mix.ts';
 import { inspectBackup, readBackup, verifyBackup, writeBackupFile } from './backup-file.ts';
 import { backupBytes } from './backup-writer.ts';
-import type { PagedRecord, RecordPage } from './bbs.ts';
+import type { RecordPage } from './bbs.ts';
 import type { BackupRecord } from './core/backup-format.ts';
 import { leaderKey, root } from './core/keys.ts';
 
@@ -21,19 +21,19 @@ beforeEach(() => {
 });
 afterEach(() => rmSync(folder, { recursive: true }));
 
-const cluster: readonly PagedRecord[] = runningCluster(1).map(({ key, value }) => ({
+const cluster: readonly BackupRecord[] = runningCluster(1).map(({ key, value }) => ({
   key,
   value,
   leased: key.endsWith('/presence'),
 }));
 
-async function* pagesOf(records: readonly PagedRecord[], size = 100): AsyncGenerator<RecordPage> {
+async function* pagesOf(records: readonly BackupRecord[], size = 100): AsyncGenerator<RecordPage> {
   for (let from = 0; from === 0 || from < records.length; from += size) {
     yield { revision: 77, records: records.slice(from, from + size) };
   }
 }
 
-const write = (records: readonly PagedRecord[]): Promise<void> =>
+const write = (records: readonly BackupRecord[]): Promise<void> =>
   writeBackupFile(path, backupBytes(pagesOf(records), origin), signal);
 
 async function readAll(): Promise<BackupRecord[]> {

@@ -3,6 +3,7 @@
 import { mkdir, readdir, rm, statfs } from 'node:fs/promises';
 import { join } from 'node:path';
 import { type Clock, pause } from '../base/clock.ts';
+import { ignoreMissing } from '../base/core/errno.ts';
 import { messageOf, SkepError } from '../base/core/errors.ts';
 import { renameDurably } from '../base/durable.ts';
 import type { Log } from '../base/log.ts';
@@ -137,12 +138,8 @@ export class BackupKeeper implements Backups {
   }
 
   async #names(): Promise<string[]> {
-    try {
-      return (await readdir(this.#options.folder)).filter(isBackupName);
-    } catch (error) {
-      if ((error as NodeJS.ErrnoException).code === 'ENOENT') return [];
-      throw error;
-    }
+    const names = await readdir(this.#options.folder).catch(ignoreMissing);
+    return names?.filter(isBackupName) ?? [];
   }
 
   async save({ signal }: { readonly signal: AbortSignal }): Promise<StoredBackup> {

@@ -2,20 +2,16 @@
  * The store's interface, named after Diego's bulletin board system: a versioned key-value store with watches, leases and
  * compare-and-swap writes. `etcd/` implements it, and test/kit/store/memory has a fake.
  */
+
+import type { BackupRecord } from './core/backup-format.ts';
 import type { Change, Fence, Mutation, Snapshot, StoredRecord } from './core/records.ts';
 
 // Backups read the whole store at one revision, in pages.
 
-export interface PagedRecord {
-  readonly key: string;
-  readonly value: string;
-  readonly leased: boolean;
-}
-
 export interface RecordPage {
   /** The store revision, which is the same for every page. */
   readonly revision: number;
-  readonly records: readonly PagedRecord[];
+  readonly records: readonly BackupRecord[];
 }
 
 /**

@@ -2,7 +2,7 @@
  * The election code shared by all adapters: a candidate writes the leader record under a lease, leads while both exist,
  * and then releases them. The adapters in etcd/ only decide who may try, and when.
  */
-import { type Clock, pause, toNextBeat, withDeadline } from '../base/clock.ts';
+import { type Clock, pause, toNextBeat, whenAborted, withDeadline } from '../base/clock.ts';
 import { backoffMs } from '../base/core/backoff.ts';
 import { messageOf, SkepError } from '../base/core/errors.ts';
 import type { Rng } from '../base/core/rng.ts';
@@ -166,18 +166,13 @@ async function untilReturned(
   const returned = new AbortController();
   const done = leading.finally(() => returned.abort());
   const never = AbortSignal.any([returned.signal]);
-  await Promise.race([done, aborted(term)]);
+  await Promise.race([done, whenAborted(term)]);
   while (!returned.signal.aborted) {
     if (!(await pause(clock, defaults.leadReturnMs, never))) break;
     log.error('election.lead_hangs', { waitedMs: defaults.leadReturnMs });
     if (outer.aborted) return;
   }
   await done;
-}
-
-function aborted(signal: AbortSignal): Promise<void> {
-  if (signal.aborted) return Promise.resolve();
-  return new Promise((resolve) => signal.addEventListener('abort', () => resolve(), { once: true }));
 }
 
 /**

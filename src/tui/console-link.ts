@@ -2,7 +2,7 @@
 
 import { cellOfConsole } from '../api/cells/console-shapes.ts';
 import type { Control } from '../api/cells/stream-frames.ts';
-import { type Clock, withDeadline } from '../base/clock.ts';
+import { type Clock, closeOnAbort, withDeadline } from '../base/clock.ts';
 import { backoffMs } from '../base/core/backoff.ts';
 import { type ErrorCode, errorFromBody, messageOf, SkepError } from '../base/core/errors.ts';
 import type { Rng } from '../base/core/rng.ts';
@@ -137,10 +137,8 @@ export class ConsoleLink implements PaneLink {
     const socket = await withDeadline(clock, openDeadlineMs, signal, late, (inner) =>
       connection.client.openStream(this.#query(), { signal: inner }),
     );
-    const close = (): void => socket.close();
-    signal.addEventListener('abort', close, { once: true });
+    const close = closeOnAbort(signal, () => socket.close());
     try {
-      if (signal.aborted) socket.close();
       for await (const message of readStream(socket)) {
         if (message.kind === 'data') await this.#options.onOutput(message.payload);
         else {
@@ -152,8 +150,7 @@ export class ConsoleLink implements PaneLink {
       throw new SkepError('Unavailable', `the connection was lost: ${reason || `code ${code}`}`);
     } finally {
       this.#socket = undefined;
-      signal.removeEventListener('abort', close);
-      socket.close();
+      close();
     }
   }
 

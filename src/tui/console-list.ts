@@ -3,6 +3,7 @@
 import type { ConsoleInfo } from '../api/cells/console-shapes.ts';
 import { messageOf } from '../base/core/errors.ts';
 import { type Asking, listConsoles } from '../client/console-sessions.ts';
+import { allHosts, allPages } from '../client/pages.ts';
 import type { CellId, TaskGuid } from '../model/ids.ts';
 import { type Subject, subjectName } from './core/actions/subject.ts';
 
@@ -31,7 +32,7 @@ function isAbout({ target, host }: ConsoleInfo, subject: Subject | undefined): b
 }
 
 async function cellsOf(asking: Asking, subject: Subject | undefined): Promise<readonly CellId[]> {
-  if (subject === undefined) return await allCells(asking);
+  if (subject === undefined) return (await allHosts(asking)).map(({ presence }) => presence.cellId);
   switch (subject.kind) {
     case 'cell':
       return [subject.id as CellId];
@@ -45,24 +46,9 @@ async function cellsOf(asking: Asking, subject: Subject | undefined): Promise<re
   }
 }
 
-async function allCells({ client, signal }: Asking): Promise<readonly CellId[]> {
-  const cells: CellId[] = [];
-  for (let after: string | undefined, more = true; more; more = after !== undefined) {
-    const query = after === undefined ? {} : { after };
-    const { rows, next } = await client.call('listCells', { query }, { signal });
-    cells.push(...rows.map(({ presence }) => presence.cellId));
-    after = next;
-  }
-  return cells;
-}
-
 async function cellsOfLrp({ client, signal }: Asking, guid: string): Promise<readonly CellId[]> {
-  const cells = new Set<CellId>();
-  for (let after: string | undefined, more = true; more; more = after !== undefined) {
-    const query = { guid, ...(after === undefined ? {} : { after }) };
-    const { rows, next } = await client.call('listInstances', { query }, { signal });
-    for (const { cellId } of rows) if (cellId !== undefined) cells.add(cellId);
-    after = next;
-  }
-  return [...cells];
+  const rows = await allPages((after) =>
+    client.call('listInstances', { query: { guid, after } }, { signal }),
+  );
+  return [...new Set(rows.flatMap(({ cellId }) => cellId ?? []))];
 }

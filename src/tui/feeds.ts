@@ -5,7 +5,7 @@
 
 import { statsSampleSchema } from '../api/cells/stats-shapes.ts';
 import { type RouteInput, type RouteName } from '../api/endpoints.ts';
-import { type Clock, pause } from '../base/clock.ts';
+import { type Clock, closeOnAbort, pause } from '../base/clock.ts';
 import { backoffMs } from '../base/core/backoff.ts';
 import { errorBodyOf, SkepError } from '../base/core/errors.ts';
 import type { Rng } from '../base/core/rng.ts';
@@ -261,10 +261,7 @@ async function poll(
 
 async function* statsOf(client: Client, target: StatsTarget, signal: AbortSignal) {
   const socket = await client.openStream({ kind: 'stats', ...statsQuery(target) }, { signal });
-  const close = (): void => socket.close();
-  // The feed may have been cancelled just as the stream opened.
-  if (signal.aborted) close();
-  signal.addEventListener('abort', close, { once: true });
+  const close = closeOnAbort(signal, () => socket.close());
   try {
     const decoder = new TextDecoder();
     for await (const message of readStream(socket)) {
@@ -273,8 +270,7 @@ async function* statsOf(client: Client, target: StatsTarget, signal: AbortSignal
     }
     throw new SkepError('Unavailable', 'the host closed the metrics stream');
   } finally {
-    signal.removeEventListener('abort', close);
-    socket.close();
+    close();
   }
 }
 

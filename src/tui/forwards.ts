@@ -1,6 +1,7 @@
 /** The terminal UI's port forwards. They use its server connection and stop when it leaves the cluster. */
 import type { Clock } from '../base/clock.ts';
 import { type Forward, forwardHost, startForward } from '../client/forward.ts';
+import { allPages } from '../client/pages.ts';
 import type { DesiredLrp } from '../model/desired-lrp.ts';
 import type { ClusterConnection } from './connection.ts';
 import { type ShownForward, wholeTarget } from './core/forwards/forward-pages.ts';
@@ -21,14 +22,8 @@ export interface Forwards {
 }
 
 async function allLrps({ client }: ClusterConnection, signal: AbortSignal): Promise<DesiredLrp[]> {
-  const lrps: DesiredLrp[] = [];
-  let after: string | undefined;
-  do {
-    const { rows, next } = await client.call('listLrps', { query: { after } }, { signal });
-    lrps.push(...rows.map(({ desired }) => desired));
-    after = next;
-  } while (after !== undefined);
-  return lrps;
+  const rows = await allPages((after) => client.call('listLrps', { query: { after } }, { signal }));
+  return rows.map(({ desired }) => desired);
 }
 
 export function createForwards(connection: ClusterConnection, clock: Clock, ends: AbortSignal): Forwards {

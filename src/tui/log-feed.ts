@@ -6,7 +6,7 @@
 import { describeEnd } from '../api/cells/log-end.ts';
 import { gapNote, type LogFrame, lineText } from '../api/cells/stream-frames.ts';
 import { type Clock, pause, type Timer } from '../base/clock.ts';
-import { messageOf, SkepError } from '../base/core/errors.ts';
+import { isNotFound, messageOf } from '../base/core/errors.ts';
 import { LogMerge } from '../client/core/log-merge.ts';
 import { readLog } from '../client/log-source.ts';
 import { followLrpLogs, type InstanceListener } from '../client/lrp-logs.ts';
@@ -170,8 +170,7 @@ class LogFeed {
       .call('getLrp', { params: { guid } }, { signal: this.#signal })
       .then(
         () => undefined,
-        (error: unknown) =>
-          error instanceof SkepError && error.code === 'ResourceNotFound' ? error : undefined,
+        (error: unknown) => (isNotFound(error) ? error : undefined),
       );
     if (unknown?.field === 'sidecar') this.#note(`-- ${guid}: ${unknown.hint} --`);
     else if (unknown) this.#note(`-- service "${guid}" not found: use ":lrps" to list services --`);
@@ -227,7 +226,7 @@ class LogFeed {
       );
     } catch (error) {
       // Keep the last known state while the servers are unreachable, but stop waiting for a deleted task.
-      if (error instanceof SkepError && error.code === 'ResourceNotFound') this.#task = undefined;
+      if (isNotFound(error)) this.#task = undefined;
     }
   }
 

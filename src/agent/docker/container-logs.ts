@@ -1,5 +1,6 @@
 /** Reads the log of a container from the engine. */
 import type { Readable } from 'node:stream';
+import { closeOnAbort } from '../../base/clock.ts';
 import { messageOf } from '../../base/core/errors.ts';
 import { isPodman } from '../../model/engine-name.ts';
 import type { LogLine, LogOptions } from '../runtime.ts';
@@ -111,15 +112,13 @@ async function* readMessages(
   const from = since === 'exact' ? seconds.toFixed(3) : Math.floor(seconds);
   const stream = await openLog(engine, id, { ...options, from }, what);
   if (stream === undefined) return;
-  const stop = (): void => void stream.destroy();
-  signal.addEventListener('abort', stop, { once: true });
+  const close = closeOnAbort(signal, () => stream.destroy());
   try {
     yield* messagesOf(logFrames(stream));
   } catch (error) {
     if (!signal.aborted) throw engine.translate(error, what);
   } finally {
-    signal.removeEventListener('abort', stop);
-    stream.destroy();
+    close();
   }
 }
 

@@ -2,6 +2,8 @@
  * Follows the engine's events about the containers of one cell. The caller reconnects, and lists all containers each
  * time.
  */
+
+import { closeOnAbort } from '../../base/clock.ts';
 import { SkepError } from '../../base/core/errors.ts';
 import type { ContainerIdentity, RuntimeEvent } from '../runtime.ts';
 import { identityOf, ownerFilter } from './container-view.ts';
@@ -47,8 +49,7 @@ export async function followEvents(
     label: ownerFilter(owner),
   });
   const stream = await engine.openStream({ what, signal }, '/events', { since, filters });
-  const stop = (): void => void stream.destroy();
-  signal.addEventListener('abort', stop, { once: true });
+  const close = closeOnAbort(signal, () => stream.destroy());
   try {
     for await (const line of jsonLines(stream)) {
       const event = eventFrom(line as EngineEvent);
@@ -57,8 +58,7 @@ export async function followEvents(
   } catch (error) {
     if (!signal.aborted) throw engine.translate(error, what);
   } finally {
-    signal.removeEventListener('abort', stop);
-    stream.destroy();
+    close();
   }
   if (signal.aborted) return;
   throw new SkepError('Unavailable', `cannot ${what}: it closed the connection`, {

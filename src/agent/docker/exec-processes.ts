@@ -6,7 +6,7 @@
 import { constants } from 'node:os';
 import type Docker from 'dockerode';
 import type { Clock } from '../../base/clock.ts';
-import { messageOf, SkepError } from '../../base/core/errors.ts';
+import { ignoreNotFound, messageOf, SkepError } from '../../base/core/errors.ts';
 import type { EndedExecs, Runtime } from '../runtime.ts';
 import { CommandProcesses } from './command-processes.ts';
 import type { Engine } from './engine.ts';
@@ -140,17 +140,13 @@ async function execPids(engine: Engine, id: string, signal: AbortSignal): Promis
       const info = await docker.getContainer(id).inspect({ abortSignal });
       return ((info as { ExecIDs?: string[] | null }).ExecIDs ?? []).map((exec) => docker.getExec(exec));
     })
-    .catch(unlessGone);
+    .catch(ignoreNotFound);
   // Docker learns the PID shortly after the process starts.
   const isKnown = ({ Running, Pid }: Docker.ExecInspectInfo): boolean => !Running || Pid > 0;
   const states = await Promise.all(
-    (execs ?? []).map((exec) => inspectUntil(engine, exec, signal, isKnown).catch(unlessGone)),
+    (execs ?? []).map((exec) => inspectUntil(engine, exec, signal, isKnown).catch(ignoreNotFound)),
   );
   return states.flatMap((state) => (state?.Running === true ? state.Pid : []));
-}
-
-function unlessGone(error: unknown): undefined {
-  if (!(error instanceof SkepError && error.code === 'ResourceNotFound')) throw error;
 }
 
 /**

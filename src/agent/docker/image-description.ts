@@ -2,7 +2,8 @@
  * Docker's containerd store does not download a layer that it has unpacked for another image. It runs such an image, but
  * cannot save it. Before 29.1.2 it also describes it as empty: no platform, no VOLUME, no ports and no health check.
  */
-import { isNoAnswer } from '../engine.ts';
+
+import { isNoAnswer } from '../../base/core/errors.ts';
 import { unlessMissing } from './docker-errors.ts';
 import type { Engine } from './engine.ts';
 

@@ -1,7 +1,7 @@
 /** Reads an image from the engine, either in full or starting with only its new layers. */
 import type { IncomingMessage } from 'node:http';
 import { gatheredBody } from '../../base/buffers.ts';
-import { messageOf, SkepError } from '../../base/core/errors.ts';
+import { ignoreNotFound, messageOf, SkepError } from '../../base/core/errors.ts';
 import { engineDeadlineMs } from '../../base/image-wire.ts';
 import { bytesOf, type ImageArchive, pieceBytes } from '../../model/image-content.ts';
 import type { KnownLayers } from './archive-files.ts';
@@ -38,7 +38,7 @@ export async function readNewLayers(engine: Engine, reading: Required<Reading>):
   return {
     images: part.images,
     async read(piece) {
-      const data = whole === undefined ? await part.read(piece).catch(ifLeftOut) : undefined;
+      const data = whole === undefined ? await part.read(piece).catch(ignoreNotFound) : undefined;
       if (data !== undefined) return data;
       whole ??= part.close().then(saveAll);
       return await (await whole).read(piece);
@@ -48,10 +48,6 @@ export async function readNewLayers(engine: Engine, reading: Required<Reading>):
       await (await whole?.catch(() => undefined))?.close();
     },
   };
-}
-
-function ifLeftOut(error: unknown): undefined {
-  if (!(error instanceof SkepError) || error.code !== 'ResourceNotFound') throw error;
 }
 
 /** A push compresses layers, which takes about four times as long as saving them. */

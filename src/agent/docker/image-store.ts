@@ -2,7 +2,7 @@
 
 import { hash } from 'node:crypto';
 import type { HeldImage } from '../../api/images/image-shapes.ts';
-import { SkepError } from '../../base/core/errors.ts';
+import { ignoreNotFound, SkepError } from '../../base/core/errors.ts';
 import { platformOf } from '../../model/image-content.ts';
 import { imageIdOf, isExact, repositoryOf } from '../../model/image-name.ts';
 import type { ExposedPort } from '../../model/service.ts';
@@ -84,9 +84,7 @@ export async function imageHealthcheck(
   const what = `inspect container ${id.slice(0, 12)}`;
   const container = await engine
     .getJson<{ Image: string }>({ what, signal }, `/containers/${id}/json`)
-    .catch((error: unknown) => {
-      if (!(error instanceof SkepError && error.code === 'ResourceNotFound')) throw error;
-    });
+    .catch(ignoreNotFound);
   const found = container ? await inspectImage(engine, container.Image, signal) : undefined;
   const said = found?.Config?.Healthcheck ?? found?.Healthcheck ?? {};
   const ms = (nanos = 0): number | undefined => (nanos > 0 ? Math.ceil(nanos / 1e6) : undefined);

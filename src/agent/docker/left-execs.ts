@@ -1,6 +1,6 @@
 /** Tracks timed-out commands that this host could not kill, as under gVisor. Each rerun would leak another process. */
 import type Docker from 'dockerode';
-import { SkepError } from '../../base/core/errors.ts';
+import { ignoreNotFound, SkepError } from '../../base/core/errors.ts';
 import type { Engine } from './engine.ts';
 import { inspectUntil } from './exec-processes.ts';
 
@@ -30,11 +30,8 @@ export async function refuseMoreLeft(
   const execs = left.get(keyOf(id, args));
   if (execs === undefined || execs.size < leftMax) return;
   for (const exec of execs) {
-    const info = await inspectUntil(engine, exec, signal, () => true).catch((error: unknown) => {
-      // The engine forgets an exec a few minutes after it exits.
-      if (error instanceof SkepError && error.code === 'ResourceNotFound') return undefined;
-      throw error;
-    });
+    // The engine forgets an exec a few minutes after it exits.
+    const info = await inspectUntil(engine, exec, signal, () => true).catch(ignoreNotFound);
     if (info?.Running !== true) execs.delete(exec);
   }
   if (execs.size < leftMax) return;

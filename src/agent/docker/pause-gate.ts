@@ -3,7 +3,7 @@
  * startup, and Docker waits for runc. Docker then stops responding to unpause, so the container stays frozen.
  */
 
-import { SkepError } from '../../base/core/errors.ts';
+import { ignoreNotFound, SkepError } from '../../base/core/errors.ts';
 import type { Engine } from './engine.ts';
 
 const lookMs = 20;
@@ -59,14 +59,11 @@ export class PauseGate {
     const { clock } = this.#engine;
     const what = `pause container ${id.slice(0, 12)}`;
     const ask = <T>(path: string) => this.#engine.getJson<T>({ what, signal }, path);
-    const isGone = (error: unknown): undefined => {
-      if (!(error instanceof SkepError) || error.code !== 'ResourceNotFound') throw error;
-    };
     const startedAt = clock.monotonic();
     const { ExecIDs: commands } = await ask<{ ExecIDs?: string[] | null }>(`/containers/${id}/json`);
     for (const command of commands ?? []) {
       for (; ; await clock.sleep(lookMs, signal)) {
-        const now = await ask<Command>(`/exec/${command}/json`).catch(isGone);
+        const now = await ask<Command>(`/exec/${command}/json`).catch(ignoreNotFound);
         const waitedMs = clock.monotonic() - startedAt;
         if (now === undefined || now.Pid > 0) break;
         if (!now.Running && (now.ExitCode !== null || waitedMs >= unstartedMs)) break;

@@ -2,7 +2,7 @@
 
 import { mkdir, readdir, readFile, rm } from 'node:fs/promises';
 import { join } from 'node:path';
-import type { Clock } from '../../base/clock.ts';
+import type { Cancellable, Clock } from '../../base/clock.ts';
 import { errnoOf } from '../../base/core/errno.ts';
 import { SkepError } from '../../base/core/errors.ts';
 import { runProgram } from '../../base/run-program.ts';
@@ -17,12 +17,7 @@ import { DiskCopy } from './disk-copy.ts';
 /** A restore is prepared inside the directory, which may be a mount point. */
 const stagingName = '.skep-restore';
 
-interface Call {
-  readonly clock: Clock;
-  readonly signal: AbortSignal;
-}
-
-async function run([program = '', ...args]: readonly string[], call: Call): Promise<string> {
+async function run([program = '', ...args]: readonly string[], call: Cancellable): Promise<string> {
   let output = '';
   const end = await runProgram(program, args, {
     ...call,
@@ -33,21 +28,21 @@ async function run([program = '', ...args]: readonly string[], call: Call): Prom
   return output;
 }
 
-async function hasFiles(path: string, call: Call): Promise<boolean> {
+async function hasFiles(path: string, call: Cancellable): Promise<boolean> {
   const others = (await readdir(path)).filter((name) => name !== stagingName);
   if (others.length === 0) return false;
   const firstFile = ['-name', stagingName, '-prune', '-o', '!', '-type', 'd', '-print', '-quit'];
   return (await run(['find', `${path}/`, ...firstFile], call)) !== '';
 }
 
-async function refuseFiles(path: string, call: Call): Promise<void> {
+async function refuseFiles(path: string, call: Cancellable): Promise<void> {
   if (await hasFiles(path, call))
     throw new SkepError('ResourceExists', `${path} already has files, so nothing was restored into it`, {
       hint: 'move them away, or restore to another directory with --to',
     });
 }
 
-async function restore(path: string, fill: (folder: string) => Promise<void>, call: Call) {
+async function restore(path: string, fill: (folder: string) => Promise<void>, call: Cancellable) {
   const [staging, data] = [join(path, stagingName), join(path, stagingName, 'data')];
   // Docker creates missing parents with this mode too.
   await run(['sh', '-c', 'umask 022 && mkdir -p "$1"', 'sh', path], call);

@@ -1,18 +1,13 @@
 /** Applies changes from one directory to another on the same disk, using reflinks. */
 import * as fs from 'node:fs/promises';
 import { Readable } from 'node:stream';
-import type { Clock } from '../../base/clock.ts';
+import type { Cancellable } from '../../base/clock.ts';
 import type { Changes } from '../volumes/core/changes.ts';
 import { filesOf, type Listing, parentOf } from '../volumes/core/listing.ts';
 import { programFailure } from '../volumes/core/tar-text.ts';
 import { rsyncXattrFlags } from '../volumes/core/xattrs.ts';
 import { pathIn } from './file-digest.ts';
 import { runTreeProgram } from './tree-program.ts';
-
-interface Call {
-  readonly clock: Clock;
-  readonly signal: AbortSignal;
-}
 
 export interface Cloning {
   readonly from: string;
@@ -28,14 +23,14 @@ const clone = ['cp', '-a', '--reflink=always', '--remove-destination'];
 const remove = ['rm', '-rf', '--one-file-system', '--'];
 
 /** Clones the whole directory into `to`, which must be empty. */
-export async function cloneAll({ from, to, isLive }: Cloning, call: Call): Promise<void> {
+export async function cloneAll({ from, to, isLive }: Cloning, call: Cancellable): Promise<void> {
   await run([...clone, '-T', `${from}/`, to], { ...call, mayFail: isLive });
 }
 
 /** Clones only the changes. `changes.gone` must come from a listing of `to`. */
 export async function cloneChanges(
   { from, to, isLive, changes, source }: Cloning & { readonly changes: Changes; readonly source: Listing },
-  call: Call,
+  call: Cancellable,
 ): Promise<void> {
   const directories = [...changes.files.keys()];
   const { firstNames, otherNames } = splitNames(changes.files, source);
@@ -94,7 +89,7 @@ function copyAttributes(
   { from, to, isLive }: Cloning,
   directories: readonly string[],
   source: Listing,
-  call: Call,
+  call: Cancellable,
 ): Promise<void> {
   const root = source.get('');
   // Naming the root would list all its files. Naming one of them also copies the root's attributes.
@@ -113,7 +108,7 @@ export async function makeNames(
   path: string,
   directories: readonly string[],
   listing: Listing,
-  call: Call,
+  call: Cancellable,
 ): Promise<string> {
   const wanted = new Set(directories.map((one) => (one === './' ? '' : one.slice(0, -1))));
   const inner = [...listing.keys()].filter((one) => wanted.has(one) || wanted.has(parentOf(one)));
@@ -127,7 +122,7 @@ export async function makeNames(
   return path;
 }
 
-interface Run extends Call {
+interface Run extends Cancellable {
   readonly cwd?: string;
   /** Written to the program's stdin. */
   readonly paths?: readonly string[];

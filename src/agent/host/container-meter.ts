@@ -233,7 +233,7 @@ function countsOfV1(mounts: CgroupMounts, stacked: StackedMajors): boolean {
 }
 
 /** Returns '' if the file does not exist because the controller is disabled. */
-function readOptional(path: string): string {
+export function readOptional(path: string): string {
   try {
     return readKernelFile(path);
   } catch (error) {

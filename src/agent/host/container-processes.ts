@@ -1,5 +1,6 @@
 /** Finds the processes of containers in /proc, without asking Docker. */
 import { readdir, readFile, realpath } from 'node:fs/promises';
+import { ignoreErrno } from '../../base/core/errno.ts';
 import { locate, mountsAny, parseMounts } from '../core/mount-table.ts';
 
 /** Control groups reveal sidecars without the volume. Mounts reveal containers that Docker started but never reported. */
@@ -51,6 +52,4 @@ async function readLiveThread(pid: string): Promise<{ cgroup: string; mountinfo:
   return undefined;
 }
 
-function ignoreExited(error: NodeJS.ErrnoException): undefined {
-  if (!['ENOENT', 'ESRCH', 'EINVAL'].includes(error.code ?? '')) throw error;
-}
+const ignoreExited = ignoreErrno('ENOENT', 'ESRCH', 'EINVAL');

@@ -3,7 +3,7 @@ import { createHash } from 'node:crypto';
 import { constants, type Stats } from 'node:fs';
 import { chmod, chown, lstat, mkdir, open, opendir, readlink, realpath } from 'node:fs/promises';
 import { join } from 'node:path';
-import { errnoOf } from '../../base/core/errno.ts';
+import { ignoreErrno } from '../../base/core/errno.ts';
 import type { DatabaseFiles } from '../mirror/ports.ts';
 import { isServerFile } from '../mirror/postgres/core/qualify.ts';
 
@@ -19,10 +19,7 @@ const pathOnly = 0o10_000_000;
 const ignoredFiles = ['.skep-joined', '.bash_history', '.ash_history', '.psql_history'];
 
 const orMissing = <T>(work: Promise<T>): Promise<T | undefined> =>
-  work.catch((error: unknown) => {
-    if (errnoOf(error) === 'ENOENT' || errnoOf(error) === 'ENOTDIR') return undefined;
-    throw error;
-  });
+  work.catch(ignoreErrno('ENOENT', 'ENOTDIR'));
 
 const statOf = (...parts: string[]) => orMissing(lstat(join(...parts)));
 

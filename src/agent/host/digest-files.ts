@@ -3,7 +3,7 @@
  * sixth of the time and a slow disk blocks nothing else.
  */
 import { allEnded } from '../../base/all-ended.ts';
-import type { Clock } from '../../base/clock.ts';
+import type { Cancellable } from '../../base/clock.ts';
 import { SkepError } from '../../base/core/errors.ts';
 import { inLines, runProgram } from '../../base/run-program.ts';
 import { fileDigest, forEachFile, pathIn } from './file-digest.ts';
@@ -25,16 +25,11 @@ interface Source {
   readonly hasSameInodes: boolean;
 }
 
-interface Call {
-  readonly clock: Clock;
-  readonly signal: AbortSignal;
-}
-
 /** @param take gets an undefined `digest` if there is no regular file with the expected size and inode */
 export async function digestFiles<T extends File>(
   from: Source,
   batches: AsyncGenerator<Iterable<T>>,
-  call: Call,
+  call: Cancellable,
   take: (file: T, digest: number | undefined) => void,
 ): Promise<void> {
   const writes = regroup(batches);
@@ -68,7 +63,7 @@ async function digestInProcess<T extends File>(
   { directory, hasSameInodes }: Source,
   first: T[],
   rest: AsyncGenerator<T[]>,
-  call: Call,
+  call: Cancellable,
   take: (file: T, digest: number | undefined) => void,
 ): Promise<void> {
   const waiting = new Map<number, T>();

@@ -4,8 +4,9 @@
  */
 import { once } from 'node:events';
 import { closeSync, openSync, readSync } from 'node:fs';
+import { ignoreBadPath } from '../../base/core/errno.ts';
 import { inLines } from '../../base/run-program.ts';
-import { Checksum, chunkBytes, isWanted, pathIn, placeFlags, unlessMissing } from './file-digest.ts';
+import { Checksum, chunkBytes, isWanted, pathIn, placeFlags } from './file-digest.ts';
 
 const buffer = Buffer.allocUnsafe(chunkBytes);
 
@@ -29,7 +30,7 @@ function digestOf(path: Buffer, wanted: { inode: string | undefined; size: numbe
   try {
     place = openSync(path, placeFlags);
   } catch (error) {
-    return unlessMissing(error);
+    return ignoreBadPath(error);
   }
   try {
     return isWanted(place, wanted) ? readAll(place, wanted.size) : undefined;

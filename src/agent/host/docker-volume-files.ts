@@ -5,7 +5,7 @@
 
 import * as fs from 'node:fs/promises';
 import { basename, dirname, join } from 'node:path';
-import { errnoOf } from '../../base/core/errno.ts';
+import { errnoOf, ignoreBadPath } from '../../base/core/errno.ts';
 import { shellWord } from '../../base/core/text.ts';
 import { renameDurably, syncDirectory, writeDurably } from '../../base/durable.ts';
 import type { DockerOrigin } from '../volumes/core/set-label.ts';
@@ -18,12 +18,7 @@ export const adoptedMark = (path: string, id: string): string => join(dirname(pa
 
 const blockerPrefix = (path: string): string => `${basename(path)}/moved-by-skep-`;
 
-export function orMissing<T>(work: Promise<T>): Promise<T | undefined> {
-  return work.catch((error: unknown) => {
-    if (['ENOENT', 'ENOTDIR', 'ELOOP'].includes(errnoOf(error) ?? '')) return undefined;
-    throw error;
-  });
-}
+export const orMissing = <T>(work: Promise<T>): Promise<T | undefined> => work.catch(ignoreBadPath);
 
 const exists = async (path: string): Promise<boolean> => (await orMissing(fs.lstat(path))) !== undefined;
 

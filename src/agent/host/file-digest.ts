@@ -4,7 +4,7 @@ import { closeSync, constants, fstatSync, open, read } from 'node:fs';
 import { promisify } from 'node:util';
 import { deflateRawSync } from 'node:zlib';
 import { free } from '../../base/buffers.ts';
-import { errnoOf } from '../../base/core/errno.ts';
+import { ignoreBadPath } from '../../base/core/errno.ts';
 import type { SamplePosition } from '../volumes/core/copy-content.ts';
 
 /** Linux's O_PATH, which avoids opening a device or FIFO that has replaced the file. */
@@ -74,18 +74,12 @@ export function isWanted(place: number, { size, inode }: Wanted): boolean {
   return facts.isFile() && hasSize && (inode === undefined || inode === `${facts.ino}`);
 }
 
-/** Rethrows an open error unless it means that the file is missing. */
-export function unlessMissing(error: unknown): undefined {
-  if (['ENOENT', 'ENOTDIR', 'ELOOP'].includes(errnoOf(error) ?? '')) return undefined;
-  throw error;
-}
-
 async function withFile<T>(
   path: Buffer,
   wanted: Wanted,
   work: (file: number) => Promise<T>,
 ): Promise<T | undefined> {
-  const place = await openFile(path, placeFlags).catch(unlessMissing);
+  const place = await openFile(path, placeFlags).catch(ignoreBadPath);
   if (place === undefined) return undefined;
   try {
     if (!isWanted(place, wanted)) return undefined;

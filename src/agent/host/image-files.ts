@@ -5,8 +5,8 @@ import { constants, existsSync, readFileSync } from 'node:fs';
 import { mkdir, open, readdir, realpath, rm, rmdir } from 'node:fs/promises';
 import { basename, dirname, join } from 'node:path';
 import { z } from 'zod';
-import type { Clock } from '../../base/clock.ts';
-import { errnoOf } from '../../base/core/errno.ts';
+import type { Cancellable, Clock } from '../../base/clock.ts';
+import { errnoOf, ignoreBadPath } from '../../base/core/errno.ts';
 import { messageOf, SkepError } from '../../base/core/errors.ts';
 import { readJson } from '../../base/core/read-json.ts';
 import { renameDurably, syncFileSystem, writeDurably } from '../../base/durable.ts';
@@ -64,9 +64,7 @@ export function imageFiles(dataDir: string, clock: Clock, log: Log): ImageFiles 
 /** Containers can write to this file, so it is untrusted. */
 async function readMarks(root: string): Promise<z.infer<typeof marksSchema>> {
   const flags = constants.O_RDONLY | constants.O_NOFOLLOW | constants.O_NONBLOCK;
-  const file = await open(join(root, marksName), flags).catch((error: unknown) => {
-    if (!['ENOENT', 'ENOTDIR', 'ELOOP'].includes(errnoOf(error) ?? '')) throw error;
-  });
+  const file = await open(join(root, marksName), flags).catch(ignoreBadPath);
   if (!file) return {};
   try {
     const facts = await file.stat();
@@ -77,13 +75,13 @@ async function readMarks(root: string): Promise<z.infer<typeof marksSchema>> {
   }
 }
 
-interface Call {
-  readonly clock: Clock;
-  readonly signal: AbortSignal;
-}
-
 /** Renames the copy into place only when it is complete, so no program starts on partial data. */
-async function copyIn(source: string, root: string, below: string, call: Call): Promise<string | undefined> {
+async function copyIn(
+  source: string,
+  root: string,
+  below: string,
+  call: Cancellable,
+): Promise<string | undefined> {
   const target = join(await createParent(root, below), basename(below));
   if ((await readdir(source)).length === 0 && existsSync(target)) return undefined;
   const draft = join(root, '.skep-joining');
@@ -120,7 +118,7 @@ async function createParent(root: string, below: string): Promise<string> {
   return parent;
 }
 
-async function contentOf(folder: string, call: Call): Promise<string> {
+async function contentOf(folder: string, call: Cancellable): Promise<string> {
   let [entries, bytes] = [0, 0];
   const count = inLines((line) => {
     entries += 1;

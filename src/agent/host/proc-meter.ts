@@ -12,7 +12,7 @@ import { parseCpu, parseDisks, parseHostNetwork, parseMemory } from '../core/pro
 import { type ProcessLookup, parseListening } from '../core/start-findings.ts';
 import type { HostReading } from '../core/stats-rates.ts';
 import type { Meter, Witness } from '../host.ts';
-import { ContainerMeter, hasGone, readKernelFile } from './container-meter.ts';
+import { ContainerMeter, hasGone, readKernelFile, readOptional } from './container-meter.ts';
 import { usualContainersPath } from './host-facts.ts';
 
 // Inspects a container's main process through /proc.
@@ -35,18 +35,8 @@ function look(folder: string, containerId: string): ProcessLookup {
   return {
     name: readKernelFile(`${folder}/comm`).trim(),
     state: statField(readKernelFile(`${folder}/stat`), 'state'),
-    listens: parseListening(readKernelFile(`${folder}/net/tcp`), tableOrNone(`${folder}/net/tcp6`)),
+    listens: parseListening(readKernelFile(`${folder}/net/tcp`), readOptional(`${folder}/net/tcp6`)),
   };
-}
-
-/** Returns '' if the table is missing, as on a kernel without IPv6. */
-function tableOrNone(path: string): string {
-  try {
-    return readKernelFile(path);
-  } catch (error) {
-    if (hasGone(error)) return '';
-    throw error;
-  }
 }
 
 /** Yield to the event loop after this many containers. */

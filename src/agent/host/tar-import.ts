@@ -6,23 +6,22 @@ import { once } from 'node:events';
 import { lstat } from 'node:fs/promises';
 import { PassThrough, pipeline, Readable } from 'node:stream';
 import { createGunzip } from 'node:zlib';
-import type { Clock } from '../../base/clock.ts';
+import type { Cancellable } from '../../base/clock.ts';
 import { messageOf, SkepError } from '../../base/core/errors.ts';
 import { inLines, runProgram } from '../../base/run-program.ts';
 import { archiveRefusal, listedEntry, programFailure, tarFlags } from '../volumes/core/tar-text.ts';
 import { Checksum, fileDigest, forEachFile, pathIn } from './file-digest.ts';
-
-interface Call {
-  readonly clock: Clock;
-  readonly signal: AbortSignal;
-}
 
 /** Without `--ignore-zeros`, tar would silently drop the second of two concatenated archives. */
 const reading = ['--extract', '--ignore-zeros', '--verbose'];
 const unpacking = ['--same-owner', '--same-permissions', '--block-number', '--warning=no-timestamp'];
 const printing = ['--to-stdout', '--verbose', '--numeric-owner', '--quoting-style=c', '--warning=none'];
 
-export async function unpack(folder: string, archive: AsyncIterable<Uint8Array>, call: Call): Promise<void> {
+export async function unpack(
+  folder: string,
+  archive: AsyncIterable<Uint8Array>,
+  call: Cancellable,
+): Promise<void> {
   const [sent, copy, printed] = [new SentEntries(), new PassThrough(), new AbortController()];
   const args = ['-c', 'exec tar "$@" 2>&1', 'sh', ...reading, ...printing, '--file=-'];
   const onOutput = (chunk: Buffer): void => sent.take(chunk);
@@ -60,7 +59,7 @@ export async function unpack(folder: string, archive: AsyncIterable<Uint8Array>,
  * GNU tar rejects names with ".." and creates outward links only after all files, so nothing can escape an empty
  * directory. But it accepts an archive truncated between entries, which only its listing reveals.
  */
-async function extract(folder: string, chunks: AsyncGenerator<Uint8Array>, call: Call): Promise<void> {
+async function extract(folder: string, chunks: AsyncGenerator<Uint8Array>, call: Cancellable): Promise<void> {
   let last = '';
   const onOutput = inLines((line) => {
     if (line.startsWith('block ') && !/^block \d+: \*\* End of File \*\*$/.test(line)) last = line;

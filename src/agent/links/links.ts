@@ -19,7 +19,7 @@ import type { SinkList, SinkReport } from '../../api/log-sinks/sink-protocol.ts'
 import type { Routing, ServicesMessage } from '../../api/networking/service-list.ts';
 import { releaseHeader } from '../../api/paths.ts';
 import type { EdgeMessage, TrafficMessage } from '../../api/routes/edge-shapes.ts';
-import { type Clock, pause, withDeadline } from '../../base/clock.ts';
+import { type Clock, pause, whenAborted, withDeadline } from '../../base/clock.ts';
 import { backoffMs } from '../../base/core/backoff.ts';
 import { errorCatalogue, messageOf, SkepError } from '../../base/core/errors.ts';
 import type { Rng } from '../../base/core/rng.ts';
@@ -117,7 +117,7 @@ export class Links {
     this.#options = options;
     this.#clusterId = options.clusterId;
     for (const address of options.servers) this.#add(address);
-    this.done = untilAborted(options.signal).then(async () => {
+    this.done = whenAborted(options.signal).then(async () => {
       await Promise.all(this.#runs);
     });
   }
@@ -363,9 +363,4 @@ export class Links {
 
 function deadlineOf(method: CellRequestName): number {
   return reports.has(method) ? defaults.cellReportDeadlineMs : defaults.cellRequestDeadlineMs;
-}
-
-function untilAborted(signal: AbortSignal): Promise<void> {
-  if (signal.aborted) return Promise.resolve();
-  return new Promise((resolve) => signal.addEventListener('abort', () => resolve(), { once: true }));
 }

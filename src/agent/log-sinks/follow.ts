@@ -2,7 +2,7 @@
 
 import type { SinkList, SinkTest } from '../../api/log-sinks/sink-protocol.ts';
 import { isNewerList } from '../../api/routes/edge-shapes.ts';
-import type { Clock } from '../../base/clock.ts';
+import { type Clock, whenAborted } from '../../base/clock.ts';
 import { messageOf } from '../../base/core/errors.ts';
 import type { Socket } from '../../base/socket.ts';
 import { sendData } from '../links/send.ts';
@@ -29,8 +29,7 @@ export async function followSinks(cell: SinkHost, directory: string | undefined)
       running = undefined;
     });
   };
-  if (!signal.aborted)
-    await new Promise((resolve) => signal.addEventListener('abort', resolve, { once: true }));
+  await whenAborted(signal);
   await running;
 }
 

@@ -2,7 +2,7 @@
 import { mkdir, readdir, rmdir, statfs } from 'node:fs/promises';
 import { join } from 'node:path';
 import type { Clock } from '../../base/clock.ts';
-import { errnoOf } from '../../base/core/errno.ts';
+import { errnoOf, ignoreMissing } from '../../base/core/errno.ts';
 import { messageOf } from '../../base/core/errors.ts';
 import type { Log } from '../../base/log.ts';
 import type { HostProblem } from '../../model/host-problem.ts';
@@ -77,10 +77,7 @@ export class Archives {
     try {
       // If a full disk prevents this, there are no logs to load, and later writes report the error.
       await mkdir(directory, { recursive: true, mode: 0o700 }).catch(() => undefined);
-      const found = await readdir(directory, { withFileTypes: true }).catch((error: unknown) => {
-        if (errnoOf(error) !== 'ENOENT') throw error;
-        return [];
-      });
+      const found = (await readdir(directory, { withFileTypes: true }).catch(ignoreMissing)) ?? [];
       await this.marks.load(
         found.map(({ name }) => name),
         clock.now(),

@@ -4,7 +4,7 @@
  */
 import { readdir, readFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { errnoOf } from '../../base/core/errno.ts';
+import { ignoreErrno } from '../../base/core/errno.ts';
 import { entryText, gapOf } from './core/log-entry.ts';
 import { noteName, type Segment, segmentName, segmentsOf } from './core/segment.ts';
 import { type Block, type BlockHead, blocksIn, blockText, blockTextAhead } from './log-blocks.ts';
@@ -105,7 +105,4 @@ async function readEnd(path: string): Promise<number | undefined> {
   return next === undefined ? undefined : Number(next);
 }
 
-export function unlessMissing(error: unknown): undefined {
-  if (errnoOf(error) !== 'ENOENT' && errnoOf(error) !== 'ENOTDIR') throw error;
-  return undefined;
-}
+export const unlessMissing = ignoreErrno('ENOENT', 'ENOTDIR');

@@ -3,7 +3,7 @@ import { hash } from 'node:crypto';
 import { chmod, mkdir, readdir, readFile, rm, stat } from 'node:fs/promises';
 import { join } from 'node:path';
 import { type Clock, withDeadline } from '../../base/clock.ts';
-import { errnoOf } from '../../base/core/errno.ts';
+import { ignoreMissing } from '../../base/core/errno.ts';
 import { SkepError } from '../../base/core/errors.ts';
 import { writeDurably } from '../../base/durable.ts';
 import type { RunStep } from '../../model/step-tree.ts';
@@ -124,11 +124,7 @@ async function installTools({ directory, busybox }: ToolsOptions): Promise<strin
 
 function progressIn(directory: string): StepTools['progress'] {
   return {
-    read: (id) =>
-      readFile(join(directory, id), 'utf8').catch((error: unknown) => {
-        if (errnoOf(error) === 'ENOENT') return undefined;
-        throw error;
-      }),
+    read: (id) => readFile(join(directory, id), 'utf8').catch(ignoreMissing),
     write: (id, text) => writeDurably(join(directory, id), text),
     containers: async () => (await readdir(directory)).filter((name) => !name.includes('.')),
     remove: (id) => rm(join(directory, id), { force: true }),

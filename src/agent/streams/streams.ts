@@ -12,7 +12,7 @@ import { controlSchema, packFrame, unpackFrame } from '../../api/cells/stream-fr
 import type { CellDoctor, Check } from '../../api/status/doctor-shapes.ts';
 import type { VolumeAsk } from '../../api/volumes/volume-asks.ts';
 import type { InstanceActivity } from '../../api/workloads/instance-activity.ts';
-import { type Clock, pause, withDeadline } from '../../base/clock.ts';
+import { type Clock, pause, whenAborted, withDeadline } from '../../base/clock.ts';
 import { messageOf, SkepError } from '../../base/core/errors.ts';
 import type { Log } from '../../base/log.ts';
 import type { Dial, Socket } from '../../base/socket.ts';
@@ -296,7 +296,7 @@ async function serveProcess(
     pumpInput(socket, process).catch((error: unknown) =>
       options.log.debug('stream.input_ended', { reason: messageOf(error) }),
     );
-    hasEnded = await Promise.race([pumpOutput(socket, process), aborted(signal).then(() => false)]);
+    hasEnded = await Promise.race([pumpOutput(socket, process), whenAborted(signal).then(() => false)]);
     if (!hasEnded) return;
     const code = await process.exitCode;
     await sendControl(socket, code === undefined ? { kind: 'exit' } : { kind: 'exit', code });
@@ -359,11 +359,6 @@ async function hangUp(options: StreamsOptions, process: ProcessStream): Promise<
   } catch (error) {
     options.log.debug('stream.hang_up_failed', { reason: messageOf(error) });
   }
-}
-
-function aborted(signal: AbortSignal): Promise<void> {
-  if (signal.aborted) return Promise.resolve();
-  return new Promise((resolve) => signal.addEventListener('abort', () => resolve(), { once: true }));
 }
 
 async function inspectHost(

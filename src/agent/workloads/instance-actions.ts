@@ -3,7 +3,7 @@
  * and the worker tries again.
  */
 
-import { SkepError } from '../../base/core/errors.ts';
+import { isNoAnswer, SkepError } from '../../base/core/errors.ts';
 import { mayStartSlowly } from '../../model/compose-service.ts';
 import { type KnownCause, wentDownWithHost } from '../../model/crash-cause.ts';
 import { killedStatus } from '../../model/exit-status.ts';
@@ -22,7 +22,6 @@ import { refuseRemappedGvisor } from '../core/isolation.ts';
 import type { PartStep } from '../core/sidecar-step.ts';
 import { containersIn, lrpOfPart, networkOwner, startOrder, withSharedNetwork } from '../core/sidecars.ts';
 import { hiddenError, type StartError } from '../core/start-error.ts';
-import { isNoAnswer } from '../engine.ts';
 import { admitWriter } from '../mirror/writers.ts';
 import { SecretAway } from '../secrets/cell-secrets.ts';
 import { DependencyGate } from './dependency-gate.ts';

@@ -1,6 +1,6 @@
 /** Executes the steps of a task attempt: creates, starts, finishes, stops and removes its container. */
 
-import { messageOf, SkepError } from '../../base/core/errors.ts';
+import { isNoAnswer, messageOf, SkepError } from '../../base/core/errors.ts';
 import { defaults } from '../../model/defaults.ts';
 import { rootNeedsOf } from '../../model/rootless.ts';
 import { startFailure } from '../../model/start-failure.ts';
@@ -13,7 +13,6 @@ import { exitReason } from '../core/exit-reason.ts';
 import { isGvisor, refuseRemappedGvisor, refuseRootNeeds, rootlessOf } from '../core/isolation.ts';
 import { hiddenError } from '../core/start-error.ts';
 import { hasLostClient, leftReason, type TaskStep, type TaskView } from '../core/task-step.ts';
-import { isNoAnswer } from '../engine.ts';
 import { admitWriter } from '../mirror/writers.ts';
 import { endCause, readLastLines } from './last-lines.ts';
 import { allowedOn, requireRights } from './rights.ts';

@@ -5,7 +5,7 @@
  */
 
 import type { FilesAsk, InstanceFiles } from '../../api/workloads/container-files.ts';
-import { messageOf, SkepError } from '../../base/core/errors.ts';
+import { isNoAnswer, messageOf, SkepError } from '../../base/core/errors.ts';
 import { type Loop, startLoop } from '../../base/loop.ts';
 import { type CellPresence, instanceFilesMax } from '../../model/cell.ts';
 import { keepsFiles } from '../../model/container-files.ts';
@@ -16,7 +16,6 @@ import type { CellContext } from '../cell-context.ts';
 import type { Container } from '../core/container.ts';
 import { isSameSlot, mayReturn, predecessorOf } from '../core/predecessor.ts';
 import { containersIn } from '../core/sidecars.ts';
-import { isNoAnswer } from '../engine.ts';
 import type { Instance } from './instance.ts';
 import type { KeptContainers } from './kept-containers.ts';
 

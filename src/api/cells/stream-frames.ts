@@ -3,16 +3,12 @@
  * for the channel, then the data.
  */
 import { z } from 'zod';
+import { sizeSchema } from './console-shapes.ts';
 import { foundPathSchema } from './copy-forward.ts';
 import { logEndSchema } from './log-end.ts';
 
 export const channels = { stdin: 0, stdout: 1, stderr: 2, control: 3 } as const;
 export type ChannelName = keyof typeof channels;
-
-const sizeSchema = z.object({
-  columns: z.number().int().min(1).max(10_000),
-  rows: z.number().int().min(1).max(10_000),
-});
 
 /** Control frames, as JSON. */
 export const controlSchema = z.discriminatedUnion('kind', [

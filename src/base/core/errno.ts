@@ -9,6 +9,18 @@ export function errnoOf(error: unknown): string | undefined {
   return undefined;
 }
 
+/** Returns a `catch` handler that turns these system errors into undefined, and rethrows any other. */
+export const ignoreErrno =
+  (...codes: readonly string[]) =>
+  (error: unknown): undefined => {
+    if (!codes.includes(errnoOf(error) ?? '')) throw error;
+  };
+
+export const ignoreMissing = ignoreErrno('ENOENT');
+
+/** Also ignores a path through a file or a symbolic link that must not be followed. */
+export const ignoreBadPath = ignoreErrno('ENOENT', 'ENOTDIR', 'ELOOP');
+
 /**
  * Errors of full, read-only or broken disks, and of missing descriptors, memory or processes. The same call may work
  * later.

@@ -99,6 +99,23 @@ export class SkepError extends Error {
   }
 }
 
+export const isNotFound = (error: unknown): error is SkepError & { readonly code: 'ResourceNotFound' } =>
+  error instanceof SkepError && error.code === 'ResourceNotFound';
+
+/** A `catch` handler that turns `ResourceNotFound` into undefined. */
+export function ignoreNotFound(error: unknown): undefined {
+  if (!isNotFound(error)) throw error;
+}
+
+export const isNoAnswer = (error: unknown): boolean =>
+  error instanceof SkepError && (error.code === 'Unavailable' || error.code === 'Timeout');
+
+export const invalidRequest = (message: string, hint?: string): SkepError =>
+  new SkepError('InvalidRequest', message, { hint });
+
+export const invalidState = (message: string, hint?: string): SkepError =>
+  new SkepError('InvalidStateTransition', message, { hint });
+
 export function isErrorCode(code: unknown): code is ErrorCode {
   return typeof code === 'string' && Object.hasOwn(errorCatalogue, code);
 }

@@ -3,6 +3,7 @@
  * lines are pending, drops some and records how many.
  */
 import { appendFile, rename, stat, truncate } from 'node:fs/promises';
+import { ignoreMissing } from '../core/errno.ts';
 import { messageOf } from '../core/errors.ts';
 import type { Log } from '../log.ts';
 
@@ -131,10 +132,5 @@ class BackgroundFile {
 }
 
 async function sizeOf(path: string): Promise<number> {
-  try {
-    return (await stat(path)).size;
-  } catch (error) {
-    if ((error as NodeJS.ErrnoException).code === 'ENOENT') return 0;
-    throw error;
-  }
+  return (await stat(path).catch(ignoreMissing))?.size ?? 0;
 }

@@ -3,13 +3,12 @@
 import { type ConsoleInfo, type ConsoleList, consoleRuns } from '../../api/cells/console-shapes.ts';
 import { messageOf, SkepError } from '../../base/core/errors.ts';
 import { closeConsole, listConsoles } from '../../client/console-sessions.ts';
-import { allPages } from '../../client/pages.ts';
+import { allHosts } from '../../client/pages.ts';
 import type { CellId } from '../../model/ids.ts';
 import { exitCodes } from '../core/exit-codes.ts';
 import { formatAge } from '../core/format.ts';
 import type { Column } from '../core/table.ts';
-import { parseTarget } from '../core/target.ts';
-import { findLrp, listInstances } from '../names/lookup.ts';
+import { selectInstances } from '../names/lookup.ts';
 import { Command } from '../parsing/command.ts';
 import { withGlobals } from '../parsing/flags.ts';
 import { type Cli, printListing, runCli } from '../session/cli.ts';
@@ -65,8 +64,10 @@ async function list(cli: Cli, name: string | undefined, cell: string | undefined
   if (name !== undefined && cell !== undefined) {
     throw new SkepError('InvalidRequest', 'specify either NAME or --host, not both', { field: '--host' });
   }
-  const wanted = name === undefined ? undefined : await lrpConsoles(cli, name);
-  const cells = wanted?.cells ?? (cell === undefined ? await allCells(cli) : [cell as CellId]);
+  const wanted = name === undefined ? undefined : await selectInstances(cli, name);
+  const cells =
+    wanted?.cells ??
+    (cell === undefined ? (await allHosts(cli)).map(({ presence }) => presence.cellId) : [cell as CellId]);
   const { lists, failed } = await askCells(cli, cells);
   const rows = lists
     .flatMap(({ consoles }) => consoles)
@@ -79,25 +80,6 @@ async function list(cli: Cli, name: string | undefined, cell: string | undefined
     none: 'No open consoles. To open one: skep console NAME',
   });
   return failed === 0 ? exitCodes.done : exitCodes.partial;
-}
-
-async function lrpConsoles(cli: Cli, name: string) {
-  const target = parseTarget(name);
-  const { guid } = (await findLrp(cli, target.name)).desired;
-  const instances = await listInstances(cli, guid);
-  const cells = new Set(instances.flatMap(({ cellId }) => (cellId === undefined ? [] : [cellId])));
-  const exact = target.index === undefined ? undefined : `${guid}/${target.index}`;
-  return {
-    cells: [...cells],
-    isMeant: (shown: string) => (exact === undefined ? shown.startsWith(`${guid}/`) : shown === exact),
-  };
-}
-
-async function allCells({ client, signal }: Cli): Promise<CellId[]> {
-  const views = await allPages((after) =>
-    client.call('listCells', { query: after === undefined ? {} : { after } }, { signal }),
-  );
-  return views.map(({ presence }) => presence.cellId);
 }
 
 /** Reports unresponsive cells on standard error, and still lists the others. */

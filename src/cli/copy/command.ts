@@ -1,6 +1,6 @@
 /** `skep cp`: copies files between this machine and a container. */
 
-import { SkepError } from '../../base/core/errors.ts';
+import { isNotFound, SkepError } from '../../base/core/errors.ts';
 import { formatBytes, plural } from '../../base/core/text.ts';
 import { instanceName } from '../../model/instance-name.ts';
 import { withSidecarName } from '../../model/sidecar-use.ts';
@@ -134,8 +134,7 @@ async function copy(cli: Cli, source: string, target: string, flags: Flags): Pro
     async (error: unknown) => {
       if (container.task !== true && container.sidecar === undefined)
         await refuseStopped(cli, container.target, error);
-      const isMissing = error instanceof SkepError && error.code === 'ResourceNotFound';
-      if (isIn || !isMissing || !/[*?]/.test(remote.path)) throw error;
+      if (isIn || !isNotFound(error) || !/[*?]/.test(remote.path)) throw error;
       throw new SkepError(error.code, error.message, {
         hint: "'skep cp' does not support wildcards: copy the directory, or each file separately",
       });

@@ -4,7 +4,7 @@ import { basename, dirname, join, resolve } from 'node:path';
 import { copyNotices, dataFrameBytes, type FoundPath, tmpfsHint } from '../../api/cells/copy-forward.ts';
 import { LostStream } from '../../api/volumes/backup-asks.ts';
 import { freeing } from '../../base/buffers.ts';
-import { errnoOf } from '../../base/core/errno.ts';
+import { ignoreMissing } from '../../base/core/errno.ts';
 import { messageOf, SkepError } from '../../base/core/errors.ts';
 import { type DataStream, type Notice, openDataStream } from '../../client/copy-forward.ts';
 import type { StreamOptions } from '../../client/urls.ts';
@@ -45,12 +45,8 @@ async function withStream<T>(
   }
 }
 
-const unlessMissing = (error: unknown): undefined => {
-  if (errnoOf(error) !== 'ENOENT') throw error;
-};
-
 export async function localSide(typed: string, follows: boolean): Promise<Side> {
-  const stats = await (follows ? stat : lstat)(typed).catch(unlessMissing);
+  const stats = await (follows ? stat : lstat)(typed).catch(ignoreMissing);
   if (stats === undefined) return { typed, path: resolve(typed), kind: 'missing' };
   if (!stats.isFile() && !stats.isDirectory() && !stats.isSymbolicLink())
     throw new SkepError('InvalidRequest', `${typed} is not a regular file or directory`, {

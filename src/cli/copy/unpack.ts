@@ -22,7 +22,7 @@ import {
 import { dirname, join } from 'node:path';
 import { getSystemErrorMessage } from 'node:util';
 import { freeing } from '../../base/buffers.ts';
-import { errnoOf } from '../../base/core/errno.ts';
+import { ignoreMissing } from '../../base/core/errno.ts';
 import { messageOf, SkepError } from '../../base/core/errors.ts';
 import { type Placement, partsOf } from './core/paths.ts';
 import type { Tally } from './progress.ts';
@@ -70,14 +70,7 @@ export async function unpackEntries(
   }
 }
 
-export async function lstatIfAny(path: string): Promise<Stats | undefined> {
-  try {
-    return await lstat(path);
-  } catch (error) {
-    if (errnoOf(error) === 'ENOENT') return undefined;
-    throw error;
-  }
-}
+export const lstatIfAny = (path: string): Promise<Stats | undefined> => lstat(path).catch(ignoreMissing);
 
 class Stage {
   readonly #top: string;

@@ -3,7 +3,7 @@
 import type { CellView } from '../../api/endpoints.ts';
 import { leavesText } from '../../api/volumes/kept-data.ts';
 import { SkepError } from '../../base/core/errors.ts';
-import { allPages } from '../../client/pages.ts';
+import { allHosts } from '../../client/pages.ts';
 import { defaults } from '../../model/defaults.ts';
 import type { CellId } from '../../model/ids.ts';
 import { isPreparingDrain } from '../../model/pending-drain.ts';
@@ -148,10 +148,7 @@ export async function selectedCells(
       hint: 'to list hosts: skep hosts',
     });
   }
-  const { client, signal } = cli;
-  const views = await allPages((after) =>
-    client.call('listCells', { query: after === undefined ? {} : { after } }, { signal }),
-  );
+  const views = await allHosts(cli);
   const isMeant = ({ presence, spec }: CellView): boolean =>
     isEveryDrain ? spec?.drain !== undefined || isPreparingDrain(spec) : presence.zone === zone;
   const found = views.filter(isMeant).map(({ presence }) => presence.cellId);

@@ -3,12 +3,13 @@
 import { nameAmong } from '../../api/names.ts';
 import type { PlanRequest } from '../../api/status/plan-shapes.ts';
 import { SkepError } from '../../base/core/errors.ts';
+import { allHosts } from '../../client/pages.ts';
 import type { CellId } from '../../model/ids.ts';
 import { Command } from '../parsing/command.ts';
 import { withGlobals } from '../parsing/flags.ts';
 import { type Cli, runCli } from '../session/cli.ts';
 import type { CliProcess } from '../terminal/io.ts';
-import { presentCells, preview } from './preview.ts';
+import { preview } from './preview.ts';
 
 const manual = `
 Simulates the change by running the real scheduler on a copy of the cluster state. The
@@ -42,7 +43,7 @@ function loseCommand(host: CliProcess): Command {
 }
 
 async function lossOf(cli: Cli, names: readonly string[]): Promise<PlanRequest> {
-  const cells = await presentCells(cli);
+  const cells = await allHosts(cli);
   const cellIds: readonly string[] = cells.map(({ presence }) => presence.cellId);
   const zones = new Set(cells.map(({ presence }) => presence.zone));
   const [only] = names;

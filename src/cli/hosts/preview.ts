@@ -1,8 +1,7 @@
 /** Simulates a change with the scheduler. Each function's exit status indicates whether everything fits. */
-import { type CellView } from '../../api/endpoints.ts';
 import { nameAmong } from '../../api/names.ts';
 import { type PlanRequest } from '../../api/status/plan-shapes.ts';
-import { allPages } from '../../client/pages.ts';
+import { allHosts } from '../../client/pages.ts';
 import { type CellId } from '../../model/ids.ts';
 import { exitCodes } from '../core/exit-codes.ts';
 import { findLrp } from '../names/lookup.ts';
@@ -28,13 +27,7 @@ export async function previewDrain(
   names: readonly string[],
   movesVolumes = false,
 ): Promise<number> {
-  const known = (await presentCells(cli)).map(({ presence }) => presence.cellId);
+  const known = (await allHosts(cli)).map(({ presence }) => presence.cellId);
   const cells = names.map((name) => nameAmong('host', name, known) as CellId);
   return await preview(cli, { kind: 'drain', cells }, movesVolumes);
-}
-
-export function presentCells({ client, signal }: Cli): Promise<CellView[]> {
-  return allPages((after) =>
-    client.call('listCells', { query: after === undefined ? {} : { after } }, { signal }),
-  );
 }

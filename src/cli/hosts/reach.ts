@@ -4,7 +4,7 @@ import type { Status } from '../../api/status/status-shapes.ts';
 import { SkepError } from '../../base/core/errors.ts';
 import { didYouMean } from '../../base/core/words.ts';
 import { readText } from '../../base/read-text.ts';
-import { allPages } from '../../client/pages.ts';
+import { allHosts } from '../../client/pages.ts';
 import type { Cli } from '../session/cli.ts';
 import { openLocal, openRemote, type Remote } from '../ssh/ssh.ts';
 import { type ExpectedHost, wrongHost } from './core/wrong-host.ts';
@@ -85,9 +85,7 @@ async function hostNames(
   { servers }: Status,
   trusted: ExpectedHost['trusted'],
 ): Promise<string[]> {
-  const cells = await allPages((after) =>
-    client.call('listCells', { query: after === undefined ? {} : { after } }, { signal }),
-  );
+  const cells = await allHosts({ client, signal });
   const { lost = [] } = await client.call('listCells', { query: { limit: 1 } }, { signal });
   const cellIds = [...cells.map(({ presence }) => presence), ...lost].map(({ cellId }) => cellId);
   return [

@@ -4,7 +4,7 @@ import type { RebootPlan } from '../../api/hosts/upkeep-routes.ts';
 import { SkepError } from '../../base/core/errors.ts';
 import { plural } from '../../base/core/text.ts';
 import { hostBootHere } from '../../base/host-boot.ts';
-import { allPages } from '../../client/pages.ts';
+import { allHosts } from '../../client/pages.ts';
 import type { CellId } from '../../model/ids.ts';
 import { exitCodes } from '../core/exit-codes.ts';
 import { Command, Option } from '../parsing/command.ts';
@@ -137,9 +137,7 @@ interface Survey {
 async function survey(cli: Cli, names: readonly string[]): Promise<Survey> {
   const { client, signal } = cli;
   const status = await client.call('status', {}, { signal });
-  const cells = await allPages((after) =>
-    client.call('listCells', { query: after === undefined ? {} : { after } }, { signal }),
-  );
+  const cells = await allHosts({ client, signal });
   const { lost = [] } = await client.call('listCells', { query: { limit: 1 } }, { signal });
   const drainedOff = lost.filter(({ drained }) => drained?.reason === 'reboot').map(({ cellId }) => cellId);
   const begun =

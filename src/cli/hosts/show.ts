@@ -1,7 +1,6 @@
 /** `skep host show`: shows one cell, its cordon or drain, and what runs on it. */
 
-import type { CellView } from '../../api/endpoints.ts';
-import { SkepError } from '../../base/core/errors.ts';
+import { ignoreNotFound } from '../../base/core/errors.ts';
 import type { CellId } from '../../model/ids.ts';
 import { describeHost, describeOfflineHost } from '../../wording/descriptions/host.ts';
 import { isMesh, printPaths } from '../mesh/paths.ts';
@@ -37,7 +36,10 @@ export function cellShowCommand(host: CliProcess): Command {
 async function show(cli: Cli, id: CellId): Promise<void> {
   const { client, signal } = cli;
   const drain = await client.call('getDrain', { params: { id } }, { signal });
-  const cell = drain.present ? await presentCell(cli, id) : undefined;
+  // The host may disappear between the two requests.
+  const cell = drain.present
+    ? await client.call('getCell', { params: { id } }, cli).catch(ignoreNotFound)
+    : undefined;
   if (isMachineOutput(cli))
     return await printData(cli, {
       cell,
@@ -61,14 +63,4 @@ async function show(cli: Cli, id: CellId): Promise<void> {
   const disks = cell && (await fetchDisks(cli, cell));
   for (const line of disks ? diskLines(disks) : []) cli.print(line);
   for (const line of composeProjectLines(cell && (await fetchComposeProjects(cli, cell)))) cli.print(line);
-}
-
-/** Undefined when the cell disappeared between the two requests. */
-async function presentCell({ client, signal }: Cli, id: CellId): Promise<CellView | undefined> {
-  try {
-    return await client.call('getCell', { params: { id } }, { signal });
-  } catch (error) {
-    if (error instanceof SkepError && error.code === 'ResourceNotFound') return undefined;
-    throw error;
-  }
 }

@@ -1,5 +1,6 @@
 /** The read-only first half of `skep host add`: inspects the hosts and the cluster and builds the plan. */
 import type { KeyObject } from 'node:crypto';
+import { mapConcurrently } from '../../base/core/collections.ts';
 import { messageOf, SkepError } from '../../base/core/errors.ts';
 import { plural } from '../../base/core/text.ts';
 import { isLoopback, splitPort } from '../../model/address.ts';
@@ -71,15 +72,11 @@ export async function forHosts<T extends { readonly destination: string }>(
   work: (host: T) => Promise<void>,
 ): Promise<Refusal[]> {
   const failed = new Map<T, SkepError>();
-  const waiting = hosts.values();
-  async function worker(): Promise<void> {
-    for (const host of waiting) {
-      await work(host).catch((error: unknown) => {
-        failed.set(host, error instanceof SkepError ? error : new SkepError('Internal', messageOf(error)));
-      });
-    }
-  }
-  await Promise.all(Array.from({ length: hostsAtOnce }, worker));
+  await mapConcurrently(hosts, hostsAtOnce, (host) =>
+    work(host).catch((error: unknown) => {
+      failed.set(host, error instanceof SkepError ? error : new SkepError('Internal', messageOf(error)));
+    }),
+  );
   cli.signal.throwIfAborted();
   return hosts.flatMap((host) => {
     const error = failed.get(host);

@@ -2,7 +2,7 @@
 
 import type { LogSearch } from '../../api/logs/log-search.ts';
 import { nameAmong } from '../../api/names.ts';
-import { SkepError } from '../../base/core/errors.ts';
+import { isNotFound, SkepError } from '../../base/core/errors.ts';
 import { allPages } from '../../client/pages.ts';
 import type { ActualLrp } from '../../model/actual-lrp.ts';
 import { lrpNameOf } from '../../model/application-names.ts';
@@ -48,8 +48,6 @@ export const cellOf = (lrp: ActualLrp): string | undefined =>
   lrp.cellId ?? (lrp.crashes?.at(-1) ?? lrp.completed)?.cellId;
 
 const textOf = ({ name, index }: Target): string => (index === undefined ? name : instanceName(name, index));
-const isNotFound = (error: unknown): boolean =>
-  error instanceof SkepError && error.code === 'ResourceNotFound';
 
 /** Throws `ResourceNotFound` if a name matches neither a record nor a stored log. */
 export async function findTargets(

@@ -1,7 +1,7 @@
 /** Finds an application, distinguishing it from an LRP with the same name. */
 
 import type { ApplicationView } from '../../api/applications/application-shapes.ts';
-import { SkepError } from '../../base/core/errors.ts';
+import { ignoreNotFound, SkepError } from '../../base/core/errors.ts';
 import type { ProcessGuid } from '../../model/ids.ts';
 import { type Command } from '../parsing/command.ts';
 import type { Cli } from '../session/cli.ts';
@@ -9,12 +9,7 @@ import type { Cli } from '../session/cli.ts';
 export const findApplication = ({ client, signal }: Cli, name: string): Promise<ApplicationView> =>
   client.call('getApplication', { params: { name } }, { signal });
 
-export function unlessNotFound<T>(answer: Promise<T>): Promise<T | undefined> {
-  return answer.catch((error: unknown) => {
-    if (error instanceof SkepError && error.code === 'ResourceNotFound') return undefined;
-    throw error;
-  });
-}
+export const unlessNotFound = <T>(answer: Promise<T>): Promise<T | undefined> => answer.catch(ignoreNotFound);
 
 export const applicationIfAny = (cli: Cli, name: string): Promise<ApplicationView | undefined> =>
   unlessNotFound(findApplication(cli, name));

@@ -3,7 +3,7 @@
 import type { InstanceView, LrpView } from '../../api/endpoints.ts';
 import { nameAmong } from '../../api/names.ts';
 import type { Status } from '../../api/status/status-shapes.ts';
-import { SkepError } from '../../base/core/errors.ts';
+import { ignoreNotFound, SkepError } from '../../base/core/errors.ts';
 import { someOf } from '../../base/core/text.ts';
 import { didYouMean, nearest } from '../../base/core/words.ts';
 import { allPages } from '../../client/pages.ts';
@@ -13,6 +13,7 @@ import type { ProcessGuid, TaskGuid } from '../../model/ids.ts';
 import { instanceName } from '../../model/instance-name.ts';
 import type { Task } from '../../model/task.ts';
 import { escapeText } from '../core/escape.ts';
+import { parseTarget } from '../core/target.ts';
 import type { Cli } from '../session/cli.ts';
 import { applicationHere, namesApplication } from './application-here.ts';
 import { applicationIfAny } from './find-application.ts';
@@ -166,13 +167,7 @@ export async function findTask(cli: Cli, name: string): Promise<Task> {
 }
 
 async function orUndefined<T>(name: string, ask: () => Promise<T>): Promise<T | undefined> {
-  if (!mayBeGuid(name)) return undefined;
-  try {
-    return await ask();
-  } catch (error) {
-    if (error instanceof SkepError && error.code === 'ResourceNotFound') return undefined;
-    throw error;
-  }
+  return mayBeGuid(name) ? await ask().catch(ignoreNotFound) : undefined;
 }
 
 /**
@@ -202,4 +197,16 @@ export function noSuchInstance(guid: string, index: number, all: readonly Actual
 
 function gone(kind: string, guid: string): never {
   throw new SkepError('ResourceNotFound', `${kind} ${guid} was just removed`);
+}
+
+/** Resolves `NAME` or `NAME/INDEX` to the hosts to query and a filter for the instance names in their responses. */
+export async function selectInstances(cli: Cli, name: string) {
+  const target = parseTarget(name);
+  const { guid } = (await findLrp(cli, target.name)).desired;
+  const instances = await listInstances(cli, guid);
+  const cells = new Set(instances.flatMap(({ cellId }) => (cellId === undefined ? [] : [cellId])));
+  const exact = target.index === undefined ? undefined : `${guid}/${target.index}`;
+  const isMeant = (shown: string): boolean =>
+    exact === undefined ? shown.startsWith(`${guid}/`) : shown === exact;
+  return { cells: [...cells], isMeant };
 }

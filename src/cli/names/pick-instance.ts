@@ -1,5 +1,5 @@
 /** Resolves the target instance or task for `exec`, `attach` and `console`, and opens a stream to it. */
-import { messageOf, SkepError } from '../../base/core/errors.ts';
+import { isNotFound, messageOf, SkepError } from '../../base/core/errors.ts';
 import { instanceName } from '../../model/instance-name.ts';
 import { parseTarget, splitSidecar } from '../core/target.ts';
 import type { Cli } from '../session/cli.ts';
@@ -49,9 +49,9 @@ export async function pickConsole(cli: Cli, text: string): Promise<ConsoleTarget
   try {
     return { target: await pickInstance(cli, text) };
   } catch (error) {
-    if (text.includes('/') || !isUnknown(error)) throw error;
+    if (text.includes('/') || !isNotFound(error)) throw error;
     return await taskNamed(cli, text).catch((other: unknown) => {
-      throw isUnknown(other) ? noneOf(error) : other;
+      throw isNotFound(other) ? noneOf(error) : other;
     });
   }
 }
@@ -64,13 +64,13 @@ export async function pickAnyContainer(
   if (text.startsWith(taskPrefix)) {
     return await pickConsole(cli, text).catch(async (error: unknown) => {
       // An LRP with the name `task` may have a sidecar.
-      const found = isUnknown(error) ? await pickContainer(cli, text).catch(() => undefined) : undefined;
+      const found = isNotFound(error) ? await pickContainer(cli, text).catch(() => undefined) : undefined;
       if (found?.target.startsWith('task/') !== true) throw error;
       return found;
     });
   }
   return await pickContainer(cli, text).catch((error: unknown) => {
-    if (text.includes(':') || !isUnknown(error)) throw error;
+    if (text.includes(':') || !isNotFound(error)) throw error;
     return pickConsole(cli, text);
   });
 }
@@ -78,9 +78,6 @@ export async function pickAnyContainer(
 async function taskNamed(cli: Cli, name: string): Promise<ConsoleTarget> {
   return { target: (await findTask(cli, name)).guid, task: true };
 }
-
-const isUnknown = (error: unknown): error is SkepError =>
-  error instanceof SkepError && error.code === 'ResourceNotFound';
 
 /** Extends the LRP's not-found error to say that no task matches either. */
 const noneOf = ({ message, hint }: SkepError): SkepError =>

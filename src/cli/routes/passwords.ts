@@ -1,7 +1,7 @@
 /** Reads a route's basic auth users. Only password hashes leave this machine. */
 import { createHash, randomBytes } from 'node:crypto';
 import { refuseHash } from '../../api/routes/route-change.ts';
-import { SkepError } from '../../base/core/errors.ts';
+import { invalidRequest } from '../../base/core/errors.ts';
 import { wrongValue } from '../core/quantity.ts';
 import type { Cli } from '../session/cli.ts';
 import { readPassword } from '../session/prompt.ts';
@@ -15,29 +15,30 @@ export interface PasswordFlags {
 }
 
 const userName = /^[\w.@-]{1,64}$/;
-const refusal = (message: string, hint: string): SkepError =>
-  new SkepError('InvalidRequest', message, { hint });
 
 /** Returns null to disable password protection, or undefined to leave it unchanged. */
 export async function usersOf(cli: Cli, { user = [], passwordStdin, htpasswd, password }: PasswordFlags) {
   if (password === false) return null;
   if (passwordStdin === true && user.length !== 1)
-    throw refusal('--password-stdin requires exactly one --user', 'for multiple users, use --htpasswd FILE');
+    throw invalidRequest(
+      '--password-stdin requires exactly one --user',
+      'for multiple users, use --htpasswd FILE',
+    );
   const users =
     htpasswd === undefined ? [] : parseHtpasswd(htpasswd, readFile(cli.io, htpasswd, '--htpasswd'));
   for (const name of user) {
     if (name.includes(':'))
-      throw refusal(
+      throw invalidRequest(
         '--user accepts only a username',
         'enter the password at the prompt, or use --password-stdin',
       );
     if (!userName.test(name))
       throw wrongValue('--user', name, 'a valid username (letters, digits and . _ @ -)');
     if (passwordStdin !== true && cli.io.stdin.isTTY !== true)
-      throw refusal('cannot prompt for a password without a terminal', 'add --password-stdin < FILE');
+      throw invalidRequest('cannot prompt for a password without a terminal', 'add --password-stdin < FILE');
     const typed = await readPassword(cli, `Password for ${name}`);
     if (!/^\P{Cc}{1,100}$/u.test(typed))
-      throw refusal(
+      throw invalidRequest(
         `the password for ${name} must be a single line of 1 to 100 characters`,
         'nothing was changed',
       );
@@ -52,11 +53,11 @@ function parseHtpasswd(file: string, text: string): { name: string; hash: string
     if (/^\s*(#|$)/.test(line)) return [];
     const [name = '', hash] = line.trim().split(':');
     if (hash === undefined || !userName.test(name))
-      throw refusal(`invalid line ${at + 1} in ${file}: expected NAME:HASH`, hint);
+      throw invalidRequest(`invalid line ${at + 1} in ${file}: expected NAME:HASH`, hint);
     refuseHash({ name, hash });
     return { name, hash };
   });
-  if (users.length === 0) throw refusal(`no users found in ${file}`, hint);
+  if (users.length === 0) throw invalidRequest(`no users found in ${file}`, hint);
   return users;
 }
 

@@ -1,7 +1,7 @@
 /** `skep schedule add` and `skep schedule set`. */
 
 import type { RouteInput } from '../../api/endpoints.ts';
-import { SkepError } from '../../base/core/errors.ts';
+import { invalidRequest } from '../../base/core/errors.ts';
 import { type Job, specOfSchedule } from '../../model/schedule.ts';
 import { likeSidecar } from '../../wording/workloads/sidecar-text.ts';
 import { parseDurationMs } from '../core/quantity.ts';
@@ -117,13 +117,10 @@ export function scheduleAddCommand(host: CliProcess): Command {
   return withGlobals(command);
 }
 
-const refusal = (message: string, hint: string): SkepError =>
-  new SkepError('InvalidRequest', message, { hint });
-
 /** Detects an unquoted cron expression, which the shell splits into arguments and glob-expands. */
 function refuseSplitCron(cron: string): void {
   if (/^[\d*,/-]+$/.test(cron))
-    throw refusal(
+    throw invalidRequest(
       `"${cron}" is only the first field of a cron expression`,
       "quote all five fields: '0 3 * * *'",
     );
@@ -133,12 +130,12 @@ function jobOf(cli: Cli, words: readonly string[], flags: AddFlags): Body['job']
   const { like, in: inside, app } = flags;
   const fields = (args: readonly string[]) => ({ ...specOf(cli, flags, args), ...placementOf(flags) });
   if (like !== undefined && inside !== undefined)
-    throw refusal(
+    throw invalidRequest(
       '--like and --in cannot be used together',
       '--like starts a new container, while --in uses a running one',
     );
   if ((like ?? inside) !== undefined && app !== undefined)
-    throw refusal(
+    throw invalidRequest(
       '--app cannot be used here: the job belongs to the same application as its service',
       'remove --app',
     );
@@ -147,18 +144,21 @@ function jobOf(cli: Cli, words: readonly string[], flags: AddFlags): Body['job']
   if (inside !== undefined) {
     const { action, ...others } = fields(words);
     if (Object.keys(others).length > 0 || action?.dir !== undefined)
-      throw refusal(
+      throw invalidRequest(
         '--in uses a running container, so --user is the only container option allowed',
         'to set other container options, use --like instead of --in',
       );
     if (words.length === 0)
-      throw refusal('--in requires a command', `specify the command after "--": --in ${inside} -- COMMAND`);
+      throw invalidRequest(
+        '--in requires a command',
+        `specify the command after "--": --in ${inside} -- COMMAND`,
+      );
     const [service, sidecar] = splitSidecar(inside);
     return { kind: 'in', service, sidecar, args: [...words], user: flags.user };
   }
   const [image, ...args] = words;
   if (image === undefined)
-    throw refusal('no service or image specified', 'add --like SERVICE, --in SERVICE or an image');
+    throw invalidRequest('no service or image specified', 'add --like SERVICE, --in SERVICE or an image');
   return { kind: 'image', task: { image, ...(app !== undefined && { domain: app }), ...fields(args) } };
 }
 
@@ -180,7 +180,7 @@ export function scheduleSetCommand(host: CliProcess): Command {
         const change = { ...timingOf(flags), ...(flags.schedule !== undefined && { cron: flags.schedule }) };
         if (flags.schedule !== undefined) refuseSplitCron(flags.schedule);
         if (Object.keys(change).length + args.length === 0 && flags.image === undefined)
-          throw refusal('no changes specified', 'see: skep schedule set --help');
+          throw invalidRequest('no changes specified', 'see: skep schedule set --help');
         const before = await getSchedule(cli, name);
         const job = withCommand(withImage(before.job, flags.image), args);
         const spec = { ...specOfSchedule(before), ...change, job };
@@ -193,7 +193,7 @@ export function scheduleSetCommand(host: CliProcess): Command {
 function withImage(job: Job, image: string | undefined): Job {
   if (image === undefined) return job;
   if (job.kind === 'image') return { ...job, task: { ...job.task, image } };
-  throw refusal(
+  throw invalidRequest(
     `the job uses the same image as ${job.service}`,
     `to change the image, update the service: skep update ${job.service} --image IMAGE`,
   );

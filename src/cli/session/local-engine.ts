@@ -1,7 +1,7 @@
 /** The engine of the user's `docker` command. The adapter is run/local-engine.ts. */
 
 import type { Layer } from '../../api/applications/container-data.ts';
-import { SkepError } from '../../base/core/errors.ts';
+import { ignoreNotFound, SkepError } from '../../base/core/errors.ts';
 import {
   type Container,
   isPlainContainer,
@@ -59,11 +59,8 @@ export async function readContainers(engine: LocalEngine): Promise<Container[]> 
   const containers: Container[] = [];
   for (const { Id, Labels, State } of await listContainers(engine)) {
     if (!isPlainContainer(Labels) || State === 'created') continue;
-    try {
-      containers.push(await engine.get<Container>(`/containers/${Id}/json`));
-    } catch (error) {
-      if (!(error instanceof SkepError) || error.code !== 'ResourceNotFound') throw error;
-    }
+    const container = await engine.get<Container>(`/containers/${Id}/json`).catch(ignoreNotFound);
+    if (container !== undefined) containers.push(container);
   }
   return containers;
 }

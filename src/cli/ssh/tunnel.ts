@@ -2,6 +2,8 @@
  * The tunnel for contexts whose servers are reachable only over SSH. One host carries the connections to all servers,
  * with failover to the next.
  */
+
+import { abortable } from '../../base/clock.ts';
 import { SkepError } from '../../base/core/errors.ts';
 import type { Tunnel } from '../../client/options.ts';
 import type { Context } from '../core/context.ts';
@@ -48,7 +50,7 @@ export class SshTunnel implements Tunnel {
   }
 
   async ready(signal: AbortSignal): Promise<void> {
-    await untilAborted(this.#open(), signal);
+    await abortable(this.#open(), signal);
   }
 
   connect(address: string): SshStream {
@@ -65,7 +67,7 @@ export class SshTunnel implements Tunnel {
       () => true,
       () => false,
     );
-    return await untilAborted(isTurned, signal);
+    return await abortable(isTurned, signal);
   }
 
   /** Aborts any login in progress. The connection stays open for the next command. */
@@ -136,14 +138,4 @@ export class SshTunnel implements Tunnel {
       await gateway.logIn({ mayAsk: true, connectSeconds: connectSeconds.typing }, signal);
     }
   }
-}
-
-/** Stops waiting on abort, while the work continues for other callers. */
-function untilAborted<T>(work: Promise<T>, signal: AbortSignal): Promise<T> {
-  return new Promise((resolve, reject) => {
-    const stop = (): void => reject(signal.reason as Error);
-    if (signal.aborted) stop();
-    signal.addEventListener('abort', stop, { once: true });
-    work.then(resolve, reject).finally(() => signal.removeEventListener('abort', stop));
-  });
 }

@@ -2,8 +2,6 @@
 
 import type { EventRow } from '../../client/feeds.ts';
 import { retried } from '../../client/retry.ts';
-import { type Line, verbatim } from '../core/escape.ts';
-import { eventLine } from '../core/prose.ts';
 import { parseWhole } from '../core/quantity.ts';
 import { sinceOf } from '../logs/log-flags.ts';
 import { Command } from '../parsing/command.ts';
@@ -11,6 +9,7 @@ import { withGlobals } from '../parsing/flags.ts';
 import { type Cli, isMachineOutput, printData, runCli } from '../session/cli.ts';
 import { retryOptionsOf } from '../session/feeds.ts';
 import type { CliProcess } from '../terminal/io.ts';
+import { formatEvent } from './events.ts';
 
 interface Flags {
   readonly follow?: boolean;
@@ -63,7 +62,7 @@ async function audit(cli: Cli, flags: Flags): Promise<undefined> {
     await printData(cli, meant);
     return undefined;
   }
-  const show = (event: EventRow): void => cli.print(lineOf(cli, event, flags));
+  const show = (event: EventRow): void => cli.print(formatEvent(cli, event, flags));
   for (const event of meant) show(event);
   if (meant.length === 0 && flags.follow !== true)
     cli.note(`No matches in the last ${ordered.length} events.`);
@@ -77,10 +76,4 @@ async function audit(cli: Cli, flags: Flags): Promise<undefined> {
     if (isMeant(event)) show(event);
   }
   return undefined;
-}
-
-function lineOf(cli: Cli, event: EventRow, flags: Flags): Line {
-  if (cli.format === 'jsonl') return verbatim(JSON.stringify(event));
-  if (cli.format === 'name') return event.id;
-  return eventLine(event, flags.utc === true ? undefined : cli.io.offsetMinutes(event.at));
 }

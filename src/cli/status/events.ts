@@ -146,7 +146,7 @@ function noneText(subject: string | undefined, { since, until, host: cell }: Fla
   return about === '' ? 'No events yet.' : `No events${about}. Make sure to use the full name.`;
 }
 
-function formatEvent(cli: Cli, event: Row, flags: Flags): Line {
+export function formatEvent(cli: Cli, event: Row, flags: Pick<Flags, 'utc'>): Line {
   if (cli.format === 'jsonl') return verbatim(JSON.stringify(event));
   if (cli.format === 'name') return event.id;
   return eventLine(event, flags.utc === true ? undefined : cli.io.offsetMinutes(event.at));

@@ -1,16 +1,15 @@
 /** `skep top`: shows current or historical resource usage of cells and instances. */
 
 import { type StatsSample, statsSampleSchema } from '../../api/cells/stats-shapes.ts';
-import { pause, withDeadline } from '../../base/clock.ts';
+import { closeOnAbort, pause, withDeadline } from '../../base/clock.ts';
 import { messageOf, SkepError } from '../../base/core/errors.ts';
-import { allPages } from '../../client/pages.ts';
+import { allHosts } from '../../client/pages.ts';
 import { readData } from '../../client/stream.ts';
 import type { CellId } from '../../model/ids.ts';
 import { escapeText } from '../core/escape.ts';
 import { exitCodes } from '../core/exit-codes.ts';
 import { type Column, renderTable } from '../core/table.ts';
-import { parseTarget } from '../core/target.ts';
-import { findLrp, listInstances, listLrps } from '../names/lookup.ts';
+import { listLrps, selectInstances } from '../names/lookup.ts';
 import { Command } from '../parsing/command.ts';
 import { choiceOption, withGlobals } from '../parsing/flags.ts';
 import { type Cli, isMachineOutput, printListing, runCli } from '../session/cli.ts';
@@ -110,7 +109,7 @@ async function top(cli: Cli, typed: string | undefined, flags: Flags): Promise<n
   if (asksForHistory(flags)) return await topOfHistory(cli, typed, flags);
   const isLive = flags.once !== true && !isMachineOutput(cli) && cli.io.stdout.isTTY === true;
   if (flags.all === true) return await topOfAll(cli, flags.sort, isLive);
-  const wanted = name === 'cells' ? await wholeCells(cli) : await instancesOf(cli, name);
+  const wanted = name === 'cells' ? await wholeCells(cli) : await selectInstances(cli, name);
   if (wanted.cells.length > maxCells) {
     const message = `too many hosts to show at once (${wanted.cells.length}, maximum ${maxCells})`;
     throw new SkepError('InvalidRequest', message, { hint: 'specify a service: skep top NAME' });
@@ -118,22 +117,9 @@ async function top(cli: Cli, typed: string | undefined, flags: Flags): Promise<n
   return isLive ? await watch(cli, wanted, flags.sort) : await once(cli, wanted, flags.sort);
 }
 
-async function wholeCells({ client, signal }: Cli): Promise<Wanted> {
-  const views = await allPages((after) =>
-    client.call('listCells', { query: after === undefined ? {} : { after } }, { signal }),
-  );
+async function wholeCells(cli: Cli): Promise<Wanted> {
+  const views = await allHosts(cli);
   return { cells: views.map(({ presence }) => presence.cellId), isMeant: undefined };
-}
-
-async function instancesOf(cli: Cli, name: string): Promise<Wanted> {
-  const target = parseTarget(name);
-  const { guid } = (await findLrp(cli, target.name)).desired;
-  const instances = await listInstances(cli, guid);
-  const cells = new Set(instances.flatMap(({ cellId }) => (cellId === undefined ? [] : [cellId])));
-  const exact = target.index === undefined ? undefined : `${guid}/${target.index}`;
-  const isMeant = (shown: string): boolean =>
-    exact === undefined ? shown.startsWith(`${guid}/`) : shown === exact;
-  return { cells: [...cells], isMeant };
 }
 
 async function once(cli: Cli, wanted: Wanted, order: TopOrder): Promise<number> {
@@ -225,13 +211,11 @@ function picture(
 
 async function* samplesOf({ client }: Cli, cell: CellId, signal: AbortSignal): AsyncGenerator<StatsSample> {
   const socket = await client.openStream({ kind: 'stats', cell }, { signal });
-  const stop = (): void => socket.close();
-  signal.addEventListener('abort', stop, { once: true });
+  const close = closeOnAbort(signal, () => socket.close());
   try {
     yield* readData(socket, statsSampleSchema);
   } finally {
-    signal.removeEventListener('abort', stop);
-    socket.close();
+    close();
   }
 }
 

@@ -6,7 +6,7 @@
 import { type UpgradeOrder, type UpgradeReport, upgradeReportSchema } from '../../api/auth/server-shapes.ts';
 import type { CellView } from '../../api/endpoints.ts';
 import { withDeadline } from '../../base/clock.ts';
-import { messageOf, SkepError } from '../../base/core/errors.ts';
+import { ignoreNotFound, messageOf, SkepError } from '../../base/core/errors.ts';
 import { plural, someOf } from '../../base/core/text.ts';
 import type { Socket } from '../../base/socket.ts';
 import { allPages } from '../../client/pages.ts';
@@ -206,13 +206,9 @@ async function generationsOf(
 ): Promise<ReadonlyMap<string, number>> {
   const found = new Map<string, number>();
   for (const guid of guids) {
-    try {
-      const params = { guid: guid as ProcessGuid };
-      const { desired } = await client.call('getLrp', { params }, { signal });
-      found.set(guid, desired.generation);
-    } catch (error) {
-      if (!(error instanceof SkepError) || error.code !== 'ResourceNotFound') throw error;
-    }
+    const params = { guid: guid as ProcessGuid };
+    const view = await client.call('getLrp', { params }, { signal }).catch(ignoreNotFound);
+    if (view !== undefined) found.set(guid, view.desired.generation);
   }
   return found;
 }

@@ -12,14 +12,12 @@ import {
   type UploadStep,
 } from '../../model/step-tree.ts';
 import { type Command } from '../parsing/command.ts';
+import { collect } from '../parsing/flags.ts';
 
 export interface StepFlags {
   readonly download?: readonly string[];
   readonly setup?: readonly string[];
 }
-
-/** Values are parsed later, because Commander echoes invalid values and a URL may contain a secret. */
-const collect = (text: string, before: readonly string[] = []) => [...before, text];
 
 export const withStepFlags = (command: Command): Command =>
   command

@@ -2,7 +2,7 @@
 
 import type { ApplicationPlan } from '../../api/applications/application-shapes.ts';
 import type { Survey } from '../../api/applications/foreign-shapes.ts';
-import { SkepError } from '../../base/core/errors.ts';
+import { invalidState } from '../../base/core/errors.ts';
 import type { ApplicationSpec } from '../../model/application.ts';
 import { isWithin } from '../../model/host-mounts.ts';
 import type { CellId } from '../../model/ids.ts';
@@ -51,9 +51,6 @@ export interface TakeOverFacts {
 
 export const titleOf = ({ names }: Old): string => names.join(', ');
 
-const refusal = (message: string, hint: string): SkepError =>
-  new SkepError('InvalidStateTransition', message, { hint });
-
 const cellAt = ({ survey: { cells } }: TakeOverFacts, place: string) =>
   cells.find(({ cellId }) => cellId === place) ??
   cells.find(({ nodeId, hostname }) => nodeId === place || hostname === place);
@@ -74,7 +71,7 @@ export function refuseUnseenData(facts: TakeOverFacts): void {
     const place = old.places.find((one) => cellAt(facts, one) === undefined);
     if (entry === undefined || place === undefined) continue;
     const host = hostAt(facts, place);
-    throw refusal(
+    throw invalidState(
       `${titleOf(old)} uses Docker volume ${entry.adopt} on ${host}, but no Skep agent is responding on that host`,
       `install Skep on ${host}, or start its agent. To start without that data, use --empty ${entry.name}`,
     );
@@ -99,7 +96,7 @@ export function refuseMovedVolumes(
     .map(volumeText);
   if (moved.length === 0) return;
 
-  throw refusal(
+  throw invalidState(
     `the project's data is on ${hosted.host}, but an earlier deployment left ${moved.join(', ')} on another host`,
     `if you no longer need that earlier data, delete it and try again: skep volume rm ${moved.join(' ')}`,
   );
@@ -121,13 +118,13 @@ export function refuseTakeOver(facts: TakeOverFacts, plan: ApplicationPlan): voi
   for (const old of pendingServices(facts)) {
     const doomed = old.containers.find(({ HostConfig, State }) => HostConfig.AutoRemove && State.Running);
     if (doomed !== undefined)
-      throw refusal(
+      throw invalidState(
         `container ${nameOf(doomed)} was started with --rm, so stopping it would remove it and prevent a rollback`,
         'stop the container manually, then run: skep up',
       );
     const unplaced = plan.services.find(({ name }) => name === old.key)?.unplaced[0];
     if (unplaced !== undefined)
-      throw refusal(
+      throw invalidState(
         `the new ${old.key} cannot be scheduled: ${unplaced.refusal.message}`,
         unplaced.refusal.change ?? 'preview the plan without --take-over',
       );
@@ -143,7 +140,7 @@ export function refuseTakeOver(facts: TakeOverFacts, plan: ApplicationPlan): voi
     }
   }
   const proxy = bypassOf(facts);
-  if (proxy !== undefined && !proxy.isMesh) throw refusal(proxy.text, proxy.hint);
+  if (proxy !== undefined && !proxy.isMesh) throw invalidState(proxy.text, proxy.hint);
   const ours = own.flatMap(({ names }) => names);
   for (const { cellId, volumes } of survey.cells) {
     for (const { name, users, set } of volumes) {
@@ -154,7 +151,7 @@ export function refuseTakeOver(facts: TakeOverFacts, plan: ApplicationPlan): voi
         );
       const stranger = users.map((user) => user.service ?? user.name).find((user) => !ours.includes(user));
       if (isAdopted && stranger !== undefined)
-        throw refusal(
+        throw invalidState(
           `${stranger} is using Docker volume ${name} on ${cellId}, but is not part of this migration`,
           'stop that container first, or add it to the Compose file',
         );
@@ -202,7 +199,7 @@ function refuseVolume(facts: TakeOverFacts, plan: ApplicationPlan, old: Old, mou
   ];
   const [other] = records;
   if (other === undefined || cells.length === 0 || homes.some(({ cellId }) => cells.includes(cellId))) return;
-  throw refusal(
+  throw invalidState(
     `${titleOf(old)} writes to Docker volume ${mount.source}, but volume ${volumeText(other)} contains different data`,
     other.adopted && !other.owner
       ? `the Skep volume has the current data. To keep it, add --empty ${entry.name}`
@@ -238,7 +235,7 @@ function refuseFolder(facts: TakeOverFacts, plan: ApplicationPlan, old: Old, mou
     .find(({ name }) => name === old.key)
     ?.moves.find(({ to }) => !cells.some((cell) => cell?.cellId === to));
   if (move === undefined || lrp?.everyCell === true || cells.length === 0) return;
-  throw refusal(
+  throw invalidState(
     `${titleOf(old)} stores data in host directory ${mount.source}, but its replacement would run on ${move.to}`,
     `add this placement constraint to ${old.key}: node.hostname == ${cells[0]?.cellId ?? 'HOST'}`,
   );
@@ -254,7 +251,7 @@ function refuseLeftData(
     source === ''
       ? 'an anonymous volume that Swarm deletes when it stops'
       : `${isVolume ? 'the Docker volume ' : ''}${source}`;
-  throw refusal(
+  throw invalidState(
     `${titleOf(old)} stores ${target} in ${where}, but the new ${old.key} would start without that data`,
     `${source === '' ? 'copy the data into a named volume' : "add the mount to the Compose file, as 'skep import' does"}. To continue without the data, add --delete-data`,
   );

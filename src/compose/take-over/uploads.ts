@@ -1,6 +1,6 @@
 /** Skep uploads project files from the client and mounts them read-only, so they cannot replace a writable mount. */
 
-import { SkepError } from '../../base/core/errors.ts';
+import { invalidState } from '../../base/core/errors.ts';
 import { someOf } from '../../base/core/text.ts';
 import { pathOf, usesOf } from '../../model/secret-use.ts';
 import { cleanPath } from '../read/paths.ts';
@@ -8,8 +8,6 @@ import type { Project } from '../read/project.ts';
 import { cut } from '../translate/location.ts';
 import { memberFor } from './order.ts';
 import { pendingServices, type TakeOverFacts } from './review.ts';
-
-const refusal = (message: string, hint: string) => new SkepError('InvalidStateTransition', message, { hint });
 
 /** Whether the file mounts this path read-write, directly or through `volumes_from`. */
 function isWritableInFile(project: Project, key: string, path: string, seen = new Set<string>()): boolean {
@@ -49,7 +47,7 @@ export function refuseUploadedData(
   const [first] = writable;
   if (first !== undefined) {
     const mounts = [...new Set(writable.map(({ key, target }) => `${target} in ${key}`))];
-    throw refusal(
+    throw invalidState(
       `Skep mounts project files read-only, but these are writable: ${someOf(mounts, 10)}`,
       `add :ro to each mount that is only read. To keep one writable, use its absolute path, as in ${first.source}:${first.target}`,
     );
@@ -59,7 +57,7 @@ export function refuseUploadedData(
   for (const { key, source, upload } of replaced) {
     const content = spec.secrets.find(({ kind, name }) => kind === upload.kind && name === upload.name);
     if (!upload.folder && content?.base64 !== undefined && matchesHost(source, content.base64)) continue;
-    throw refusal(
+    throw invalidState(
       `${key} may have written to ${source} on ${hosted.host}, which your copy would replace`,
       `${upload.folder ? 'mount the directory read-write, so that its data is copied' : `copy the file from ${hosted.host}`}. To use your copy anyway, add --delete-data`,
     );

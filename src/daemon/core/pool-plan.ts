@@ -1,5 +1,5 @@
 /** Decides what `skep host storage` does on a host, or why it refuses. */
-import { SkepError } from '../../base/core/errors.ts';
+import { invalidState } from '../../base/core/errors.ts';
 import { formatBytes, shellWord, someOf } from '../../base/core/text.ts';
 import { loopFileCost, type PoolRecord, type PoolRequest } from '../../model/storage-pool.ts';
 
@@ -42,9 +42,6 @@ export interface PoolFacts {
   readonly users: readonly VolumeUser[];
 }
 
-export const refusal = (message: string, hint: string): SkepError =>
-  new SkepError('InvalidStateTransition', message, { hint });
-
 /** Returns the steps to show to the user. Throws if the request is unsafe. */
 export function planPool(facts: PoolFacts, request: PoolRequest): string[] {
   const { record, volumes, volumeBytes, dockerVolumes, users } = facts;
@@ -53,7 +50,7 @@ export function planPool(facts: PoolFacts, request: PoolRequest): string[] {
   const bytes = 'device' in request ? (facts.device?.bytes ?? 0) : request.bytes;
   const needed = Math.max(gibibyte, volumeBytes && (facts.usedBytes + volumeBytes) / (1 - minFreeShare));
   if (bytes < needed)
-    throw refusal(
+    throw invalidState(
       `a pool of ${formatBytes(bytes)} is too small`,
       `use at least ${Math.ceil(needed / gibibyte)}G, so that the volumes fit with 20% to spare`,
     );
@@ -77,21 +74,24 @@ export function planPool(facts: PoolFacts, request: PoolRequest): string[] {
 
 function planFile({ host, file, record, disk, fileBytes, reservedBytes }: PoolFacts, bytes: number): string {
   if (record?.isActive && record.device !== undefined)
-    throw refusal(
+    throw invalidState(
       `the pool of ${host} is on a device`,
       `enlarge the device, then run: skep host storage ${host} --device ${shellWord(record.device)}`,
     );
   if (record?.isActive && bytes < fileBytes)
-    throw refusal(`the pool has ${formatBytes(fileBytes)}, and XFS cannot shrink`, 'specify a larger size');
+    throw invalidState(
+      `the pool has ${formatBytes(fileBytes)}, and XFS cannot shrink`,
+      'specify a larger size',
+    );
   if (disk.type !== 'ext4')
-    throw refusal(
+    throw invalidState(
       `a loop file requires ext4, but ${file} would be on ${disk.type}`,
       'use a spare disk with --device',
     );
 
   const maxBytes = reservedBytes + disk.freeBytes - minFreeShare * disk.totalBytes;
   if (bytes > Math.max(maxBytes, reservedBytes))
-    throw refusal(
+    throw invalidState(
       `a pool of ${formatBytes(bytes)} would leave less than 20% of the disk free`,
       maxBytes >= fileBytes + gibibyte
         ? `use at most ${Math.floor(maxBytes / gibibyte)}G, or free up disk space`
@@ -106,15 +106,15 @@ function planFile({ host, file, record, disk, fileBytes, reservedBytes }: PoolFa
 
 function planDevice({ host, record, device }: PoolFacts, path: string): string {
   if (record?.isActive && record.file !== undefined)
-    throw refusal(`${host} already has a pool in ${record.file}`, 'use --size to grow it');
+    throw invalidState(`${host} already has a pool in ${record.file}`, 'use --size to grow it');
   if (device === undefined)
-    throw refusal(`${path} is not a block device`, `list the disks of ${host} with lsblk`);
+    throw invalidState(`${path} is not a block device`, `list the disks of ${host} with lsblk`);
 
   const { signatures, isBusy, bytes } = device;
   const isPool = signatures.length === 1 && signatures[0]?.uuid === record?.uuid;
   if (record?.isActive) {
     if (isPool) return `grow the pool to fill ${path} (${formatBytes(bytes)}) while it is in use`;
-    throw refusal(
+    throw invalidState(
       `${host} already has a pool on another device`,
       `to find it, run on ${host}: findfs UUID=${record.uuid}`,
     );
@@ -122,9 +122,9 @@ function planDevice({ host, record, device }: PoolFacts, path: string): string {
   if (isPool) return `continue with the unfinished pool on ${path}`;
 
   if (isBusy)
-    throw refusal(`${path} is in use, partitioned or read-only`, 'choose an unused disk or partition');
+    throw invalidState(`${path} is in use, partitioned or read-only`, 'choose an unused disk or partition');
   if (signatures.length > 0)
-    throw refusal(
+    throw invalidState(
       `${path} is not empty: it has a signature of type ${signatures[0]?.type}`,
       'choose an empty device. If you no longer need its data, erase it with wipefs first',
     );
@@ -134,14 +134,14 @@ function planDevice({ host, record, device }: PoolFacts, path: string): string {
 export function requireStoppable(users: readonly VolumeUser[]): void {
   for (const { name, role, volume } of users) {
     if (role === 'unmanaged')
-      throw refusal(
+      throw invalidState(
         `container ${name} uses volume ${volume}, but Skep does not manage it`,
         'stop that container first',
       );
     if (role === 'task')
-      throw refusal(`task ${name} is using volume ${volume}`, 'try again when it has finished');
+      throw invalidState(`task ${name} is using volume ${volume}`, 'try again when it has finished');
     if (role === 'primary')
-      throw refusal(
+      throw invalidState(
         `${name} is a mirrored database, and would fail over while its volume is copied`,
         `stop it with 'skep stop ${name}', or switch over to another host first: skep volume move ${volume} HOST`,
       );

@@ -2,13 +2,13 @@
 
 import { realpath } from 'node:fs/promises';
 import { runFile } from '../../agent/host/run-file.ts';
-import { SkepError } from '../../base/core/errors.ts';
+import { invalidState, SkepError } from '../../base/core/errors.ts';
 import { someOf } from '../../base/core/text.ts';
 import { silentLog } from '../../base/log.ts';
 import { systemClock } from '../../base/node/system-clock.ts';
 import { isWithin } from '../../model/host-mounts.ts';
 import { defaultConfigPath } from '../agent-config-file.ts';
-import { refusal, requireStoppable, type VolumeUser } from '../core/pool-plan.ts';
+import { requireStoppable, type VolumeUser } from '../core/pool-plan.ts';
 import { scriptPath } from '../script-path.ts';
 import { type PoolHost, run, succeeds } from './pool-host.ts';
 import { listSources, type Source } from './sources.ts';
@@ -122,7 +122,7 @@ export async function requireStopped(host: PoolHost, sources: readonly Source[])
   const isAgentUp = await succeeds(run('systemctl', 'is-active', 'skep.service'));
   const running = isAgentUp ? 'the agent' : (await findUsers(host, sources))[0]?.name;
   if (running !== undefined)
-    throw refusal(
+    throw invalidState(
       `${running} was running during the final copy, so the volumes were not moved`,
       'run the same command again',
     );

@@ -2,8 +2,9 @@
 import { constants, existsSync, lstatSync, statfsSync, statSync } from 'node:fs';
 import { open } from 'node:fs/promises';
 import { dirname } from 'node:path';
+import { invalidState } from '../../base/core/errors.ts';
 import type { PoolRecord, PoolRequest } from '../../model/storage-pool.ts';
-import { type DeviceFacts, type PoolFacts, refusal } from '../core/pool-plan.ts';
+import { type DeviceFacts, type PoolFacts } from '../core/pool-plan.ts';
 import { findUsers } from './downtime.ts';
 import { findDevice, isMountPoint, type PoolHost, readUuid, run, succeeds } from './pool-host.ts';
 import { listSources } from './sources.ts';
@@ -41,7 +42,7 @@ export async function inspectHost(host: PoolHost, request: PoolRequest): Promise
 export async function requireMounted({ root, config }: PoolHost, { uuid }: PoolRecord): Promise<void> {
   const device = await findDevice(root);
   if (device === undefined || (await readUuid(device)) !== uuid)
-    throw refusal(
+    throw invalidState(
       `the pool is not mounted at ${root}`,
       `on ${config.name}, find the cause with 'journalctl -u skep-pool', then run: systemctl restart skep`,
     );
@@ -52,23 +53,23 @@ async function requireConvertible(host: PoolHost, record: PoolRecord | undefined
   const byHand = 'mount an XFS file system yourself, and set cell.volumeDir';
 
   if (!config.cell.enabled)
-    throw refusal(`${config.name} does not run containers`, 'choose a host that stores volumes');
+    throw invalidState(`${config.name} does not run containers`, 'choose a host that stores volumes');
   if (!(await succeeds(run('systemctl', 'is-enabled', 'skep.service'))))
-    throw refusal('a storage pool requires an agent that systemd starts', byHand);
+    throw invalidState('a storage pool requires an agent that systemd starts', byHand);
   if (record === undefined && existsSync(directory))
-    throw refusal(
+    throw invalidState(
       `${directory} exists, but ${host.recordPath} is missing`,
       'it may contain data. Move it away first',
     );
   if ((await host.volumes().disk()).canSnapshot)
-    throw refusal(`${root} already supports snapshots`, 'this host does not need a pool');
+    throw invalidState(`${root} already supports snapshots`, 'this host does not need a pool');
 
   // The path goes into a unit file.
-  if (!/^[\w./-]+$/.test(root)) throw refusal(`the path ${root} contains special characters`, byHand);
+  if (!/^[\w./-]+$/.test(root)) throw invalidState(`the path ${root} contains special characters`, byHand);
   const mounts = (await run('findmnt', '--list', '--noheadings', '--output=TARGET')).split('\n');
   const isLink = lstatSync(root, { throwIfNoEntry: false })?.isSymbolicLink();
   if (isLink || (await isMountPoint(root)) || mounts.some((path) => path.startsWith(`${root}/`)))
-    throw refusal(
+    throw invalidState(
       `${root} cannot be moved aside, because it is a symlink, or is or contains a mount point`,
       'move the volumes to a subdirectory of their disk, and set cell.volumeDir to it',
     );

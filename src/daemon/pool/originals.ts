@@ -1,8 +1,8 @@
 /** Deletes the data that was kept when the volumes moved into the pool. */
 import { existsSync } from 'node:fs';
+import { invalidState } from '../../base/core/errors.ts';
 import { formatBytes } from '../../base/core/text.ts';
 import { keeperOf } from '../../model/docker-volume.ts';
-import { refusal } from '../core/pool-plan.ts';
 import { runEngine } from './downtime.ts';
 import { requireMounted } from './inspect.ts';
 import { type PoolHost, run, succeeds } from './pool-host.ts';
@@ -11,7 +11,7 @@ import { type PoolHost, run, succeeds } from './pool-host.ts';
 export async function planDeletion(host: PoolHost): Promise<string[]> {
   const record = host.readRecord();
   if (!record?.isActive)
-    throw refusal(
+    throw invalidState(
       `the volumes of ${host.config.name} are not in a pool`,
       'move them first, with --size or --device',
     );

@@ -5,7 +5,7 @@ import { join, resolve } from 'node:path';
 import { inferPoolRecord } from '../../agent/host/pool-status.ts';
 import { volumeDirectories } from '../../agent/host/volume-directories.ts';
 import type { VolumeDirectories } from '../../agent/volumes/directories.ts';
-import { messageOf, SkepError } from '../../base/core/errors.ts';
+import { invalidState, messageOf, SkepError } from '../../base/core/errors.ts';
 import { readJson } from '../../base/core/read-json.ts';
 import { writeDurably } from '../../base/durable.ts';
 import { systemClock } from '../../base/node/system-clock.ts';
@@ -13,7 +13,6 @@ import { outputOfFailure, runShortProgram } from '../../base/short-program.ts';
 import { type PoolRecord, poolPaths, poolRecordName, poolRecordSchema } from '../../model/storage-pool.ts';
 import { remountHint } from '../../wording/volumes/storage-pool.ts';
 import type { AgentConfig } from '../core/agent-config.ts';
-import { refusal } from '../core/pool-plan.ts';
 
 const programDeadlineMs = 60 * 60_000;
 
@@ -66,7 +65,7 @@ export class PoolHost {
 
     const record = readJson(poolRecordSchema, readFileSync(this.recordPath, 'utf8')) ?? this.#inferred;
     if (record === undefined)
-      throw refusal(`${this.recordPath} is damaged, and the pool is not mounted`, remountHint);
+      throw invalidState(`${this.recordPath} is damaged, and the pool is not mounted`, remountHint);
     if (record.isActive || !existsSync(this.originals)) return record;
     return { ...record, isActive: true, originals: [this.originals] };
   }

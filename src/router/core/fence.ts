@@ -1,5 +1,7 @@
 /** The rules that fence containers. On the bridge, they also cover traffic between containers on one host. */
 
+import { ipv4Number } from '../../model/ipv4-range.ts';
+
 /** Replaces the fence in one transaction. It has its own table, so it survives reloads of the service rules. */
 export function fenceText(addresses: readonly string[], table: string): string {
   const reset = `table bridge ${table}\ndelete table bridge ${table}\n`;
@@ -29,20 +31,17 @@ export interface Link {
 const priorities = { 'skep-fence': 7401, 'skep-gate': 7402 } as const;
 export type FenceTable = keyof typeof priorities;
 
-const numberOf = (address: string): number =>
-  address.split('.').reduce((sum, part) => sum * 256 + Number(part), 0);
-
 const isOnLink = ({ addr_info: own = [] }: Link, address: string): boolean =>
   own.some(
     ({ family, local, prefixlen }) =>
-      family === 'inet' && (numberOf(local) ^ numberOf(address)) >>> (32 - prefixlen) === 0,
+      family === 'inet' && (ipv4Number(local) ^ ipv4Number(address)) >>> (32 - prefixlen) === 0,
   );
 
 /** Classic BPF that drops IPv4 frames from or to the addresses. Unlike u32 or flower, it needs no action module. */
 function dropProgram(addresses: readonly string[]): string {
   const [source, destination] = [26, 30];
   const load = (offset: number) => `32 0 0 ${offset}`;
-  const skipUnless = (address: string) => `21 0 1 ${numberOf(address)}`;
+  const skipUnless = (address: string) => `21 0 1 ${ipv4Number(address)}`;
   const [drop, pass] = ['6 0 0 2', `6 0 0 ${2 ** 32 - 1}`];
 
   const checks = addresses.flatMap((address) => [skipUnless(address), drop]);

@@ -8,6 +8,7 @@ import type {
   ListedService,
   ServicesMessage,
 } from '../../api/networking/service-list.ts';
+import { setOrDelete } from '../../base/core/collections.ts';
 import type { CellId, ProcessGuid } from '../../model/ids.ts';
 
 /**
@@ -234,11 +235,6 @@ function withInstances(service: ListedService, { instances, gone }: ChangedInsta
 /** Sorts by index, then by guid, since an index can have both an old and a new instance. */
 const byIndex = (a: ListedService['instances'][number], b: ListedService['instances'][number]): number =>
   a.index - b.index || (a.instanceGuid < b.instanceGuid ? -1 : 1);
-
-function setOrDelete<K, V>(map: Map<K, V>, key: K, value: V | undefined): void {
-  if (value === undefined) map.delete(key);
-  else map.set(key, value);
-}
 
 /** Deep equality for JSON values. Optimized, because it runs on every service from every server. */
 function isEqual(a: unknown, b: unknown): boolean {

@@ -2,6 +2,8 @@
  * Generates the nftables rules, all in one table. `network.sh` adds the routes and addresses. See
  * docs/internals/architecture.md for the design.
  */
+
+import { appendTo } from '../../base/core/collections.ts';
 import { ipv4Halves, ipv4Range, ipv4RangeText } from '../../model/ipv4-range.ts';
 import { meshInterface } from '../../model/mesh.ts';
 import { alivePort, namePort, triedPorts } from '../../model/reserved-ports.ts';
@@ -224,9 +226,9 @@ export function* changeSteps(
       else chains.push(chainText(element, after.split('\n')));
       continue;
     }
-    if (before !== undefined) put(removed, set, element);
+    if (before !== undefined) appendTo(removed, set, element);
     if (after === undefined) continue;
-    put(added, set, after === '' ? element : `${element} : ${after}`);
+    appendTo(added, set, after === '' ? element : `${element} : ${after}`);
     const picker = after.slice(5);
     if (!(picker.startsWith('tcp-') || picker.startsWith('udp-')) || pickers.has(picker)) continue;
     pickers.add(picker);
@@ -234,12 +236,6 @@ export function* changeSteps(
   }
   const parts = [elementText('delete', removed), oldChains, newPickers, chains, elementText('add', added)];
   return parts.flat().join('');
-}
-
-function put(lists: Map<string, string[]>, set: string, element: string): void {
-  const list = lists.get(set);
-  if (list === undefined) lists.set(set, [element]);
-  else list.push(element);
 }
 
 const elementText = (verb: string, lists: ReadonlyMap<string, readonly string[]>): string[] =>

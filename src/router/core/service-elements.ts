@@ -1,6 +1,7 @@
 /** Builds the nftables elements for services, published ports, containers and networks. */
 
 import type { ListedCell, ListedInstance, ListedService } from '../../api/networking/service-list.ts';
+import { appendTo } from '../../base/core/collections.ts';
 import type { CellId } from '../../model/ids.ts';
 import { isIpv4 } from '../../model/ip.ts';
 import {
@@ -116,9 +117,7 @@ function serve(
       const target = targetOf(instance, port, view);
       if (target === undefined) continue;
       const key = `${port.protocol} . ${port.containerPort}`;
-      const list = targets.get(key);
-      if (list === undefined) targets.set(key, [target]);
-      else list.push(target);
+      appendTo(targets, key, target);
     }
   }
   for (const [key, list] of targets) {

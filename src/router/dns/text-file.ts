@@ -5,6 +5,7 @@
 
 import { chmod, mkdir, readFile, stat } from 'node:fs/promises';
 import { basename, dirname, join } from 'node:path';
+import { ignoreMissing } from '../../base/core/errno.ts';
 import { writeDurably } from '../../base/durable.ts';
 
 /** Serializes writes, so each compares against the previous one's result. */
@@ -27,10 +28,7 @@ async function replace(path: string, text: string): Promise<boolean> {
 
 /** Undefined when there is no such file. */
 export async function readText(path: string): Promise<string | undefined> {
-  return await readFile(path, 'utf8').catch((error: NodeJS.ErrnoException) => {
-    if (error.code === 'ENOENT') return undefined;
-    throw error;
-  });
+  return await readFile(path, 'utf8').catch(ignoreMissing);
 }
 
 /** Creates a world-readable directory. */

@@ -278,13 +278,9 @@ export function rejectedEvents(unplaced: readonly Unplaced[], now: Millis): Clus
 
 /** Merges identical entries for the same LRP into one event. */
 function together(lines: readonly Line[], now: Millis): ClusterEvent[] {
-  const groups = new Map<string, Line[]>();
-  for (const line of lines) {
-    const key = [line.type, line.guid, line.cellId ?? '', line.text, line.facts?.isOld].join('\n');
-    const group = groups.get(key);
-    if (group === undefined) groups.set(key, [line]);
-    else group.push(line);
-  }
+  const groups = Map.groupBy(lines, (line) =>
+    [line.type, line.guid, line.cellId ?? '', line.text, line.facts?.isOld].join('\n'),
+  );
   return [...groups.values()].map((group) => {
     const { type, guid, text, cellId, cause } = group[0] as Line;
     const indexes = group.flatMap(({ index }) => (index === undefined ? [] : [index]));

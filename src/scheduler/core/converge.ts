@@ -3,6 +3,7 @@
  * the same decisions.
  */
 
+import { allAtOnce } from '../../base/core/steps.ts';
 import type { LrpWork, Work } from '../../model/auction.ts';
 import { defaults } from '../../model/defaults.ts';
 import { type DesiredLrp, isWanted, wantedIndexes } from '../../model/desired-lrp.ts';
@@ -59,13 +60,7 @@ interface Collected {
 /** Indexes per step, which takes about 25 ms of CPU time. */
 const indexesPerStep = 10_000;
 
-export function converge(input: ConvergeInput): ConvergeResult {
-  const steps = convergeSteps(input);
-  for (;;) {
-    const step = steps.next();
-    if (step.done === true) return step.value;
-  }
-}
+export const converge = (input: ConvergeInput): ConvergeResult => allAtOnce(convergeSteps(input));
 
 /**
  * Like `converge`, but yields so that a server with 250,000 instances stays responsive. The state may safely change

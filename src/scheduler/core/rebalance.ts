@@ -6,6 +6,7 @@
  * share a cell or zone. 0 is perfectly even.
  */
 
+import { appendTo } from '../../base/core/collections.ts';
 import { allAtOnce } from '../../base/core/steps.ts';
 import type { AuctionCell, LrpWork } from '../../model/auction.ts';
 import type { CellId, Millis, ProcessGuid } from '../../model/ids.ts';
@@ -122,9 +123,7 @@ function movableBy(
         hasFilesOf(state.cells.get(cellId)?.value, ref.guid, ref.index)
       )
         continue;
-      const list = byGuid.get(work.guid);
-      if (list === undefined) byGuid.set(work.guid, [heed(work)]);
-      else list.push(heed(work));
+      appendTo(byGuid, work.guid, heed(work));
     }
     for (const list of byGuid.values()) list.sort((a, b) => a.index - b.index);
     return byGuid;

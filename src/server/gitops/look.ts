@@ -3,7 +3,7 @@
 import type { ApplicationPlan } from '../../api/applications/application-shapes.ts';
 import type { CheckoutRequest } from '../../api/gitops/checkout.ts';
 import { cleanLine } from '../../base/core/clean-text.ts';
-import { messageOf, SkepError } from '../../base/core/errors.ts';
+import { isNotFound, messageOf, SkepError } from '../../base/core/errors.ts';
 import type { ApplicationSpec } from '../../model/application.ts';
 import { type Follow, type Head, shortCommit } from '../../model/follow.ts';
 import { headMessage, ignoredFilesText } from '../../wording/gitops/follow-text.ts';
@@ -120,8 +120,7 @@ async function findHead(looking: Looking) {
   try {
     return await ask(source);
   } catch (error) {
-    const isMissing = error instanceof SkepError && error.code === 'ResourceNotFound';
-    if (!isMissing || !follow.isDue || follow.isTag) throw error;
+    if (!isNotFound(error) || !follow.isDue || follow.isTag) throw error;
     const found = await ask({ ...source, isTag: true }).catch(() => Promise.reject(error));
     await save(looking, { isTag: true });
     return found;

@@ -1,6 +1,6 @@
 /** The leader loop that moves a host's volumes, one group at a time, and then starts its drain. */
 
-import { SkepError } from '../../base/core/errors.ts';
+import { invalidState, SkepError } from '../../base/core/errors.ts';
 import type { DrainMove, PendingDrain } from '../../model/cell-spec.ts';
 import type { CellId } from '../../model/ids.ts';
 import { isPreparingDrain } from '../../model/pending-drain.ts';
@@ -70,14 +70,14 @@ async function advance(
 
   const failed = steps.find(({ phase }) => phase === 'failed');
   if (failed !== undefined)
-    throw refusal(`the move of ${failed.move.volumes.join(', ')} failed: ${failed.text}`);
+    throw invalidState(`the move of ${failed.move.volumes.join(', ')} failed: ${failed.text}`);
   if (steps.some(({ phase }) => phase === 'moving')) return;
 
   const next = steps.find(({ phase }) => phase === 'queued')?.move;
   if (next !== undefined)
     return await beginMove(context, host, next, call).catch((error: unknown) => {
       if (!(error instanceof SkepError) || error.code !== 'ResourceConflict') throw error;
-      if (!mayWait(next.job)) throw refusal(error.message);
+      if (!mayWait(next.job)) throw invalidState(error.message);
     });
 
   if (!pending.anyway) {
@@ -85,7 +85,7 @@ async function advance(
     if (othersAreMoving(state, job)) return;
     const [update] = updatesBeforeDrain(state, host);
     if (update !== undefined && mayWait('updates')) return;
-    if (update !== undefined) throw refusal(`it waited too long for ${update}`);
+    if (update !== undefined) throw invalidState(`it waited too long for ${update}`);
   }
 
   if (pending.upkeep?.kind === 'removal')
@@ -93,8 +93,6 @@ async function advance(
       if (phase === 'done') await deleteOriginals(context, host, move, call);
   await beginDrain(context, job, call);
 }
-
-const refusal = (message: string) => new SkepError('InvalidStateTransition', message);
 
 const othersAreMoving = (state: ClusterState, { pending: { alongside } }: Job): boolean =>
   activeJobs(state).some(
@@ -109,7 +107,7 @@ async function beginMove(context: ApiContext, host: CellId, move: DrainMove, cal
   const volumes = moveGroupsOn(state, host).find((group) =>
     group.some((volume) => move.volumes.includes(volumeText(volume))),
   );
-  if (volumes === undefined) throw refusal(`${move.volumes.join(', ')} can no longer be moved`);
+  if (volumes === undefined) throw invalidState(`${move.volumes.join(', ')} can no longer be moved`);
 
   refuseSources(state, volumes);
   for (const volume of volumes) refuseEngineDown(state, volume);

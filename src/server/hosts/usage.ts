@@ -2,6 +2,7 @@
 
 import { byWeight, type UsageQuery, type UsageRow, usageRowsMax } from '../../api/cells/usage-shapes.ts';
 import { viewQuerySchema } from '../../api/views/view-shapes.ts';
+import { appendTo } from '../../base/core/collections.ts';
 import { SkepError } from '../../base/core/errors.ts';
 import type { CellId, ProcessGuid, TaskGuid } from '../../model/ids.ts';
 import { recordsOf } from '../../store/core/lookups.ts';
@@ -101,9 +102,7 @@ function add(
   instanceGuid: string | undefined,
 ): void {
   if (cellId === undefined || instanceGuid === undefined) return;
-  const guids = wanted.get(cellId);
-  if (guids === undefined) wanted.set(cellId, [instanceGuid]);
-  else guids.push(instanceGuid);
+  appendTo(wanted, cellId, instanceGuid);
 }
 
 export const usageHandlers = { getUsage };

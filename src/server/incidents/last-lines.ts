@@ -1,6 +1,6 @@
 /** Fetches the last log lines for an incident. The cell masks secrets, as it does for `skep logs`. */
 import { controlSchema, lineText, logFrameSchema, unpackFrame } from '../../api/cells/stream-frames.ts';
-import { withDeadline } from '../../base/clock.ts';
+import { closeOnAbort, withDeadline } from '../../base/clock.ts';
 import { SkepError } from '../../base/core/errors.ts';
 import { plainText } from '../../base/core/log-text.ts';
 import type { Socket } from '../../base/socket.ts';
@@ -42,16 +42,13 @@ async function readLog(
   return await withDeadline(clock, deadlineMs, signal, late, async (within) => {
     const logs = { kind: 'logs', follow: false, tail: traceLinesMax, ...request } as const;
     const socket = await dispatcher.openStream(cell.cellId, logs, { signal: within });
-    const stop = (): void => socket.close(1000, 'request cancelled');
-    if (within.aborted) stop();
-    within.addEventListener('abort', stop, { once: true });
+    const close = closeOnAbort(within, () => socket.close(1000, 'request cancelled'));
     try {
       const { lines, startedAt } = await logOn(socket);
       // A reboot erases the secrets of exited containers, and older releases then return the log unmasked.
       return hadSecrets === true && startedAt < cell.registeredAt ? [] : lines;
     } finally {
-      within.removeEventListener('abort', stop);
-      stop();
+      close();
     }
   });
 }

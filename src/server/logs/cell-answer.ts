@@ -2,7 +2,7 @@
 import type { StreamRequest } from '../../api/cells/cell-protocol.ts';
 import { controlSchema, unpackFrame } from '../../api/cells/stream-frames.ts';
 import { type LogMessage, logMessageSchema } from '../../api/logs/log-search.ts';
-import { withDeadline } from '../../base/clock.ts';
+import { closeOnAbort, withDeadline } from '../../base/clock.ts';
 import { SkepError } from '../../base/core/errors.ts';
 import { incoming } from '../../base/incoming.ts';
 import type { CellId } from '../../model/ids.ts';
@@ -24,9 +24,7 @@ export async function* cellAnswer(
   const socket = await withDeadline(clock, openDeadlineMs, signal, late, (within) =>
     dispatcher.openStream(cellId, request, { signal: within }),
   );
-  const close = (): void => socket.close(1000, 'request cancelled');
-  if (signal.aborted) close();
-  signal.addEventListener('abort', close, { once: true });
+  const close = closeOnAbort(signal, () => socket.close(1000, 'request cancelled'));
   const frames = incoming(socket, 'the host', clock, silenceMs);
   const decoder = new TextDecoder();
   try {
@@ -47,7 +45,6 @@ export async function* cellAnswer(
     }
     throw unreadable();
   } finally {
-    signal.removeEventListener('abort', close);
     close();
   }
 }

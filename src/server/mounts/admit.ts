@@ -21,36 +21,31 @@ const refusal = (message: string, hint: string): SkepError =>
 /**
  * Throws if a container could not get one of its mounts, and drops an empty mount list. With `everyCell`, each cell
  * gets its own volume unless the volume has a driver.
- * @param made volumes created in the same transaction
  */
-export function admitMounts<T extends Mounting>(
-  state: ClusterState,
-  work: T,
-  made: readonly Volume[] = [],
-): T {
+export function admitMounts<T extends Mounting>(state: ClusterState, work: T): T {
   const { domain, everyCell, sidecars } = work;
   const admitted = sidecars?.map((sidecar) => {
     const { mounts: _asked, ...rest } = sidecar;
-    const { mounts } = admitOwnMounts(state, { ...sidecar, domain, everyCell }, made);
+    const { mounts } = admitOwnMounts(state, { ...sidecar, domain, everyCell });
     return { ...rest, ...(mounts && { mounts }) };
   });
-  return admitOwnMounts(state, admitted ? { ...work, sidecars: admitted } : work, made);
+  return admitOwnMounts(state, admitted ? { ...work, sidecars: admitted } : work);
 }
 
 /** Checks the mounts of one container. */
-function admitOwnMounts<T extends Mounting>(state: ClusterState, work: T, made: readonly Volume[]): T {
+function admitOwnMounts<T extends Mounting>(state: ClusterState, work: T): T {
   if (work.mounts === undefined) return work;
   const { mounts, ...rest } = work;
   if (mounts.length === 0) return rest as T;
 
-  return { ...work, mounts: mounts.map((mount) => admitMount(state, work, mount, made)) };
+  return { ...work, mounts: mounts.map((mount) => admitMount(state, work, mount)) };
 }
 
 /** Checks one mount, and marks it if each instance gets a volume of its own. */
-function admitMount(state: ClusterState, work: Mounting, mount: Mount, made: readonly Volume[]): Mount {
+function admitMount(state: ClusterState, work: Mounting, mount: Mount): Mount {
   if (mount.kind === 'host') return mount;
   const id = { domain: work.domain, name: mount.volume };
-  const volume = made.find(({ name }) => name === id.name) ?? volumeOf(state, id);
+  const volume = volumeOf(state, id);
 
   if (volume?.driver !== undefined) {
     if (mount.each === true) throw notForEach(id, 'uses a driver');

@@ -20,6 +20,7 @@ import type { Volume } from '../../model/volume.ts';
 import { isSameVolume, unmounted, volumesOf } from '../../model/volume-use.ts';
 import { lrpOf } from '../../store/core/definitions.ts';
 import { parseKey } from '../../store/core/keys.ts';
+import { instancesOf } from '../../store/core/lookups.ts';
 import type { ClusterState } from '../../store/core/state.ts';
 import { usersOf, volumeOf } from '../../store/core/volumes.ts';
 import { refuseUncheckedData } from '../../wording/volumes/unchecked-data.ts';
@@ -30,9 +31,6 @@ import { keptPlaces } from './kept-places.ts';
 import { type UnmountedVolumes, unmountedVolumes } from './running-images.ts';
 
 const shownMax = 5;
-
-const instancesOf = ({ actual }: ClusterState, guid: ProcessGuid): ActualLrp[] =>
-  [...(actual.get(guid)?.values() ?? [])].flatMap(({ ordinary }) => ordinary?.value ?? []);
 
 /** Finds the directories whose data a new container would lack, from the running images and from the records. */
 export async function dataAtStake(

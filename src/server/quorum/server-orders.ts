@@ -6,6 +6,7 @@
 import { parseToken } from '../../api/auth/joining.ts';
 import type { StreamRequest } from '../../api/cells/cell-protocol.ts';
 import { controlSchema, unpackFrame } from '../../api/cells/stream-frames.ts';
+import { closeOnAbort } from '../../base/clock.ts';
 import { errorFromBody, messageOf, SkepError } from '../../base/core/errors.ts';
 import type { Socket } from '../../base/socket.ts';
 import { cellIdSchema } from '../../model/ids.ts';
@@ -68,13 +69,11 @@ async function order(
   signal: AbortSignal,
 ): Promise<void> {
   const socket = await dispatcher.openStream(cellIdSchema.parse(host), request, { signal });
-  const stop = (): void => socket.close(1000, 'request cancelled');
-  signal.addEventListener('abort', stop, { once: true });
+  const close = closeOnAbort(signal, () => socket.close(1000, 'request cancelled'));
   try {
     await untilAnswered(socket, host);
   } finally {
-    signal.removeEventListener('abort', stop);
-    stop();
+    close();
   }
 }
 

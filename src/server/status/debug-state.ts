@@ -38,7 +38,7 @@ interface Row {
 }
 
 function* entries(state: ClusterState, after: string | undefined): Generator<readonly [string, Row]> {
-  for (const key of keysInOrder(() => keysOf(state), after, false)) {
+  for (const key of keysInOrder(() => keysOf(state), after)) {
     const value = valueAt(state, key);
     if (value !== undefined) yield [key, { key, value }];
   }

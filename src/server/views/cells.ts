@@ -2,10 +2,9 @@
 
 import type { HostMetrics } from '../../api/cells/usage-shapes.ts';
 import { outerOf } from '../../model/address.ts';
-import type { CellPresence } from '../../model/cell.ts';
 import { cellLabels } from '../../model/cell-labels.ts';
 import type { CellSpec } from '../../model/cell-spec.ts';
-import { hostState } from '../../model/display-state.ts';
+import { type HostRecords, hostState } from '../../model/display-state.ts';
 import { type CellId, instanceName } from '../../model/ids.ts';
 import { noNewContainers } from '../../model/new-containers.ts';
 import { rootlessText } from '../../model/rootless.ts';
@@ -18,11 +17,8 @@ import { healthValues, type SourceContext } from './health.ts';
 import { cellView } from './rows.ts';
 import { clipText, labelText, RosterChanges, rounded, type Values, type ViewSource } from './source.ts';
 
-interface Known {
-  readonly presence: CellPresence | undefined;
+interface Known extends HostRecords {
   readonly spec: CellSpec | undefined;
-  readonly instances: number;
-  readonly tasks: number;
   readonly lostAt: number | undefined;
 }
 

@@ -17,7 +17,7 @@ import { explainRefusal } from '../../wording/status/why-instance.ts';
 import { instanceHealth, type RowHealth } from '../../wording/workloads/row-health.ts';
 import { healthValues, rowFacts, type SourceContext } from './health.ts';
 import { InstanceKeys, keyOf } from './instance-keys.ts';
-import { clipText, noLabels, type Scope, usedValues, type ViewSource, valuesOf } from './source.ts';
+import { clipText, isInScope, noLabels, usedValues, type ViewSource, valuesOf } from './source.ts';
 
 /** Returns all records at the row's index. Avoids `split`, since it runs for every row of a new list. */
 function slotsOf(state: ClusterState, key: string): ActualSlots | undefined {
@@ -65,12 +65,6 @@ function portsOf({ netInfo }: ActualLrp): string {
   if (netInfo === undefined || netInfo.ports.length === 0) return '';
   const ports = netInfo.ports.map(({ containerPort, hostPort }) => `${hostPort}→${containerPort}`);
   return clipText(withPort(outerOf(netInfo), ports.join(',')));
-}
-
-function isInScope(actual: ActualLrp, { guid, cell, domain }: Scope): boolean {
-  if (guid !== undefined && actual.guid !== guid) return false;
-  if (cell !== undefined && actual.cellId !== cell) return false;
-  return domain === undefined || actual.domain === domain;
 }
 
 export function instancesSource(context: SourceContext): ViewSource {

@@ -3,9 +3,11 @@
 import type { ContainerMetrics } from '../../api/cells/usage-shapes.ts';
 import type { Severity } from '../../api/views/view-columns.ts';
 import type { Scalar, ViewQuery } from '../../api/views/view-shapes.ts';
+import type { ActualLrp } from '../../model/actual-lrp.ts';
 import type { CellId } from '../../model/ids.ts';
 import type { IndexRecords } from '../../model/instance-problem.ts';
 import type { Roster } from '../../model/roster.ts';
+import type { Task } from '../../model/task.ts';
 import type { ClusterState, Touched } from '../../store/core/state.ts';
 import type { ActualSlots } from '../../store/core/versioned.ts';
 import type { Measurable } from '../live-metrics.ts';
@@ -96,4 +98,10 @@ export class RosterChanges {
       return !isThere || left.lostAt !== right.lostAt || left.zone !== right.zone;
     });
   }
+}
+
+export function isInScope(work: ActualLrp | Task, { guid, cell, domain }: Scope): boolean {
+  if (guid !== undefined && work.guid !== guid) return false;
+  if (cell !== undefined && work.cellId !== cell) return false;
+  return domain === undefined || work.domain === domain;
 }

@@ -9,7 +9,7 @@ import { explainRefusal } from '../../wording/status/why-instance.ts';
 import { taskHealth } from '../../wording/workloads/row-health.ts';
 import { tasksTouched } from '../images/pulls.ts';
 import { healthValues, rowFacts, type SourceContext } from './health.ts';
-import { clipText, noLabels, type Scope, usedValues, type ViewSource } from './source.ts';
+import { clipText, isInScope, noLabels, usedValues, type ViewSource } from './source.ts';
 
 const taskOf = (state: ClusterState, guid: string): Task | undefined =>
   state.tasks.get(guid as TaskGuid)?.value;
@@ -24,12 +24,6 @@ function reasonOf(task: Task): string {
 function resultOf({ result, exitCode }: Task): string {
   if (result !== undefined && result !== '') return result;
   return exitCode === undefined ? '' : `exit ${exitCode}`;
-}
-
-function isInScope(task: Task, { guid, cell, domain }: Scope): boolean {
-  if (guid !== undefined && task.guid !== guid) return false;
-  if (cell !== undefined && task.cellId !== cell) return false;
-  return domain === undefined || task.domain === domain;
 }
 
 export const tasksSource = (context: SourceContext): ViewSource => ({

@@ -1,6 +1,7 @@
 /** The instances behind the problem of an LRP. It reads a bounded number of records, however large the LRP is. */
 
 import { firstFew, listedMax } from '../../api/status/problem.ts';
+import { appendTo } from '../../base/core/collections.ts';
 import { times } from '../../base/core/words.ts';
 import type { ActualLrp } from '../../model/actual-lrp.ts';
 import { stepOn } from '../../model/cell.ts';
@@ -83,9 +84,7 @@ export function crashTimes({ events }: ClusterState): ReadonlyMap<string, readon
   const all = new Map<string, Millis[]>();
   for (const { type, subject, at } of events.values()) {
     if (type !== 'instance.crashed') continue;
-    const known = all.get(subject);
-    if (known === undefined) all.set(subject, [at]);
-    else known.push(at);
+    appendTo(all, subject, at);
   }
   return all;
 }

@@ -3,6 +3,7 @@
  * that they are not mistaken for deleted ones.
  */
 
+import { setOrDelete } from '../../base/core/collections.ts';
 import type { CellPresence } from '../../model/cell.ts';
 import { defaults } from '../../model/defaults.ts';
 import type { Definition } from '../../model/definition.ts';
@@ -25,7 +26,7 @@ import { OwnWrites } from './own-writes.ts';
 import type { Change, Mutation, Snapshot, StoredRecord } from './records.ts';
 import type { Requests } from './requests.ts';
 import { isSimpleKey, type SimpleKind, SimpleRecords, setFlag, setSimple } from './simple-records.ts';
-import { SortedKeys, setInOrder, setOrDelete } from './sorted-keys.ts';
+import { SortedKeys, setInOrder } from './sorted-keys.ts';
 import type { ActualRef, ClusterOrder, ClusterState, Touched } from './state.ts';
 import { Touches, touchAssignments, touchConcerned, touchUsers } from './touches.ts';
 import type { Versioned } from './versioned.ts';

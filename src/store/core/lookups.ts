@@ -1,7 +1,7 @@
 /** Looks up the records of an instance or a host in the cluster state. */
 
 import type { ActualLrp } from '../../model/actual-lrp.ts';
-import type { CellId } from '../../model/ids.ts';
+import type { CellId, ProcessGuid } from '../../model/ids.ts';
 import type { RosterMember } from '../../model/roster.ts';
 import type { ClusterState } from './state.ts';
 import type { ActualSlots } from './versioned.ts';
@@ -26,3 +26,7 @@ export function zoneOf(state: ClusterState, cellId: CellId | undefined): string 
   if (cellId === undefined) return '';
   return state.cells.get(cellId)?.value.zone ?? memberOf(state, cellId)?.zone ?? '';
 }
+
+/** The ordinary record of each of a service's instances. */
+export const instancesOf = ({ actual }: ClusterState, guid: ProcessGuid): ActualLrp[] =>
+  [...(actual.get(guid)?.values() ?? [])].flatMap(({ ordinary }) => ordinary?.value ?? []);

@@ -2,6 +2,8 @@
  * Collects an old store's cells and servers for the store that replaces it. None is assumed to be online, so the new
  * cluster waits for them to reconnect.
  */
+
+import { appendTo } from '../../base/core/collections.ts';
 import { certificateSchema } from '../../model/auth.ts';
 import { defaultZone } from '../../model/cell.ts';
 import { hasHostRole } from '../../model/identity.ts';
@@ -97,9 +99,7 @@ export class OldCluster {
 
   #know(cellId: CellId | undefined, unique: string | undefined): void {
     if (cellId === undefined || unique === undefined) return;
-    const known = this.#known.get(cellId);
-    if (known === undefined) this.#known.set(cellId, [unique]);
-    else known.push(unique);
+    appendTo(this.#known, cellId, unique);
   }
 
   #awaitedRoster(at: Millis): Roster {

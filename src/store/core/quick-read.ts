@@ -3,6 +3,7 @@
  * schema if it fails. The result is the same, except that empty lists, empty objects and some equal values are shared.
  */
 import type { z } from 'zod';
+import { isRecord } from '../../base/core/collections.ts';
 
 /** Whether the field's schema would accept the value unchanged. False negatives are harmless. */
 export type Plain = (value: unknown) => boolean;
@@ -37,7 +38,7 @@ export function quickReader<T>(
     });
   }
   return (json) => {
-    if (!isObject(json)) return undefined;
+    if (!isRecord(json)) return undefined;
     let seen = 0;
     for (const name of Object.keys(json)) {
       const field = fields.get(name);
@@ -73,7 +74,7 @@ const noFields = Object.freeze({});
 
 function sharingEmpty(value: unknown): unknown {
   if (Array.isArray(value)) return value.length === 0 ? noItems : value;
-  return isObject(value) && Object.keys(value).length === 0 ? noFields : value;
+  return isRecord(value) && Object.keys(value).length === 0 ? noFields : value;
 }
 
 const internedMax = 1_024;
@@ -89,10 +90,6 @@ function interner(): (value: unknown) => unknown {
     known.set(text, value);
     return value;
   };
-}
-
-function isObject(value: unknown): value is Record<string, unknown> {
-  return typeof value === 'object' && value !== null && !Array.isArray(value);
 }
 
 export const isText: Plain = (value) => typeof value === 'string';
@@ -121,7 +118,7 @@ export function isListOf(item: Plain): Plain {
 export function isExactly(fields: Readonly<Record<string, Plain>>): Plain {
   const known = new Map(Object.entries(fields));
   return (value) => {
-    if (!isObject(value)) return false;
+    if (!isRecord(value)) return false;
     const names = Object.keys(value);
     return names.length === known.size && names.every((name) => known.get(name)?.(value[name]) === true);
   };

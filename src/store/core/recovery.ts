@@ -4,6 +4,7 @@ import { defaults } from '../../model/defaults.ts';
 import type { ProcessGuid } from '../../model/ids.ts';
 import { isTurn } from '../../model/instance-problem.ts';
 import { isHeldBack } from '../../model/refusal-cause.ts';
+import { instancesOf } from './lookups.ts';
 import type { ClusterState } from './state.ts';
 
 /** Nothing is scheduled until the new hosts and images are available. */
@@ -17,9 +18,6 @@ export const isRecovering = (state: ClusterState): boolean =>
     [...state.volumes.all.values()].some(
       ({ value }) => value.isNew === true && value.job?.kind === 'restore',
     ));
-
-const instancesOf = ({ actual }: ClusterState, guid: ProcessGuid): ActualLrp[] =>
-  [...(actual.get(guid)?.values() ?? [])].flatMap(({ ordinary }) => ordinary?.value ?? []);
 
 /** Whether the instance has not been placed since the recovery. */
 const isFirstStart = ({ recovery }: ClusterState, { state, since }: ActualLrp): boolean =>

@@ -1,4 +1,6 @@
 /** Tracks which workloads use each version of a secret or file, and which need a newer one. */
+
+import { appendTo } from '../../base/core/collections.ts';
 import type { DesiredLrp } from '../../model/desired-lrp.ts';
 import type { ProcessGuid } from '../../model/ids.ts';
 import { ownUsesOf } from '../../model/schedule.ts';
@@ -66,9 +68,7 @@ export function needsOf(state: ClusterState): ReadonlyMap<string, readonly Need[
   const add = (who: Omit<Need, 'versions'>, users: readonly SecretUser[]): void => {
     for (const [key, uses] of Map.groupBy(users.flatMap(usesOf), secretKey)) {
       const versions = [...new Set(uses.flatMap(({ version }) => version ?? []))].sort((a, b) => a - b);
-      const known = needs.get(key) ?? [];
-      known.push({ ...who, versions });
-      needs.set(key, known);
+      appendTo(needs, key, { ...who, versions });
     }
   };
   for (const lrp of lrpsWithSecrets(state)) add({ guid: lrp.guid, lrp }, liveDefinitions(state, lrp));

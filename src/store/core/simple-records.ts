@@ -1,4 +1,6 @@
 /** The parts of the state and `Touched` that are generated from the `state` and `touches` columns in kinds.ts. */
+
+import { setOrDelete } from '../../base/core/collections.ts';
 import type { Key, KeyOf } from './keys.ts';
 import {
   type FieldsIn,
@@ -9,7 +11,6 @@ import {
   kindRows,
   type RecordOf,
 } from './kinds.ts';
-import { setOrDelete } from './sorted-keys.ts';
 import type { Versioned } from './versioned.ts';
 
 export type SimpleKind = KindWith<'state'>;

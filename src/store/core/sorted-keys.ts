@@ -1,5 +1,7 @@
 /** Sorted keys in chunks, so that adding, removing and reading a page stay fast with hundreds of thousands of keys. */
 
+import { setOrDelete } from '../../base/core/collections.ts';
+
 export interface KeysInOrder<K extends string> {
   /**
    * The keys from `start` on, sorted by character code.
@@ -80,11 +82,6 @@ function placeIn(chunk: readonly string[], key: string): number {
     else high = middle;
   }
   return low;
-}
-
-export function setOrDelete<K, V>(map: Map<K, V>, key: K, value: V | undefined): void {
-  if (value === undefined) map.delete(key);
-  else map.set(key, value);
 }
 
 export function setInOrder<K extends string, V>(

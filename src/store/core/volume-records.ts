@@ -1,23 +1,19 @@
 /** The records of volumes, with indexes that find them by cell and find their users. */
+
+import { setOrDelete } from '../../base/core/collections.ts';
 import type { CellId, ProcessGuid, TaskGuid } from '../../model/ids.ts';
 import type { Discard, Volume } from '../../model/volume.ts';
 import { unfinishedCopies } from '../../model/volume.ts';
 import { hasMounts, volumeMounts, type WithMounts } from '../../model/volume-use.ts';
-import { setOrDelete } from './sorted-keys.ts';
-
-interface Stored<T = Volume> {
-  readonly key: string;
-  readonly revision: number;
-  readonly value: T;
-}
+import type { Versioned } from './versioned.ts';
 
 export interface VolumeState {
   /** All volumes, keyed by `volumeKey`. */
-  readonly all: ReadonlyMap<string, Stored>;
+  readonly all: ReadonlyMap<string, Versioned<Volume>>;
   /** Keys of the volumes that each cell stores any copy of. */
   readonly byCell: ReadonlyMap<CellId, ReadonlySet<string>>;
   /** The copies that each cell must delete, by ID. */
-  readonly discards: ReadonlyMap<CellId, ReadonlyMap<string, Stored<Discard>>>;
+  readonly discards: ReadonlyMap<CellId, ReadonlyMap<string, Versioned<Discard>>>;
   /** The LRPs that may mount a volume of this name, in any application and any kept definition. */
   lrpsNaming(name: string): ProcessGuid[];
   /** Like `lrpsNaming`, for tasks, including completed ones. */
@@ -81,9 +77,9 @@ const termsOf = (volume: Volume | undefined): string =>
       ]);
 
 export class VolumeRecords implements VolumeState {
-  readonly all = new Map<string, Stored>();
+  readonly all = new Map<string, Versioned<Volume>>();
   readonly byCell = new Map<CellId, Set<string>>();
-  readonly discards = new Map<CellId, Map<string, Stored<Discard>>>();
+  readonly discards = new Map<CellId, Map<string, Versioned<Discard>>>();
   readonly lrps = new Namers<ProcessGuid>();
   readonly tasks = new Namers<TaskGuid>();
 
@@ -97,17 +93,17 @@ export class VolumeRecords implements VolumeState {
 
   setDiscard(
     { cellId, id }: Pick<Discard, 'cellId' | 'id'>,
-    record: Stored<Discard> | undefined,
+    record: Versioned<Discard> | undefined,
     touched: Marks,
   ) {
     touched.volumeCells.add(cellId);
-    const sets = this.discards.get(cellId) ?? new Map<string, Stored<Discard>>();
+    const sets = this.discards.get(cellId) ?? new Map<string, Versioned<Discard>>();
     setOrDelete(sets, id, record);
     setOrDelete(this.discards, cellId, sets.size === 0 ? undefined : sets);
   }
 
   /** Returns true if the change affects the volume's users, which copy progress does not. */
-  set(key: string, record: Stored | undefined, touched: Marks): boolean {
+  set(key: string, record: Versioned<Volume> | undefined, touched: Marks): boolean {
     const before = this.all.get(key)?.value;
     touched.volumes.add(key);
     for (const cellId of cellsOf(before)) {

@@ -3,7 +3,7 @@
 import { existsSync, readdirSync, rmSync } from 'node:fs';
 import { access, constants, mkdir, open, readdir, rm } from 'node:fs/promises';
 import { join } from 'node:path';
-import { isShortage } from '../../base/core/errno.ts';
+import { ignoreMissing, isShortage } from '../../base/core/errno.ts';
 import { messageOf, SkepError } from '../../base/core/errors.ts';
 import { renameDurably, renameDurablySync, syncDirectory, writeDurably } from '../../base/durable.ts';
 import { type EtcdMemberConfig, etcdDataDirectory } from '../core/etcd-args.ts';
@@ -69,13 +69,7 @@ function isFounder({ initialCluster, initialClusterState }: EtcdMemberConfig): b
 }
 
 async function isMarked(dataDir: string): Promise<boolean> {
-  try {
-    await access(markerOf(dataDir));
-    return true;
-  } catch (error) {
-    if ((error as NodeJS.ErrnoException).code === 'ENOENT') return false;
-    throw error;
-  }
+  return (await access(markerOf(dataDir)).then(() => true, ignoreMissing)) ?? false;
 }
 
 /** The size of the test write, which is more than etcd writes before it starts serving. */

@@ -8,7 +8,7 @@ import { readFileSync } from 'node:fs';
 import { open, readdir, readFile } from 'node:fs/promises';
 import { basename } from 'node:path';
 import { z } from 'zod';
-import type { Clock } from '../../base/clock.ts';
+import { abortable, type Clock } from '../../base/clock.ts';
 import { isShortage } from '../../base/core/errno.ts';
 import { messageOf, SkepError } from '../../base/core/errors.ts';
 import { writeDurably } from '../../base/durable.ts';
@@ -176,22 +176,9 @@ export async function waitForEnd(
   signal: AbortSignal,
   everyMs = steadyPollMs,
 ): Promise<EtcdExit> {
-  if (target.ended) return raceAbort(target.ended, signal);
+  if (target.ended) return abortable(target.ended, signal);
   while (isAlive(target)) await clock.sleep(everyMs, signal);
   return { code: undefined, killedBy: undefined };
-}
-
-async function raceAbort<T>(work: Promise<T>, signal: AbortSignal): Promise<T> {
-  signal.throwIfAborted();
-  const done = new AbortController();
-  const aborted = new Promise<never>((_, reject) => {
-    signal.addEventListener('abort', () => reject(signal.reason as Error), { signal: done.signal });
-  });
-  try {
-    return await Promise.race([work, aborted]);
-  } finally {
-    done.abort();
-  }
 }
 
 /** Sends SIGTERM, waits, then sends SIGKILL. Throws `Unavailable` when the process still runs. */

@@ -5,7 +5,7 @@
 import { watch } from 'node:fs';
 import { copyFile, open, rm, stat, truncate } from 'node:fs/promises';
 import type { Clock } from '../../base/clock.ts';
-import { isShortage } from '../../base/core/errno.ts';
+import { ignoreMissing, isShortage } from '../../base/core/errno.ts';
 import { messageOf } from '../../base/core/errors.ts';
 import type { Log } from '../../base/log.ts';
 import type { StoreCredentials } from './grpc.ts';
@@ -70,12 +70,7 @@ export function watchLog(dataDir: string, log: Log, written: () => void, signal:
 
 /** The size of the log in bytes. 0 when there is none yet. */
 export async function logSize(dataDir: string): Promise<number> {
-  try {
-    return (await stat(etcdLogPath(dataDir))).size;
-  } catch (error) {
-    if ((error as NodeJS.ErrnoException).code === 'ENOENT') return 0;
-    throw error;
-  }
+  return (await stat(etcdLogPath(dataDir)).catch(ignoreMissing))?.size ?? 0;
 }
 
 /**

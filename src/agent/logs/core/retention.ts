@@ -1,4 +1,6 @@
 /** Computes the disk budget for a cell's logs, and selects which logs to trim. */
+
+import { sumBy } from '../../../base/core/collections.ts';
 import type { LogSource } from './stored-log.ts';
 
 export const dayMs = 86_400_000;
@@ -36,9 +38,6 @@ interface Owned {
 const ownerOf = ({ source }: Owned): string =>
   source.kind === 'lrp' ? source.guid : `tasks of ${source.application}`;
 
-const sumOf = <T>(all: readonly T[], weight: (one: T) => number): number =>
-  all.reduce((sum, one) => sum + weight(one), 0);
-
 function most<T>(all: Iterable<T>, weight: (one: T) => number): T | undefined {
   let [found, highest]: [T | undefined, number] = [undefined, -Infinity];
   for (const one of all) {
@@ -56,7 +55,7 @@ interface Sized extends Owned {
 
 /** Selects the log to trim from the LRP that uses the most space: its largest, or its oldest if all are small. */
 export function largestLog<T extends Sized>(logs: readonly T[]): T | undefined {
-  const bytesOf = (all: readonly T[]): number => sumOf(all, ({ bytes }) => bytes);
+  const bytesOf = (all: readonly T[]): number => sumBy(all, ({ bytes }) => bytes);
   const ofOwner = most(Map.groupBy(logs, ownerOf).values(), bytesOf) ?? [];
   const withLines = ofOwner.filter(({ oldest }) => oldest !== undefined);
   const largest = most(withLines, ({ bytes }) => bytes);

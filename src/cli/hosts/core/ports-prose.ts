@@ -26,13 +26,7 @@ const portOf = ({ protocol, port, outerPort = port, isForwarded }: Tried): strin
   `${isForwarded && isChosen(port) ? chosen : outerPort}/${protocol}`;
 
 function groups<T>(items: readonly T[], keyOf: (item: T) => string): [T, ...T[]][] {
-  const all = new Map<string, [T, ...T[]]>();
-  for (const item of items) {
-    const group = all.get(keyOf(item));
-    if (group === undefined) all.set(keyOf(item), [item]);
-    else group.push(item);
-  }
-  return [...all.values()];
+  return [...Map.groupBy(items, keyOf).values()] as [T, ...T[]][];
 }
 
 /** Groups a host's ports into one line if they are unreachable from the same hosts for the same reason. */

@@ -1,7 +1,7 @@
 /** Reads Traefik's acme.json. Errors never quote the file, because it contains private keys. */
 import { createReadStream } from 'node:fs';
 import { buffer } from 'node:stream/consumers';
-import { messageOf, SkepError } from '../../../base/core/errors.ts';
+import { invalidRequest, messageOf } from '../../../base/core/errors.ts';
 import { decodeText } from '../../../base/read-text.ts';
 
 const maxMb = 32;
@@ -13,23 +13,20 @@ export interface StoredCertificate {
   readonly key: string;
 }
 
-const refusal = (message: string, hint?: string): SkepError =>
-  new SkepError('InvalidRequest', message, { hint });
-
 export async function readAcmeJson(path: string, signal: AbortSignal): Promise<StoredCertificate[]> {
   const end = maxMb * 2 ** 20;
   const bytes = await buffer(createReadStream(path, { end, signal })).catch((error: unknown) => {
-    throw refusal(`cannot read ${path}: ${messageOf(error)}`);
+    throw invalidRequest(`cannot read ${path}: ${messageOf(error)}`);
   });
-  if (bytes.length > end) throw refusal(`${path} is larger than ${maxMb} MiB`);
+  if (bytes.length > end) throw invalidRequest(`${path} is larger than ${maxMb} MiB`);
   const where = "use the file from Traefik's `storage` setting, on the host where Traefik runs";
   const text = decodeText(bytes, path);
-  if (text.trim() === '') throw refusal(`${path} is empty`, where);
+  if (text.trim() === '') throw invalidRequest(`${path} is empty`, where);
   const data = parsed(text, path);
   // Traefik 1 stores one list of certificates. Later versions store one per resolver.
   const resolvers = Object.entries(data ?? {});
   const all = [...storedIn(data, ''), ...resolvers.flatMap(([name, one]) => storedIn(one, ` (${name})`))];
-  if (all.length === 0) throw refusal(`no Traefik certificates found in ${path}`, where);
+  if (all.length === 0) throw invalidRequest(`no Traefik certificates found in ${path}`, where);
   return all;
 }
 
@@ -37,7 +34,7 @@ function parsed(text: string, path: string): unknown {
   try {
     return JSON.parse(text);
   } catch {
-    throw refusal(`${path} is truncated or is not valid JSON`, 'copy the whole file again');
+    throw invalidRequest(`${path} is truncated or is not valid JSON`, 'copy the whole file again');
   }
 }
 

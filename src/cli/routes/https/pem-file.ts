@@ -2,7 +2,7 @@
 import { createPrivateKey, X509Certificate } from 'node:crypto';
 import { createReadStream } from 'node:fs';
 import { buffer } from 'node:stream/consumers';
-import { messageOf, SkepError } from '../../../base/core/errors.ts';
+import { invalidRequest, messageOf, SkepError } from '../../../base/core/errors.ts';
 
 const maxBytes = 131_072;
 /** The PKCS #7 OID prefix. The next byte distinguishes a PFX (1) from a certificate list (2). */
@@ -13,14 +13,11 @@ export interface PemBlocks {
   readonly keys: string[];
 }
 
-const refusal = (message: string, hint?: string): SkepError =>
-  new SkepError('InvalidRequest', message, { hint });
-
 export async function readPemFile(path: string, signal: AbortSignal): Promise<PemBlocks> {
   const bytes = await buffer(createReadStream(path, { end: maxBytes, signal })).catch((error: unknown) => {
-    throw refusal(`cannot read ${path}: ${messageOf(error)}`);
+    throw invalidRequest(`cannot read ${path}: ${messageOf(error)}`);
   });
-  if (bytes.length > maxBytes) throw refusal(`${path} is too large to be a certificate or key`);
+  if (bytes.length > maxBytes) throw invalidRequest(`${path} is too large to be a certificate or key`);
   // PEM is ASCII, so dropping other bytes handles UTF-16 and byte order marks, even in concatenated files.
   const ascii = bytes.toString('latin1').replace(/[^ -~\r\n]/g, '');
   const text = (ascii.includes('-----BEGIN ') ? ascii : fromDer(bytes, path)).replace(/\s+/g, (gap) =>
@@ -29,17 +26,20 @@ export async function readPemFile(path: string, signal: AbortSignal): Promise<Pe
   if (text.includes('-----BEGIN PKCS7')) throw pkcs7Refusal(path, '');
   const blocks = [...text.matchAll(/-----BEGIN ([A-Z0-9 ]+)-----.*?-----END \1-----/gs)];
   if (blocks.length < text.split('-----BEGIN ').length - 1)
-    throw refusal(`${path} is truncated: missing -----END …----- line`, 'copy the whole file again');
+    throw invalidRequest(`${path} is truncated: missing -----END …----- line`, 'copy the whole file again');
   const named = (end: string) =>
     blocks.flatMap(([block, label]) => (label?.endsWith(end) ? `${block}\n` : []));
   const found = { certificates: named('CERTIFICATE'), keys: named('PRIVATE KEY') };
   if (found.certificates.length + found.keys.length > 0) return found;
   const what = blocks[0] === undefined ? '' : ` (it contains a ${blocks[0][1]?.toLowerCase()})`;
-  throw refusal(`no certificate or private key found in ${path}${what}`, 'use files in PEM or DER format');
+  throw invalidRequest(
+    `no certificate or private key found in ${path}${what}`,
+    'use files in PEM or DER format',
+  );
 }
 
 const pkcs7Refusal = (path: string, form: string): SkepError =>
-  refusal(
+  invalidRequest(
     `${path} is a PKCS #7 file`,
     `convert the file to PEM: openssl pkcs7 -print_certs${form} -in FILE -out chain.pem`,
   );
@@ -48,7 +48,7 @@ function fromDer(key: Buffer, path: string): string {
   const start = key.toString('hex', 0, 32);
   if (start.includes(`${pkcs7}02`)) throw pkcs7Refusal(path, ' -inform DER');
   if (start.includes(`${pkcs7}01`))
-    throw refusal(
+    throw invalidRequest(
       `${path} is a PFX file (PKCS #12)`,
       'convert the file to PEM, then add site.pem: openssl pkcs12 -legacy -nodes -in FILE -out site.pem',
     );

@@ -8,8 +8,8 @@ import { lstat, mkdir, open, readdir, readFile, readlink, realpath, statfs } fro
 import { basename, dirname, join } from 'node:path';
 import { parseMounts } from '../../../agent/core/mount-table.ts';
 import { unpack } from '../../../agent/host/tar-import.ts';
-import type { Clock } from '../../../base/clock.ts';
-import { errnoOf } from '../../../base/core/errno.ts';
+import type { Cancellable } from '../../../base/clock.ts';
+import { ignoreMissing } from '../../../base/core/errno.ts';
 import { renameDurably, syncFileSystem } from '../../../base/durable.ts';
 import { runProgram } from '../../../base/run-program.ts';
 import { refusal } from '../../../compose/hand-back/sources.ts';
@@ -17,18 +17,9 @@ import { isWithin } from '../../../model/host-mounts.ts';
 import type { MigratedMount } from '../../../model/migration.ts';
 import { sizeText } from '../../../wording/volumes/volume-text.ts';
 
-interface Call {
-  readonly clock: Clock;
-  readonly signal: AbortSignal;
-}
-
 const stagingPrefix = (source: string): string => `.${basename(source)}.skep-staging-`;
 
-export const statIfAny = (path: string) =>
-  lstat(path).catch((error: unknown) => {
-    if (errnoOf(error) !== 'ENOENT') throw error;
-    return undefined;
-  });
+export const statIfAny = (path: string) => lstat(path).catch(ignoreMissing);
 
 /** Calls `work` with a path that keeps pointing to this directory, even if it is renamed or replaced. */
 async function inDirectory<T>(path: string, work: (pinned: string) => Promise<T>): Promise<T> {
@@ -91,7 +82,7 @@ export async function requireSpace(copies: readonly { source: string; bytes: num
 }
 
 /** Deletes the staged copy of one attempt, or of all attempts. */
-export function discardStaged(source: string, id: string | undefined, call: Call): Promise<void> {
+export function discardStaged(source: string, id: string | undefined, call: Cancellable): Promise<void> {
   return inDirectory(dirname(source), async (cwd) => {
     const names = await stagedNames(cwd, source, id);
     const { status, stderr } = await runProgram('rm', ['-rf', '--one-file-system', '--', ...names], {
@@ -107,7 +98,7 @@ export function discardStaged(source: string, id: string | undefined, call: Call
 }
 
 /** Renames the source first, so that an interrupted deletion does not leave part of the data under its name. */
-export async function deleteSource(source: string, call: Call): Promise<void> {
+export async function deleteSource(source: string, call: Cancellable): Promise<void> {
   await requireReplaceable({ source });
   await discardStaged(source, undefined, call);
   await inDirectory(dirname(source), (parent) =>
@@ -121,7 +112,7 @@ export async function stageCopy(
   mount: Source,
   id: string,
   archive: AsyncIterable<Uint8Array>,
-  call: Call,
+  call: Cancellable,
 ): Promise<void> {
   const { source, subpath = '' } = mount;
   await requireReplaceable(mount);
@@ -148,7 +139,7 @@ export async function stageCopy(
 }
 
 /** Swaps the staged copy in, and returns the path of the previous data, if there was any. Safe to repeat. */
-export async function swapIn(mount: Source, id: string, call: Call): Promise<string | undefined> {
+export async function swapIn(mount: Source, id: string, call: Cancellable): Promise<string | undefined> {
   const { source } = mount;
   const keptPath = `${source}.before-hand-back-${id}`;
   await requireReplaceable(mount);

@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { limit } from '../../../agent/limit.ts';
 import { backupsAmong, snapshotsIn, taggedIn } from '../../../agent/volumes/core/restic-text.ts';
 import { parseManifest } from '../../../api/backups/parse-manifest.ts';
-import { messageOf, SkepError } from '../../../base/core/errors.ts';
+import { isNotFound, messageOf, SkepError } from '../../../base/core/errors.ts';
 import { readJson } from '../../../base/core/read-json.ts';
 import { someOf } from '../../../base/core/text.ts';
 import { idOfKey, keyIdIn, openValue, publicKeyOf, unwrapKey } from '../../../base/node/sealing.ts';
@@ -117,8 +117,7 @@ async function listAll(
     try {
       return backupsAmong(snapshotsIn(await turns.run(() => restic.snapshots(from), signal)));
     } catch (error) {
-      const isGone = error instanceof SkepError && error.code === 'ResourceNotFound';
-      return isGone ? `${from.target} does not contain a repository` : messageOf(error);
+      return isNotFound(error) ? `${from.target} does not contain a repository` : messageOf(error);
     }
   };
   return new Map(

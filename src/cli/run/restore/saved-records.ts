@@ -1,6 +1,7 @@
 /** Extracts the information for a restore plan from a store backup. */
 
 import { z } from 'zod';
+import { appendTo } from '../../../base/core/collections.ts';
 import { SkepError } from '../../../base/core/errors.ts';
 import { readJson } from '../../../base/core/read-json.ts';
 import { splitPort, withPort } from '../../../model/address.ts';
@@ -73,9 +74,7 @@ export class SavedRecords {
       )
         this.#others.set(key, value);
     } else if (kind !== 'event' && (kind !== 'actual' || value.includes('"imageData"'))) {
-      const known = this.#byKind.get(kind) ?? [];
-      known.push(value);
-      this.#byKind.set(kind, known);
+      appendTo(this.#byKind, kind, value);
     }
   }
 

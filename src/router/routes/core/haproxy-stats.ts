@@ -1,5 +1,7 @@
 /** Parses the output of HAProxy's `show stat`. */
 
+import { appendTo } from '../../../base/core/collections.ts';
+
 export interface StatRow {
   /** The name of a server, or `BACKEND` or `FRONTEND` for the whole section. */
   readonly server: string;
@@ -26,9 +28,11 @@ export function readStats(text: string): Stats {
     const [section = '', server] = cells;
     if (section === '# pxname') columns = new Map(cells.map((name, at) => [name, at]));
     else if (server !== undefined && cells.length === columns.size) {
-      const rows = all.get(section) ?? [];
-      rows.push(rowOf(server, (name) => cells[columns.get(name) ?? -1] ?? ''));
-      all.set(section, rows);
+      appendTo(
+        all,
+        section,
+        rowOf(server, (name) => cells[columns.get(name) ?? -1] ?? ''),
+      );
     }
   }
   return all;

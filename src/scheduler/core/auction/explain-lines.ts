@@ -1,4 +1,6 @@
 /** The lines of the decision trace, one JSON object each. docs/reference/placement.md says how to read them. */
+
+import { appendTo } from '../../../base/core/collections.ts';
 import type { Refusal } from '../../../model/actual-lrp.ts';
 import type { Placement, ScoredCell, Unplaced, Work } from '../../../model/auction.ts';
 import { instanceName } from '../../../model/ids.ts';
@@ -36,11 +38,7 @@ const round = (value: number): number => Number(value.toFixed(6));
 /** Returns one line for each group of workloads with the same refusal. */
 export function refusalLines(unplaced: readonly Unplaced[]): ExplainLine[] {
   const groups = new Map<Refusal, Work[]>();
-  for (const { work, refusal } of unplaced) {
-    const group = groups.get(refusal);
-    if (group === undefined) groups.set(refusal, [work]);
-    else group.push(work);
-  }
+  for (const { work, refusal } of unplaced) appendTo(groups, refusal, work);
   return [...groups].map(([{ message, ...rest }, works]) => ({
     kind: 'refused',
     subjects: works.slice(0, listedMax).map(subjectOf),

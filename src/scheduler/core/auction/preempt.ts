@@ -2,6 +2,8 @@
  * Chooses instances to evict for a higher-priority workload: the fewest on one cell, then the lowest priority. Tasks
  * are never evicted, because they run at most once.
  */
+
+import { sumBy } from '../../../base/core/collections.ts';
 import type { Evictable, LrpWork } from '../../../model/auction.ts';
 import type { Needs } from '../../../model/needs.ts';
 import { addResources, noResources, type Resources, resourceNames } from '../../../model/resources.ts';
@@ -101,14 +103,11 @@ function devicesLackingAt(
   return [...devices].map(([name, count]) => {
     const heldBy = (instance: Evictable): number => instance.devices?.get(name) ?? 0;
     return {
-      amount: count - freeDevicesOn(pool.seats[position] as Seat, name) - sumOf(going, heldBy),
+      amount: count - freeDevicesOn(pool.seats[position] as Seat, name) - sumBy(going, heldBy),
       heldBy,
     };
   });
 }
-
-const sumOf = <T>(items: readonly T[], amountOf: (item: T) => number): number =>
-  items.reduce((sum, item) => sum + amountOf(item), 0);
 
 /**
  * Greedily picks the most useful victims, then spares any that are unnecessary. Optimal if only one resource is short.
@@ -117,9 +116,9 @@ function fewestVictims(shortages: readonly Shortage[], from: readonly Evictable[
   const lacking = shortages.filter(({ amount }) => amount > 0);
   if (lacking.length === 0) return [];
   const help = (instance: Evictable): number =>
-    sumOf(lacking, ({ amount, heldBy }) => Math.min(heldBy(instance), amount) / amount);
+    sumBy(lacking, ({ amount, heldBy }) => Math.min(heldBy(instance), amount) / amount);
   const covers = (victims: readonly Evictable[]): boolean =>
-    lacking.every(({ amount, heldBy }) => sumOf(victims, heldBy) >= amount);
+    lacking.every(({ amount, heldBy }) => sumBy(victims, heldBy) >= amount);
   const ordered = from
     .map((instance) => ({ instance, help: help(instance) }))
     .sort((a, b) => b.help - a.help || inOrder(a.instance, b.instance));

@@ -2,6 +2,7 @@
 import type { AuctionCell, LrpWork } from '../../../model/auction.ts';
 import { type DesiredLrp, removeLrp, wantedIndexes } from '../../../model/desired-lrp.ts';
 import type { CellId } from '../../../model/ids.ts';
+import type { PlannedMove } from '../../../model/rebalance.ts';
 import type { CommonHome } from '../../../model/storage.ts';
 import { lrpOf } from '../../../store/core/definitions.ts';
 import type { ClusterState } from '../../../store/core/state.ts';
@@ -11,7 +12,7 @@ import { withItsCells } from '../every-cell.ts';
 import { withCommonHome } from '../volumes/common-home.ts';
 import { lrpToPlace } from '../volumes/storage.ts';
 import { cellsById, settledOptions, withoutInstance, withoutPreemption, withWork } from './plan-cells.ts';
-import type { PlannedMove, PlannedRefusal, PlannedStop, PlanOutcome, StopFirst } from './plan-text.ts';
+import type { PlannedRefusal, PlannedStop, PlanOutcome, StopFirst } from './plan-text.ts';
 import { playUpdate, type UpdateQuestion } from './plan-update.ts';
 import { unwantedStops } from './plan-work.ts';
 

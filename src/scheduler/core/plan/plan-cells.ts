@@ -16,8 +16,6 @@ import { claimsOn, Tally } from '../auction/tally.ts';
 import { auctionCell } from '../auction/usage.ts';
 import { lrpWork } from '../auction/work.ts';
 
-export type CellsById = ReadonlyMap<CellId, AuctionCell>;
-
 export function cellsById(cells: readonly AuctionCell[]): Map<CellId, AuctionCell> {
   return new Map(cells.map((cell) => [cell.cellId, cell]));
 }

@@ -4,14 +4,7 @@ import { plural, someOf } from '../../../base/core/text.ts';
 import type { Refusal } from '../../../model/actual-lrp.ts';
 import { type DesiredLrp, wantedInstances } from '../../../model/desired-lrp.ts';
 import { type CellId, instanceName, type ProcessGuid } from '../../../model/ids.ts';
-
-export interface PlannedMove {
-  readonly guid: ProcessGuid;
-  readonly index: number;
-  /** The instance's current cell, if it is running. */
-  readonly from?: CellId | undefined;
-  readonly to: CellId;
-}
+import type { PlannedMove } from '../../../model/rebalance.ts';
 
 export interface PlannedStop {
   readonly guid: ProcessGuid;

@@ -7,6 +7,7 @@ import type { ActualLrp, Refusal } from '../../../model/actual-lrp.ts';
 import type { AuctionCell, LrpWork } from '../../../model/auction.ts';
 import { type DesiredLrp, wantedIndexes, wantedInstances } from '../../../model/desired-lrp.ts';
 import type { CellId } from '../../../model/ids.ts';
+import type { PlannedMove } from '../../../model/rebalance.ts';
 import type { Task } from '../../../model/task.ts';
 import { isOpen } from '../../../store/core/claims.ts';
 import { lrpOf } from '../../../store/core/definitions.ts';
@@ -26,7 +27,7 @@ import {
   withoutPreemption,
   withWork,
 } from './plan-cells.ts';
-import type { PlannedMove, PlannedRefusal, StopFirst } from './plan-text.ts';
+import type { PlannedRefusal, StopFirst } from './plan-text.ts';
 
 export interface UpdateQuestion {
   readonly kind: 'update';

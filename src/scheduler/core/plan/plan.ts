@@ -7,6 +7,7 @@ import type { AuctionCell, LrpWork, Work } from '../../../model/auction.ts';
 import { type DesiredLrp, wantedIndexes } from '../../../model/desired-lrp.ts';
 import type { CellId, Millis, ProcessGuid } from '../../../model/ids.ts';
 import { majorityOf } from '../../../model/quorum.ts';
+import type { PlannedMove } from '../../../model/rebalance.ts';
 import { type RosterMember, stormsOf } from '../../../model/roster.ts';
 import { isMirrored } from '../../../model/volume-protection.ts';
 import { volumeText } from '../../../model/volume-use.ts';
@@ -29,7 +30,6 @@ import { cellsById, settledOptions, withLeaving, withoutInstance } from './plan-
 import {
   drainSummary,
   loseSummary,
-  type PlannedMove,
   type PlannedRefusal,
   type PlannedStop,
   type PlanOutcome,

@@ -3,6 +3,7 @@
  * real auction, in short steps. State changes in between are picked up by the next round.
  */
 
+import { appendTo } from '../../../base/core/collections.ts';
 import type { Refusal } from '../../../model/actual-lrp.ts';
 import type { AuctionCell, LrpWork, Work } from '../../../model/auction.ts';
 import { wantedInstances } from '../../../model/desired-lrp.ts';
@@ -61,11 +62,7 @@ export function* survivalSteps(input: SurvivalInput): Generator<void, Survival> 
   const { state } = input;
   const { revision } = state;
   const cellsOfZone = new Map<string, CellId[]>();
-  for (const { value } of state.cells.values()) {
-    const inZone = cellsOfZone.get(value.zone);
-    if (inZone === undefined) cellsOfZone.set(value.zone, [value.cellId]);
-    else inZone.push(value.cellId);
-  }
+  for (const { value } of state.cells.values()) appendTo(cellsOfZone, value.zone, value.cellId);
 
   const cellIds = [...cellsOfZone.values()].flat();
   const lostCells: Loss[] = [];

@@ -2,7 +2,7 @@
 import { createHash, createPrivateKey, type KeyObject, X509Certificate } from 'node:crypto';
 import { createSecureContext } from 'node:tls';
 import type { KeyPair } from '../../../base/certificates.ts';
-import { messageOf, SkepError } from '../../../base/core/errors.ts';
+import { invalidRequest, messageOf } from '../../../base/core/errors.ts';
 import { routeHostSchema } from '../../../model/route.ts';
 import type { HeldCertificate } from '../../../model/route-certificate.ts';
 
@@ -13,16 +13,13 @@ export interface Chain {
   readonly lacksIssuer: boolean;
 }
 
-const refusal = (message: string, hint: string): SkepError =>
-  new SkepError('InvalidRequest', message, { hint });
-
 export function readCertificates(text: string, field: string): X509Certificate[] {
   // Match unterminated blocks too, so that a truncated file is rejected.
   const blocks = text.match(/-----BEGIN CERTIFICATE-----[^-]*(-----END CERTIFICATE-----)?/g) ?? [''];
   try {
     return blocks.map((block) => new X509Certificate(block));
   } catch {
-    throw refusal(
+    throw invalidRequest(
       `the ${field} is corrupt or not in PEM format`,
       'the certificate must start with -----BEGIN CERTIFICATE----- and end with -----END CERTIFICATE-----',
     );
@@ -31,14 +28,14 @@ export function readCertificates(text: string, field: string): X509Certificate[]
 
 function readKey(text: string): KeyObject {
   if (text.includes('ENCRYPTED'))
-    throw refusal(
+    throw invalidRequest(
       'the key is protected by a passphrase',
       'remove the passphrase: openssl pkey -in KEY -out NEW-KEY',
     );
   try {
     return createPrivateKey(text);
   } catch {
-    throw refusal(
+    throw invalidRequest(
       'the key is corrupt or not in PEM format',
       'the key must start with a line such as -----BEGIN PRIVATE KEY-----',
     );
@@ -54,15 +51,15 @@ export function readChain(pair: KeyPair, source: string, now: number): Chain {
   const key = readKey(pair.key);
   const leaf = all.find((each) => each.checkPrivateKey(key));
   if (leaf === undefined)
-    throw refusal(
+    throw invalidRequest(
       'the key does not match the certificate',
       'use the private key that belongs to this certificate',
     );
   const [notBefore, notAfter] = [+leaf.validFromDate, +leaf.validToDate];
   if (notAfter <= now)
-    throw refusal(`the certificate expired on ${leaf.validTo}`, 'obtain a new certificate');
+    throw invalidRequest(`the certificate expired on ${leaf.validTo}`, 'obtain a new certificate');
   if (notBefore > now + 300_000)
-    throw refusal(
+    throw invalidRequest(
       `the certificate is not valid before ${leaf.validFrom}`,
       "add the certificate once it is valid, or check the server's clock",
     );
@@ -74,7 +71,7 @@ export function readChain(pair: KeyPair, source: string, now: number): Chain {
     // Validates as strictly as HAProxy on Debian. Without `ca`, Node would load all public CAs and keep them in memory.
     createSecureContext({ ca: [], cert, key: keyText, ciphers: 'DEFAULT:@SECLEVEL=2' });
   } catch (error) {
-    throw refusal(
+    throw invalidRequest(
       `the certificate cannot be used for TLS: ${messageOf(error).split('::').at(-1)}`,
       'use a SHA-256 certificate with an RSA 2048 or ECDSA key',
     );
@@ -94,7 +91,7 @@ function hostsOf({ subjectAltName = '' }: X509Certificate): string[] {
     .map((name) => name.replace(/^(DNS|IP Address):/, '').toLowerCase())
     .filter((name) => routeHostSchema.safeParse(name).success);
   if (hosts.length > 0) return [...new Set(hosts)].sort().sort((a, b) => a.length - b.length);
-  throw refusal(
+  throw invalidRequest(
     'the certificate has no hostname in its subjectAltName, so browsers will reject it',
     "if you generate the certificate with 'openssl req', add: -addext subjectAltName=DNS:HOST",
   );

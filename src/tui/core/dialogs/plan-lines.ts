@@ -73,13 +73,7 @@ function groupLines<T extends Named>(
   rows: readonly T[],
   cellOf: (row: T) => string,
 ): readonly Line[] {
-  const groups = new Map<string, T[]>();
-  for (const row of rows) {
-    const group = groups.get(cellOf(row));
-    if (group === undefined) groups.set(cellOf(row), [row]);
-    else group.push(row);
-  }
-  return [...groups]
+  return [...Map.groupBy(rows, (row) => cellOf(row))]
     .sort(([a, first], [b, second]) => second.length - first.length || (a < b ? -1 : 1))
     .map(([cell, group]) => ({ text: `${what} ${cell}: ${namesOf(group)}`, role: 'text' as const }));
 }
