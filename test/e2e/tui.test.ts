@@ -116,7 +116,7 @@ describe('looking', () => {
     terminal.type(keys.enter);
     await terminal.untilScreen(/✓ web\/2 /);
     terminal.type(keys.enter);
-    const page = await terminal.untilScreen(/instance web\/0[\s\S]*RUNNING/);
+    const page = await terminal.untilScreen(/instance web\/0[\s\S]*running since/);
     expect(page).toMatch(/host: +\S+/);
     terminal.type('o');
     await terminal.untilScreen(/ host \S+.*\n[\s\S]*CPU +\d/);
