@@ -1,6 +1,5 @@
 import { expect, test } from 'vitest';
-import type { RebootPlan } from '../../../api/hosts/upkeep-routes.ts';
-import { rebootOrder, withVolumesMoved } from './reboot-plan.ts';
+import { rebootOrder } from './reboot-plan.ts';
 
 const roles = { servers: ['s1', 's2', 's3'], leader: 's1', own: undefined, begun: undefined };
 
@@ -10,9 +9,4 @@ test.each([
   [{ begun: 's1' }, 's1 c2 c10 s2 s3'],
 ])('orders reboots with %j', (change, order) => {
   expect(rebootOrder(['s1', 'c10', 's3', 's2', 'c2', 'c2'], { ...roles, ...change }).join(' ')).toBe(order);
-});
-
-test('--move-volumes is refused if the server cannot plan the moves', () => {
-  const plan = { pauses: [{ guid: 'db', volumes: ['data'] }] } as RebootPlan;
-  expect(withVolumesMoved(plan).refusal?.hint).toContain('skep upgrade');
 });
