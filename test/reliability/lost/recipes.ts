@@ -19,6 +19,8 @@ export const guideRecipes: Playable = {
     'Every recipe for [databases](../guides/databases.md) and [disaster recovery](../guides/disaster-recovery.md), on a migrated application with failover',
   outcome: 'After each recipe, the application has its rows and uploads',
   packages: ['jq'],
+  // The last recipe restores the cluster onto two hosts.
+  expectedNoise: /volume\.unprotected: .* fewer than three servers/,
   async play(notes) {
     await startUnderCompose(notes);
     await migrate(notes);
