@@ -4,7 +4,7 @@ import { SkepError } from '../../base/core/errors.ts';
 import { randomName } from '../../base/core/rng.ts';
 import { spanOf } from '../../base/core/words.ts';
 import type { CellId } from '../../model/ids.ts';
-import type { Volume } from '../../model/volume.ts';
+import { standbyHostOf, type Volume } from '../../model/volume.ts';
 import { type JobOf, jobLabels } from '../../model/volume-job.ts';
 import { isMirrored } from '../../model/volume-protection.ts';
 import { standbySettingSchema } from '../../model/volume-standby.ts';
@@ -15,6 +15,7 @@ import { withJob } from '../../rules/volume-jobs.ts';
 import { isEngineDown } from '../../store/core/failover.ts';
 import { volumeKey } from '../../store/core/keys.ts';
 import { movingWith } from '../../store/core/move-groups.ts';
+import { failoverGroupOf } from '../../store/core/recovery-groups.ts';
 import type { ClusterState } from '../../store/core/state.ts';
 import { volumeOf } from '../../store/core/volumes.ts';
 import { type ApiContext, type Call, currentState, type Handler } from '../context.ts';
@@ -236,21 +237,33 @@ const setStandby: Handler<'setStandby'> = async (context, { params, body: { now,
     cell: request.cell === null ? undefined : (request.cell ?? old.cell),
   };
   const since = context.clock.now();
+  // Syncing one member alone would split its recovery group. Choosing another host leaves the group on purpose.
+  const isGroupSync = now === true && (setting.cell ?? standbyHostOf(volume)) === standbyHostOf(volume);
+  const isNamed = ({ id }: Volume): boolean => all.some((named) => named.id === id);
+  const synced = [
+    ...all,
+    ...(isGroupSync ? failoverGroupOf(state, volume).filter((one) => !isNamed(one)) : []),
+  ];
+  const withSetting = (stored: Volume) => (isNamed(stored) ? withStandby(stored, setting, since) : stored);
   const job =
     now === true
-      ? ({ kind: 'copy', id: randomName(context.rng), by: call.actor, since, volumes: all.length } as const)
+      ? ({
+          kind: 'copy',
+          id: randomName(context.rng),
+          by: call.actor,
+          since,
+          volumes: synced.length,
+        } as const)
       : undefined;
 
-  await changeVolumes(context, call, all, {
+  await changeVolumes(context, call, synced, {
     change(stored) {
-      const next = withStandby(stored, setting, since);
+      const next = withSetting(stored);
       if (job !== undefined) requireHomeWithData(state, stored);
       return job === undefined ? next : withJob(next, job);
     },
     line: (stored) =>
-      withStandby(stored, setting, since) === stored
-        ? undefined
-        : { type: 'volume.changed', message: onText(setting) },
+      withSetting(stored) === stored ? undefined : { type: 'volume.changed', message: onText(setting) },
   });
   return { job: job?.id, volumes: all.map(volumeText) };
 };

@@ -78,7 +78,7 @@ async function changeReleases(notes: Notes, shop: MirroredShop): Promise<void> {
     await checkStep(host, [host], nextVersion);
   }
   await useCheckout();
-  await type(notes, 'skep upgrade --rollback --yes');
+  await type(notes, `skep upgrade ${release} --rollback --yes`);
   await checkStep('rollback', hosts, released);
   await type(notes, `skep upgrade ${release} --yes`);
   await checkStep('upgrade', hosts, nextVersion);
@@ -100,7 +100,13 @@ async function writeAndSync(notes: Notes, shop: MirroredShop, step: string): Pro
   await waitUntilProtected();
   await type(notes, 'skep volumes');
 
-  const groups = (await listVolumes()).flatMap(({ sets }) =>
+  // A running sync may already have replaced one of the copies.
+  const volumes = await poll('no sync runs', async () => {
+    const listed = await listVolumes();
+    if (listed.some(({ job }) => job !== undefined)) throw new Error('a volume has a job');
+    return listed;
+  });
+  const groups = volumes.flatMap(({ sets }) =>
     sets.flatMap(({ kind, recoveryGroup }) => (kind === 'standby' ? (recoveryGroup ?? []) : [])),
   );
   const isOneGroup = groups.length === services.length && new Set(groups).size === 1;

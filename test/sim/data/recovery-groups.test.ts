@@ -75,6 +75,14 @@ test("two services' volumes come back from one instant within the smallest limit
   await untilGrouped(shop);
 });
 
+test('a sync on request takes the whole group along', async () => {
+  const shop = await openGroupedShop();
+  writeToBoth(shop);
+  const { job } = await shop.ask('setStandby', { params, body: { now: true } });
+  await shop.stage.until(() => recordOf(shop, side).ended?.['copy']?.id === job, 60_000);
+  expect([recordOf(shop, data).ended?.['copy']?.id, groupOf(shop)]).toEqual([job, ['data', 'side']]);
+});
+
 test('a power cut during a repeated sync does not split the group', async () => {
   const shop = await openGroupedShop();
   const [home, copier] = [homeOf(shop), copierOf(shop)];
