@@ -81,9 +81,14 @@ const faults: Record<string, (shop: Shop) => Promise<void>> = {
   },
 };
 
-/** Syncs one volume alone, so that it leaves and rejoins. Returns false if that takes fewer writes to its record. */
+/** Pins one volume elsewhere for a moment, so that it leaves and rejoins. Returns false if that takes fewer writes to its record. */
 async function regroupFor(shop: Shop, writes: number): Promise<boolean> {
-  await shop.ask('setStandby', { params: volumeIdOf(side), body: { now: true } });
+  const [params, volume] = [volumeIdOf(side), recordOf(shop, side)];
+  const cell = [...shop.state.cells.keys()].find(
+    (host) => ![volume.home, standbyHostOf(volume)].includes(host),
+  );
+  await shop.ask('setStandby', { params, body: { cell, now: true } });
+  await shop.ask('setStandby', { params, body: { cell: null } });
   for (let count = 0; count < writes; count++) {
     const before = recordOf(shop, side);
     if (before.job === undefined && groupOf(shop).length === 2) return false;
