@@ -118,7 +118,7 @@ async function oneSet(cli: Cli, name: string, which: string): Promise<Doomed> {
     return {
       text,
       question: `This removes ${setName(volume, set)} from Skep. ${kept}`,
-      done: `${done} ${kept} To delete them, run there: docker volume rm ${docker}. If Docker refuses, follow the file skep-set-${set.id} in that volume's directory.`,
+      done: `${done} ${kept} To delete them, run the command in volumes/${docker}/skep-set-${set.id} in Docker's data directory there. If that file does not exist, run: docker volume rm ${docker}`,
       query,
     };
   }

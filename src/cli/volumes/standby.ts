@@ -74,7 +74,7 @@ export function volumeStandbyCommand(host: CliProcess): Command {
     .addOption(
       new Option('--any-host', 'choose the standby host automatically (undoes --host)').conflicts('host'),
     )
-    .option('--now', 'sync the standby copy now and wait for the sync to finish')
+    .option('--now', 'sync the volume and its recovery group now, and wait for the sync to finish')
     .addOption(
       new Option('--off', 'disable and delete the standby copy').conflicts([
         'every',
