@@ -53,6 +53,7 @@ import type { Copier } from './volumes/copier.ts';
 import type { VolumeDirectories } from './volumes/directories.ts';
 import type { HostPaths } from './volumes/host-paths.ts';
 import type { ImageFiles } from './volumes/image-files.ts';
+import type { PointDirectories } from './volumes/points/ports.ts';
 import type { UpdateSnapshots } from './volumes/update-snapshots.ts';
 import type { Watchdog } from './volumes/watchdog.ts';
 import type { CellDevices } from './workloads/cell-devices.ts';
@@ -118,6 +119,8 @@ export interface CellOptions {
   readonly secretsDirectory?: SecretDirectory | undefined;
   /** Required for containers with volumes. */
   readonly volumeDirectories?: VolumeDirectories | undefined;
+  /** If omitted, the cell keeps no restore points. */
+  readonly pointDirectories?: PointDirectories | undefined;
   /** If omitted, containers that this agent leaves paused resume only when the next agent starts. */
   readonly watchdog?: Watchdog | undefined;
   /** If omitted, copies do not check where the containers write. */

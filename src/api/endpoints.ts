@@ -58,6 +58,7 @@ import { storyQuerySchema, storySchema } from './timeline/story-shapes.ts';
 import { rolloutRoutes } from './updates/rollout-routes.ts';
 import { viewRowsSchema } from './views/view-shapes.ts';
 import { backupRoutes } from './volumes/backup-routes.ts';
+import { pointRoutes } from './volumes/point-routes.ts';
 import { undoRoutes } from './volumes/undo-routes.ts';
 import { volumeCopyRoutes } from './volumes/volume-copy-routes.ts';
 import { volumeRoutes } from './volumes/volume-routes.ts';
@@ -366,6 +367,7 @@ export const routes = {
   ...addressRoutes,
   ...rolloutRoutes,
   ...undoRoutes,
+  ...pointRoutes,
   ...edgeRoutes,
   ...backupRoutes,
   ...clusterBackupRoutes,

@@ -56,6 +56,7 @@ export const paths = {
   startVolumeBackup: { method: 'POST', path: '/v1/volumes/:domain/:name/backups', right: 'change' },
   listVolumeBackups: { method: 'POST', path: '/v1/volumes/:domain/:name/backups/list', right: 'change' },
   planVolumeRestore: { method: 'POST', path: '/v1/volumes/:domain/:name/restore-plan', right: 'change' },
+  listRestorePoints: { method: 'GET', path: '/v1/applications/:name/restore-points', right: 'read' },
   planAppRestore: {
     method: 'POST',
     path: '/v1/applications/:name/restore-plan',

@@ -23,6 +23,7 @@ import { imageFiles } from '../agent/host/image-files.ts';
 import { imageMemory } from '../agent/host/image-memory.ts';
 import { layerSpool } from '../agent/host/layer-spool.ts';
 import { metricFiles } from '../agent/host/metric-files.ts';
+import { pointDirectories } from '../agent/host/point-directories.ts';
 import { procMeter, procWitness } from '../agent/host/proc-meter.ts';
 import { processSampler } from '../agent/host/process-sampler.ts';
 import { ptyShell } from '../agent/host/pty-shell.ts';
@@ -183,6 +184,7 @@ function mountParts({ config, clock, log }: AgentContext, live: Reloadable) {
   const own = [dataDir, folders.root, config.socket];
   return {
     volumeDirectories: folders,
+    pointDirectories: pointDirectories(folders.root, clock),
     watchdog: hostWatchdog({
       notes: secretDirectory({ socket: config.socket, dataDir: join(dataDir, 'watchdog') }),
       async program() {

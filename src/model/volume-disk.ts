@@ -1,6 +1,8 @@
 /** The volume disk details in a cell's presence record. */
+
 import { z } from 'zod';
 import { domainNameSchema } from './ids.ts';
+import { pointLimits, pointSummarySchema } from './restore-point.ts';
 import { drawnIdSchema, volumeNameSchema } from './volume.ts';
 
 /** Capped to keep the presence record small. */
@@ -63,6 +65,8 @@ export const volumeDiskSchema = z.object({
   found: z.array(foundSetSchema).max(volumeNotesMax).optional(),
   /** The rest of `found`. 0.5.0 servers refuse a longer list there. */
   moreFound: z.array(foundSetSchema).max(foundSetsMax).optional(),
+  /** The restore points on this host, by application. */
+  points: z.array(pointSummarySchema).max(pointLimits.summaries).optional(),
 });
 export type VolumeDisk = Readonly<z.infer<typeof volumeDiskSchema>>;
 

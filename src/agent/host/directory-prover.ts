@@ -3,7 +3,7 @@ import { readFile } from 'node:fs/promises';
 import type { Clock } from '../../base/clock.ts';
 import { SkepError } from '../../base/core/errors.ts';
 import { writeDurably } from '../../base/durable.ts';
-import type { Copier, Prover } from '../volumes/copier.ts';
+import type { Prover } from '../volumes/copier.ts';
 import { Digests, type UnreadFile } from '../volumes/core/copy-proof.ts';
 import type { Listing } from '../volumes/core/listing.ts';
 import { NumberTable } from '../volumes/core/number-table.ts';
@@ -14,8 +14,8 @@ import { digestsFile, trustDigests } from './saved-digests.ts';
 import { directoryIdentity } from './stray-writes.ts';
 
 export const directoryProver =
-  (clock: Clock): Copier['prover'] =>
-  async (path, setDirectory, isAnew) => {
+  (clock: Clock) =>
+  async (path: string, setDirectory: string, isAnew: boolean): Promise<Prover & Pick<Digests, 'hashOf'>> => {
     const [mountId, identity] = [await mountIdOf(path), await directoryIdentity(path)];
     const saved = isAnew ? undefined : await readFile(digestsFile(setDirectory)).catch(() => undefined);
     const digests = new Digests(new NumberTable(saved));
@@ -43,6 +43,7 @@ export const directoryProver =
       wasThere: (since, name, inode) => digests.wasThere(since, name, inode),
       sample: (listings) => digests.sample(listings),
       findMismatch: (listing, samples) => digests.findMismatch(listing, samples),
+      hashOf: (file) => digests.hashOf(file),
       read,
       async isUnchanged(listing, signal) {
         if (digests.hasVersion) await prepare(listing, signal);

@@ -194,7 +194,7 @@ export class FollowerRole {
   async #createDirectory(record: AssignedVolume, { root, database }: ReplicaSetup): Promise<void> {
     const { ports, volumes, engine, signal } = this.#host;
     await volumes.folders.remove(this.#id, { signal });
-    await requireFreeSpace(volumes.folders, record.mirror?.bytes || 1);
+    await requireFreeSpace(volumes, record.mirror?.bytes || 1);
     await volumes.folders.begin({ ...record, id: this.#id });
 
     const { uid = 0, gid = 0 } = engine.status.remappedTo ?? {};

@@ -64,6 +64,8 @@ export function volumeAsks(
           return await sendData(socket, cell.volumes.leases.isCopying(ask.volumeIds));
         case 'check':
           return await sendData(socket, await checkCopy(scanning(signal), ask));
+        case 'points':
+          return await sendData(socket, (await cell.volumes.points?.holding(ask.volumeIds)) ?? []);
         case 'index':
           return await sendIndex(scanning(signal), socket, ask);
         case 'compare':

@@ -12,6 +12,8 @@ import type { SetLabel } from './core/set-label.ts';
 import type { VolumeDirectories } from './directories.ts';
 import { VolumeLeases } from './lease.ts';
 import { type Paused, type PauseLimit, Pauses } from './pauses.ts';
+import type { PointDirectories } from './points/ports.ts';
+import { PointStore } from './points/store.ts';
 import type { Watchdog } from './watchdog.ts';
 
 /** Returns the directory that the container writes to, if that is not the copy at `path`. */
@@ -32,6 +34,7 @@ interface Options {
   /** Assumed if omitted. */
   isEngineUp?(): boolean;
   readonly volumeDirectories?: VolumeDirectories | undefined;
+  readonly pointDirectories?: PointDirectories | undefined;
   readonly watchdog?: Watchdog | undefined;
   readonly runtime: Runtime;
   readonly clock: Clock;
@@ -48,6 +51,7 @@ export class CellVolumes {
   readonly pauses: Pauses;
   readonly leases: VolumeLeases;
   readonly watchdog: Watchdog | undefined;
+  readonly points: PointStore | undefined;
   readonly #options: Options;
   /** The number of jobs using each copy. */
   readonly #users = new Map<string, number>();
@@ -57,6 +61,9 @@ export class CellVolumes {
     this.leases = new VolumeLeases(options.clock);
     this.watchdog = options.watchdog;
     this.pauses = new Pauses({ ...options, folders: options.volumeDirectories });
+
+    const { volumeDirectories: folders, pointDirectories: directories } = options;
+    this.points = folders && directories && new PointStore({ ...options, folders, directories });
   }
 
   get folders(): VolumeDirectories {

@@ -172,7 +172,7 @@ async function findOrigin(
 
 async function requireRoom({ volumes }: Copying, plans: readonly Plan[]): Promise<void> {
   const needed = plans.reduce((sum, { set, spare }) => sum + Math.max(0, set.bytes - (spare?.bytes ?? 0)), 0);
-  await requireFreeSpace(volumes.folders, needed);
+  await requireFreeSpace(volumes, needed);
 }
 
 /** Initializes one copy and returns its origin. A spare is consumed, while an older copy is duplicated and kept. */

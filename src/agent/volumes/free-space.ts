@@ -5,14 +5,20 @@ import { isBelow, poolThresholds } from '../../model/volume-disk.ts';
 import { spaceOf } from '../../wording/volumes/storage-pool.ts';
 import { sizeText } from '../../wording/volumes/volume-text.ts';
 import type { VolumeDirectories } from './directories.ts';
+import type { PointStore } from './points/store.ts';
+
+interface Storage {
+  readonly folders: VolumeDirectories;
+  readonly points?: PointStore | undefined;
+}
 
 /** The space to keep free, so that a copy cannot fill a disk that other volumes use. */
 const reserveOf = (totalBytes: number): number => Math.min(2 ** 30, totalBytes / 20);
 
-export async function requireFreeSpace(folders: VolumeDirectories, needed: number): Promise<void> {
-  await requirePoolSpace(folders, needed);
+export async function requireFreeSpace(storage: Storage, needed: number): Promise<void> {
+  await requirePoolSpace(storage, needed);
 
-  const { freeBytes, totalBytes } = await folders.disk();
+  const { freeBytes, totalBytes } = await storage.folders.disk();
   if (needed > 0 && needed + reserveOf(totalBytes) > freeBytes) {
     const message = `only ${sizeText(freeBytes)} is free, but the copy requires ${sizeText(needed)}, and another ${sizeText(reserveOf(totalBytes))} must remain free`;
     throw new SkepError('InsufficientResources', message, {
@@ -21,8 +27,12 @@ export async function requireFreeSpace(folders: VolumeDirectories, needed: numbe
   }
 }
 
-/** Keeps the last part of a storage pool for its volumes. Even a clone needs space once its original is overwritten. */
-export async function requirePoolSpace(folders: VolumeDirectories, needed = 0): Promise<void> {
+/**
+ * Keeps the last part of a storage pool for its volumes. Even a clone needs space once its original is overwritten.
+ * Every space check starts here, so this is where restore points give way, on any file system.
+ */
+export async function requirePoolSpace({ folders, points }: Storage, needed = 0): Promise<void> {
+  await points?.makeRoom(needed);
   if ((await folders.pool())?.state !== 'mounted') return;
 
   const { freeBytes, totalBytes } = await folders.disk();

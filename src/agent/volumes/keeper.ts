@@ -23,6 +23,7 @@ import type { SetLabel } from './core/set-label.ts';
 import { isAbandoned, isCutOff, isDiscarded, notesOn, stampFor } from './core/set-state.ts';
 import type { VolumeDirectories } from './directories.ts';
 import { undoFill } from './fill.ts';
+import { PointKeeper } from './points/keeper.ts';
 
 const abandonedMs = 3_600_000;
 /** Retry delay for deleting a discarded copy that is still in use. */
@@ -65,6 +66,7 @@ export class VolumeKeeper {
   readonly #chores: KeyedQueue<string>;
   readonly #walks: KeyedQueue<string>;
   readonly #checker: CopyChecker;
+  readonly #points: PointKeeper | undefined;
   /** When each copy was first seen abandoned, in monotonic time. */
   #abandonedSince = new Map<string, number>();
   readonly #measured = new Map<string, { readonly dueAt: number; readonly gapMs: number }>();
@@ -85,6 +87,7 @@ export class VolumeKeeper {
     this.#chores = keyedQueue(64, failed);
     this.#walks = keyedQueue(1, failed);
     this.#checker = new CopyChecker(cell);
+    this.#points = cell.volumes.points && new PointKeeper(cell, cell.volumes.points, () => this.#loop.wake());
     const pace = { everyMs: defaults.cellSweepMs, debounceMs: 20, maxDelayMs: 200 };
     this.#loop = startLoop({ ...cell, ...pace, name: 'volumes', pass: () => this.#pass() });
   }
@@ -182,12 +185,15 @@ export class VolumeKeeper {
 
       const present = await dropLabelsWithoutData(folders, labels);
       this.#checker.startDueChecks(present, assigned.records);
+      this.#points?.tend(assigned);
+      const points = this.#points?.summaries ?? [];
       const { missing, found, moreFound } = notesOn(present, assigned, this.#cell.clock.now());
       return {
         ...disk,
         ...(missing.length > 0 && { missing }),
         ...(found.length > 0 && { found }),
         ...(moreFound.length > 0 && { moreFound }),
+        ...(points.length > 0 && { points }),
       };
     } catch (error) {
       return { folder, canSnapshot: false, problem: messageOf(error).slice(0, 1_000) };

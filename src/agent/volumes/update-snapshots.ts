@@ -59,7 +59,7 @@ export class UpdateSnapshots {
    * snapshot from scratch. Throws if the pool is too full, so that the update fails before the old instance stops.
    */
   async prepare(record: AssignedVolume, signal: AbortSignal): Promise<void> {
-    await requirePoolSpace(this.#cell.volumes.folders).catch((error: unknown) => {
+    await requirePoolSpace(this.#cell.volumes).catch((error: unknown) => {
       throw snapshotFailure(record, error);
     });
 
@@ -79,7 +79,7 @@ export class UpdateSnapshots {
     const { id, copy } = (await this.#claim(record)) ?? (await this.#begin(record));
     try {
       return await volumes.using(id, async () => {
-        await requirePoolSpace(volumes.folders);
+        await requirePoolSpace(volumes);
         if ((await running()).length > 0) await copy.catchUp(signal);
         const { at } = await volumes.pauses.during(
           running,

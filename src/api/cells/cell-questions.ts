@@ -3,6 +3,7 @@
  */
 
 import { z } from 'zod';
+import { hostPointSchema } from '../../model/restore-point.ts';
 import {
   type ComposeAsk,
   composeProjectSchema,
@@ -137,6 +138,10 @@ export const cellQuestions = {
   checkCopy: {
     request: (copy: ActionFields<VolumeAsk, 'check'>) => aboutVolume({ action: 'check', ...copy }),
     answer: copyCheckSchema,
+  },
+  restorePoints: {
+    request: (of: ActionFields<VolumeAsk, 'points'>) => aboutVolume({ action: 'points', ...of }),
+    answer: z.array(hostPointSchema),
   },
   /** Fails if the cell cannot use the set. */
   setReady: {

@@ -54,6 +54,7 @@ const pauseLimits = {
   lastResortMs: z.number().optional(),
 };
 
+/** `setId` may also be the ID of a restore point. */
 const copySource = z.object({ volumeId: drawnIdSchema, setId: drawnIdSchema });
 const source = z.union([z.object({ repository, backupId: backupIdSchema }), copySource]);
 /** A backup, or a complete copy on the host's disk. */

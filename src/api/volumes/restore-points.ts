@@ -1,4 +1,4 @@
-/** Restore points: a volume's backups, standby copy, snapshots and old copies, and the files in them. */
+/** Restore points: a volume's backups, its inactive copies and the points that hosts keep, and the files in them. */
 
 import { z } from 'zod';
 import { cellIdSchema } from '../../model/ids.ts';
@@ -10,7 +10,7 @@ import { volumeParams } from './volume-routes.ts';
 
 export const restorePointSchema = z.object({
   id: z.string(),
-  kind: z.enum(['backup', 'standby', 'snapshot', 'aside']),
+  kind: z.enum(['backup', 'standby', 'snapshot', 'aside', 'point']),
   /** The restore point contains every write before this time, in ms since 1970. */
   at: z.number(),
   /** The host that reads the restore point. */
@@ -26,7 +26,7 @@ export const restorePointSchema = z.object({
 export type RestorePoint = z.infer<typeof restorePointSchema>;
 
 export const pointChoiceSchema = z.object({
-  /** The ID of a backup or copy, the epoch of an old copy, or `standby`. Default: the latest backup. */
+  /** The ID of a backup, restore point or copy, the epoch of an old copy, or `standby`. Default: the latest backup. */
   point: drawnIdSchema.optional(),
   /** Selects the latest restore point at or before this time, in ms since 1970. */
   at: z.coerce.number<number>().min(0).max(8e15).optional(),
@@ -86,7 +86,13 @@ export const downloadQuerySchema = z.strictObject({
 });
 export type DownloadQuery = z.infer<typeof downloadQuerySchema>;
 
-const kindLabels = { backup: 'backup', standby: 'standby copy', snapshot: 'snapshot', aside: 'old copy' };
+const kindLabels = {
+  backup: 'backup',
+  standby: 'standby copy',
+  snapshot: 'snapshot',
+  aside: 'old copy',
+  point: 'restore point',
+};
 
 export const pointName = ({ kind, id, name = id }: Pick<RestorePoint, 'kind' | 'id' | 'name'>): string =>
   `${kindLabels[kind]} ${name}`;

@@ -12,6 +12,7 @@ import { receiveAskSchema, sendAskSchema } from './copy-asks.ts';
 import { checkAskSchema } from './copy-checks.ts';
 import { compareAskSchema, indexAskSchema } from './copy-comparison.ts';
 import { keptAskSchema } from './kept-data.ts';
+import { pointsAskSchema } from './point-protocol.ts';
 
 export const volumeAskSchema = z.discriminatedUnion('action', [
   z.object({ action: z.literal('backup'), backup: backupAskSchema }),
@@ -46,5 +47,6 @@ export const volumeAskSchema = z.discriminatedUnion('action', [
   checkAskSchema,
   indexAskSchema,
   compareAskSchema,
+  pointsAskSchema,
 ]);
 export type VolumeAsk = z.infer<typeof volumeAskSchema>;

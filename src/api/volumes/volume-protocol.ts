@@ -14,6 +14,7 @@ import { mirrorSchema } from '../../model/volume-mirror.ts';
 import { renewPairsRequest } from '../failover/protocol.ts';
 import { changeMirrorRequest } from '../mirror/protocol.ts';
 import { copyCheckSchema } from './copy-checks.ts';
+import { planPointsRequest } from './point-protocol.ts';
 
 const volumeReportMax = 256;
 
@@ -111,6 +112,7 @@ export type DiskWriter = Readonly<z.infer<typeof diskWriterSchema>>;
 export const volumeRequests = {
   renewPairs: renewPairsRequest,
   changeMirror: changeMirrorRequest,
+  planPoints: planPointsRequest,
   /**
    * Asks a quorum whether this instance or task may start on the volume in this epoch. `first` is a step that the cell
    * must take before retrying. `ResourceConflict` means that it must wait.

@@ -1,6 +1,8 @@
 /** Lists the directories that still have to move into the pool. */
+
 import { existsSync, readdirSync } from 'node:fs';
 import { join } from 'node:path';
+import { pointsName } from '../../agent/host/point-directories.ts';
 import type { SetLabel } from '../../agent/volumes/core/set-label.ts';
 import { drawnIdSchema } from '../../model/volume.ts';
 import { volumeText } from '../../model/volume-use.ts';
@@ -22,7 +24,8 @@ export async function listSources(host: PoolHost): Promise<Source[]> {
 
   const volumes = host.volumes();
   const sources: Source[] = [];
-  for (const { name: id } of entries.filter((entry) => entry.isDirectory())) {
+  // Restore points would lengthen the downtime, so they stay with the originals.
+  for (const { name: id } of entries.filter((entry) => entry.isDirectory() && entry.name !== pointsName)) {
     const label = drawnIdSchema.safeParse(id).success ? await volumes.read(id) : undefined;
     // A Docker volume stays where it is if Compose uses it, or may use it again because it is only an old copy.
     const docker = label?.replacedIn === undefined && !label?.isComposeOwned ? label?.docker : undefined;

@@ -5,6 +5,8 @@ import type { Application, Apply, RevisionFacts, Step } from '../../model/applic
 import { routeName } from '../../model/route.ts';
 import { secretText } from '../../model/secret-use.ts';
 import { isTool } from '../../model/tool.ts';
+import { keptForPoints } from '../../rules/restore-points.ts';
+import { mayHavePoints } from '../records/applications.ts';
 import type { ServiceChange } from './compare-services.ts';
 import type { Prepared } from './prepare.ts';
 
@@ -62,12 +64,18 @@ function isForTasks({ application, services, routes, schedules }: Prepared): boo
     : latest?.isForTasks === true && latest.outcome !== 'done';
 }
 
-/** The newest revisions, and the newest that worked, which a rollback needs. Those for tasks are dropped first. */
-function kept(history: readonly RevisionFacts[]): RevisionFacts[] {
+/**
+ * The newest revisions, and the newest that worked, which a rollback needs. Those for tasks are dropped first.
+ * @param named the revisions that restore points may name
+ */
+function kept(history: readonly RevisionFacts[], named: readonly RevisionFacts[]): RevisionFacts[] {
   const byValue = history.toSorted((a, b) => Number(a.isForTasks === true) - Number(b.isForTasks === true));
   const worked = byValue.find(({ outcome }) => outcome === 'done');
   return history
-    .filter((one) => byValue.indexOf(one) < applicationLimits.revisions - 1 || one === worked)
+    .filter(
+      (one) =>
+        byValue.indexOf(one) < applicationLimits.revisions - 1 || one === worked || named.includes(one),
+    )
     .map((one) => ({ outcome: 'overtaken', ...one }));
 }
 
@@ -76,8 +84,9 @@ export function afterApply(
   author: Author & Pick<Apply, 'noSnapshot' | 'completed' | 'pausedSchedules' | 'preferredHost'>,
   { message, from, commit }: Pick<RevisionFacts, 'message' | 'from' | 'commit'>,
 ): Application {
-  const { application, target, services, routes, secrets } = prepared;
+  const { state, application, target, services, routes, secrets } = prepared;
   const { at, by } = author;
+  const history = application?.history ?? [];
   const step =
     (kind: Step['kind']) =>
     ({ name, action, isFirst }: Pick<Step, 'name' | 'action' | 'isFirst'>): Step => ({
@@ -109,7 +118,7 @@ export function afterApply(
         changes: changesOf(prepared),
         ...(isForTasks(prepared) && { isForTasks: true }),
       },
-      ...kept(application?.history ?? []),
+      ...kept(history, mayHavePoints(state, target.name) ? keptForPoints(history, at) : []),
     ],
     services: [
       ...target.services.map(({ name, lrp, dependsOn }) => ({

@@ -64,6 +64,7 @@ import { besideHandlers } from '../volumes/beside.ts';
 import { copyHandlers } from '../volumes/copy-handlers.ts';
 import { volumeHandlers } from '../volumes/handlers.ts';
 import { keptDataHandlers } from '../volumes/kept-data.ts';
+import { pointHandlers } from '../volumes/points/list.ts';
 import { renameHandlers } from '../volumes/rename-handlers.ts';
 import { takeoverHandlers } from '../volumes/takeover.ts';
 import { undoHandlers } from '../volumes/undo-handlers.ts';
@@ -75,6 +76,7 @@ import { requestChecker } from './check-request.ts';
 
 export const operations: { readonly [N in RouteName]: Handler<N> } = {
   ...alertHandlers,
+  ...pointHandlers,
   ...sinkHandlers,
   ...followHandlers,
   ...meshHandlers,

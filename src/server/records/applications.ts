@@ -1,4 +1,5 @@
 /** Finds an application, its revisions and what it owns. */
+
 import { SkepError } from '../../base/core/errors.ts';
 import { didYouMean } from '../../base/core/words.ts';
 import type { Application, Revision, Step } from '../../model/application-record.ts';
@@ -8,6 +9,7 @@ import type { Route } from '../../model/route.ts';
 import { decode } from '../../store/core/codec.ts';
 import { revisionKey } from '../../store/core/keys.ts';
 import type { ClusterState } from '../../store/core/state.ts';
+import { volumesIn } from '../../store/core/volumes.ts';
 import type { ApiContext } from '../context.ts';
 
 export function existingApplication(state: ClusterState, name: string): Application {
@@ -54,6 +56,13 @@ export function isOwnRoute(route: Route, isListed: boolean, guids: ReadonlySet<s
   const isOwn = ({ guid }: Route['targets'][number]): boolean => guids.has(guid);
   return isListed ? route.targets.some(isOwn) : route.targets.every(isOwn);
 }
+
+/** Whether a host may keep restore points of the application. One that is down cannot report them. */
+export const mayHavePoints = (state: ClusterState, name: string): boolean =>
+  volumesIn(state, name).some(({ standby }) => standby) ||
+  [...state.cells.values()].some(({ value }) =>
+    value.volumeDisk?.points?.some((one) => one.application === name),
+  );
 
 export const isApplying = ({ apply }: Application): boolean => apply.endedAt === undefined;
 

@@ -6,11 +6,13 @@ import { SkepError } from '../../base/core/errors.ts';
 import type { Secret, SecretVersion } from '../../model/secret.ts';
 import { personalVersion } from '../../model/secret-origin.ts';
 import { type SecretId, secretMaxBytes, secretText, secretVersionsKept } from '../../model/secret-use.ts';
+import { keptForPoints } from '../../rules/restore-points.ts';
 import { secretKey, secretValueKey } from '../../store/core/keys.ts';
 import { firstVersion, type Need, needsOf, secretOf } from '../../store/core/secrets.ts';
 import type { ClusterState } from '../../store/core/state.ts';
 import { secretInUseError } from '../../wording/secrets/secret-text.ts';
 import { type ApiContext, type Call, currentState, type Handler, type HandlerInput } from '../context.ts';
+import { mayHavePoints } from '../records/applications.ts';
 import { decodeRecord, put, putEvent, write } from '../write.ts';
 import { noteOrigin } from './origin.ts';
 import { noSuchSecret } from './pin.ts';
@@ -107,8 +109,10 @@ export async function storeSecret(
       ...(from !== undefined && { from }),
       ...(skips && { skips: skips(needs, number) }),
     };
+    const named = isInPoints(state, id) ? keptForPoints(before, version.at) : [];
     const surplus = before
       .slice(secretVersionsKept - 1)
+      .filter((one) => !named.includes(one))
       .filter((one) => one !== personalVersion([version, ...before]))
       .filter((one) => !needs.some(({ versions }) => versions.includes(one.number)));
     const kept = before.filter((one) => !surplus.includes(one));
@@ -129,6 +133,13 @@ export async function storeSecret(
   });
   return { revision, version: number, isNew: true };
 }
+
+/** Whether a restore point may need an earlier value, because the secret belongs to its application. */
+const isInPoints = (state: ClusterState, id: SecretId): boolean =>
+  [...state.applications.values()].some(
+    ({ value: { name, secrets } }) =>
+      secrets.some((one) => secretKey(one) === secretKey(id)) && mayHavePoints(state, name),
+  );
 
 const setMeanwhile = (id: SecretId): SkepError =>
   new SkepError(

@@ -46,11 +46,11 @@ test('reports a sparse loop file and a full pool, which refuses copies', async (
   shell('fallocate -l 320M image', dirname(disk.path));
   expect(await doctor()).toMatch(/image has .* free of .*the disk under it has/);
   expect(await doctor()).not.toMatch(/reserved|refus/);
-  await requireFreeSpace(folders, 2 ** 20);
+  await requireFreeSpace({ folders }, 2 ** 20);
 
   disk.fill();
   expect(await doctor()).toContain('Skep is refusing new snapshots');
-  await expect(requireFreeSpace(folders, 0)).rejects.toThrow('the storage pool has only');
+  await expect(requireFreeSpace({ folders }, 0)).rejects.toThrow('the storage pool has only');
 
   await folders.notePause('c1', true);
   expect(await folders.notedPauses()).toEqual(['c1']);

@@ -335,6 +335,7 @@ export class FakeServers {
       changeMirror: () => ({}),
       renewPairs: () => [],
       reportVolumes: () => ({}),
+      planPoints: () => ({ plans: [], removed: [] }),
     };
     return (handlers[method] as (params: unknown) => unknown)(params);
   }

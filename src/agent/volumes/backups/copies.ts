@@ -2,6 +2,7 @@
 
 import type { AskOf, Copied, Measured } from '../../../api/volumes/backup-asks.ts';
 import { SkepError } from '../../../base/core/errors.ts';
+import { isPointId } from '../../../model/restore-point.ts';
 import { inAll } from '../nesting.ts';
 import { withCopy } from './browse.ts';
 import { copyInOnePause, pauseTooShort } from './one-pause.ts';
@@ -20,7 +21,8 @@ export async function measure({ cell, signal }: Work, { volumes }: AskOf<'measur
     sets.push({ bytes, canSnapshot: await cell.volumes.canSnapshot(volume.data) });
   }
   const { freeBytes, totalBytes } = await folders.disk();
-  return { sets, freeBytes, totalBytes };
+  const reclaimable = (await cell.volumes.points?.reclaimableBytes()) ?? 0;
+  return { sets, freeBytes: Math.min(totalBytes, freeBytes + reclaimable), totalBytes };
 }
 
 /** The new copies stay marked as incomplete, so the cell deletes them automatically if they are never claimed. */
@@ -69,10 +71,15 @@ async function copyInPasses(work: Work, ask: Ask, snapshots: readonly Copy[]): P
 /** Takes no lock on the volumes, so it delays no sync or failover. It fails if a sync reuses a source meanwhile. */
 export async function cloneCopies(work: Work, { copies }: AskOf<'cloneCopies'>): Promise<object> {
   const { volumes } = work.cell;
+  const { folders, points } = volumes;
 
   for (const { source, set } of copies) {
-    const isSnapshot = await volumes.canSnapshot(source.setId);
-    const clone = (signal: AbortSignal) => volumes.folders.copy(source.setId, set.id, { isSnapshot, signal });
+    const { setId, volumeId } = source;
+    const isSnapshot = await volumes.canSnapshot(setId);
+    const clone = (signal: AbortSignal) =>
+      points && isPointId(setId)
+        ? points.directories.copyOut({ pointId: setId, volumeId }, folders.pathOf(set.id), isSnapshot, signal)
+        : folders.copy(setId, set.id, { isSnapshot, signal });
     await fillSet(work, set, () => withCopy(work, source, () => whileThereIsRoom(work, 'the copy', clone)));
   }
   return {};

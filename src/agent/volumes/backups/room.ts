@@ -13,7 +13,7 @@ const targetReserveMaxBytes = 5 * 2 ** 30;
 
 /** Throws unless the bytes fit. A full disk would stop the services that write to it. */
 export async function requireRoom({ cell }: Work, bytes: number): Promise<void> {
-  await requirePoolSpace(cell.volumes.folders, bytes);
+  await requirePoolSpace(cell.volumes, bytes);
 
   const { freeBytes } = await cell.volumes.folders.disk();
   const mb = (count: number): number => Math.ceil(count / 2 ** 20);
@@ -31,7 +31,7 @@ export function whileThereIsRoom(
   fill: (signal: AbortSignal) => Promise<void>,
 ): Promise<void> {
   const check = async (): Promise<void> => {
-    await requirePoolSpace(cell.volumes.folders);
+    await requirePoolSpace(cell.volumes);
     const { freeBytes, totalBytes } = await cell.volumes.folders.disk();
     if (freeBytes < Math.min(reserveMaxBytes, totalBytes / 10))
       throw new SkepError('InsufficientResources', `not enough disk space on the host for ${what}`, {

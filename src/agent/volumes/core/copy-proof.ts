@@ -136,7 +136,7 @@ export class Digests {
       for (const file of filesOf(directory)) {
         chars += file.path.length;
         if (chars > sampleChars) return samples;
-        samples.push({ path: file.path, hash: this.#hashOf(file) });
+        samples.push({ path: file.path, hash: this.hashOf(file) });
       }
     }
     return samples;
@@ -148,7 +148,7 @@ export class Digests {
       const directory = listing.get(parent);
       const unmatched = new Map(wanted.map(({ path, hash }) => [path, hash]));
       for (const file of directory ? filesOf(directory) : [])
-        if (unmatched.has(file.path) && unmatched.get(file.path) === this.#hashOf(file))
+        if (unmatched.has(file.path) && unmatched.get(file.path) === this.hashOf(file))
           unmatched.delete(file.path);
 
       const [path] = unmatched.keys();
@@ -157,7 +157,8 @@ export class Digests {
     return undefined;
   }
 
-  #hashOf(file: Entry): number {
+  /** Identifies a file's content, once it has been read. */
+  hashOf(file: Entry): number {
     const { kind, rights, mtime, target } = file;
     const content = kind === 'f' ? `${comparableSecond(mtime)} ${this.#digestOf(fileKey(file))}` : target;
     return textHash(`${kind} ${rights} ${content}`);

@@ -1,12 +1,15 @@
 /** Finds restore points from one moment for volumes that are mounted together. */
 
+import type { AppPoint } from '../../../api/volumes/point-routes.ts';
 import type { RestorePoint } from '../../../api/volumes/restore-points.ts';
 import { pointName } from '../../../api/volumes/restore-points.ts';
 import { SkepError } from '../../../base/core/errors.ts';
 import type { DataSet, Volume } from '../../../model/volume.ts';
 import { volumeText } from '../../../model/volume-use.ts';
 import type { ApiContext, Call } from '../../context.ts';
+import { listPoints } from '../../volumes/points/list.ts';
 import { allManifests, openTarget } from '../target.ts';
+import { foundInPoint } from './host-points.ts';
 import type { FoundPoint } from './points.ts';
 import { backupPoints, copyPoint } from './points.ts';
 
@@ -33,9 +36,7 @@ export async function groupPoints(
   { point }: FoundPoint,
   isExact: boolean,
 ): Promise<FoundPoint[]> {
-  const set = volumes[0].sets.find(({ id }) => id === point.id);
-  const moments =
-    set === undefined ? await backupMoments(context, call, volumes, point) : [copiesAt(volumes, set)];
+  const moments = await momentsFrom(context, call, volumes, point);
 
   const complete = moments.slice(0, isExact ? 1 : undefined).find(({ length }) => length === volumes.length);
   if (complete !== undefined) return complete;
@@ -46,6 +47,24 @@ export async function groupPoints(
       hint: 'choose another backup, or remove --group to restore one volume',
     },
   );
+}
+
+async function momentsFrom(
+  context: ApiContext,
+  call: Call,
+  volumes: readonly [Volume, ...Volume[]],
+  point: RestorePoint,
+): Promise<FoundPoint[][]> {
+  if (point.kind === 'point') {
+    const { points } = await listPoints(context, volumes[0].domain, call.signal);
+    const partsOf = (one: AppPoint) => volumes.filter(({ name }) => !one.lacks.includes(name));
+    return points
+      .filter(({ id }) => id === point.id)
+      .map((one) => partsOf(one).map(({ id }) => foundInPoint(one, id)));
+  }
+
+  const set = volumes[0].sets.find(({ id }) => id === point.id);
+  return set === undefined ? await backupMoments(context, call, volumes, point) : [copiesAt(volumes, set)];
 }
 
 /** For the given backup and each earlier one, the backups that were made in the same pause. */

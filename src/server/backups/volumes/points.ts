@@ -7,6 +7,7 @@ import { namedCopy, pointName } from '../../../api/volumes/restore-points.ts';
 import { messageOf, SkepError } from '../../../base/core/errors.ts';
 import { repositoryOfVolume } from '../../../model/backup-manifest.ts';
 import type { CellId } from '../../../model/ids.ts';
+import { isPointId } from '../../../model/restore-point.ts';
 import type { DataSet, Volume } from '../../../model/volume.ts';
 import type { Backup, Repository } from '../../../model/volume-backup.ts';
 import { backupSchema } from '../../../model/volume-backup.ts';
@@ -20,6 +21,7 @@ import { currentState } from '../../context.ts';
 import { noSuchVolume } from '../../volumes/lookup.ts';
 import { hasSet } from '../../volumes/targets.ts';
 import { manifestsOf, openTarget } from '../target.ts';
+import { findHostPoint } from './host-points.ts';
 import { listing, refuseDriver, storedRepository } from './repository.ts';
 
 export interface FoundPoint {
@@ -152,10 +154,16 @@ export async function findPoint(
     throw new SkepError('Unavailable', `${pointName(found.point)} is on ${named.cellId}, which is down`);
   }
 
+  const isHostPoint = name === undefined ? at !== undefined : isPointId(name);
+  const hostPoint =
+    volume && isHostPoint ? await findHostPoint(context, volume, choice, call.signal) : undefined;
+  if (hostPoint !== undefined && name !== undefined) return hostPoint;
+
   const recorded = at === undefined ? await recordedBackup(context, volume, call) : undefined;
   if (recorded && (name ?? recorded.point.id) === recorded.point.id) return recorded;
 
-  const copy = volume && at !== undefined ? latestCopy(state, volume, at) : undefined;
+  const listed = volume && at !== undefined ? latestCopy(state, volume, at) : undefined;
+  const copy = hostPoint && hostPoint.point.at > (listed?.point.at ?? 0) ? hostPoint : listed;
   if (copy !== undefined)
     return await copyOrNewerBackup(copy, backupPoints(context, id, call, choice.cell), choice, call);
 

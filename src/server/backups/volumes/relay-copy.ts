@@ -1,21 +1,30 @@
-/** Fills a new set from an inactive copy, which may be on another host. */
+/** Fills a new set from an inactive copy or a restore point, which may be on another host. */
 
 import { json } from 'node:stream/consumers';
+import { z } from 'zod';
 import { packFrame } from '../../../api/cells/stream-frames.ts';
 import type { AskOf, BackupAsk } from '../../../api/volumes/backup-asks.ts';
 import { dataOf, silenceMaxMs } from '../../../api/volumes/backup-asks.ts';
 import { incoming } from '../../../base/incoming.ts';
 import type { CellId } from '../../../model/ids.ts';
+import { isPointId } from '../../../model/restore-point.ts';
 import type { JobOf } from '../../../model/volume-job.ts';
 import type { Asker } from '../../volumes/backup-asks.ts';
-import { openAsk } from '../../volumes/backup-asks.ts';
+import { askAboutBackups, openAsk } from '../../volumes/backup-asks.ts';
 
 export async function relayCopy(
-  { context, signal }: Asker,
+  asker: Asker,
   copy: NonNullable<JobOf<'import'>['copy']>,
   to: CellId,
   set: AskOf<'import'>['set'],
 ): Promise<void> {
+  const source = { volumeId: copy.volumeId, setId: copy.id };
+  if (isPointId(copy.id) && copy.cellId === to) {
+    await askAboutBackups(asker, to, { action: 'cloneCopies', copies: [{ source, set }] }, z.unknown());
+    return;
+  }
+
+  const { context, signal } = asker;
   const over = new AbortController();
   const open = async (cellId: CellId, ask: BackupAsk) => {
     const socket = await openAsk(context, cellId, ask, AbortSignal.any([signal, over.signal]));
@@ -24,10 +33,7 @@ export async function relayCopy(
 
   try {
     const receiver = await open(to, { action: 'import', set });
-    const sender = await open(copy.cellId, {
-      action: 'exportCopy',
-      source: { volumeId: copy.volumeId, setId: copy.id },
-    });
+    const sender = await open(copy.cellId, { action: 'exportCopy', source });
 
     // If the receiver disconnects, its last frame has the reason.
     const send = (frame: Uint8Array) => receiver.socket.send(frame).catch(() => undefined);

@@ -10,6 +10,7 @@ import type { AskOf } from '../../../api/volumes/backup-asks.ts';
 import { messageOf, SkepError } from '../../../base/core/errors.ts';
 import { randomName } from '../../../base/core/rng.ts';
 import type { CellId } from '../../../model/ids.ts';
+import { isPointId } from '../../../model/restore-point.ts';
 import { newVolume, switchData, type Volume } from '../../../model/volume.ts';
 import type { JobOf } from '../../../model/volume-job.ts';
 import { type VolumeId, volumeText } from '../../../model/volume-use.ts';
@@ -158,10 +159,13 @@ const jobOf = (volume: Volume) => volume.job as JobOf<Kind>;
 const holdText = (job: JobOf<Kind>): string =>
   job.kind === 'import' ? 'data is being imported' : `backup ${job.backup.id} is being restored`;
 
+const copyText = ({ id, at }: { id: string; at: number }): string =>
+  isPointId(id) ? `restore point ${id} (taken ${atText(at)})` : `the data of copy ${id}`;
+
 const sourceText = (job: JobOf<Kind>): string =>
   job.kind === 'import'
     ? job.copy
-      ? `the data of copy ${job.copy.id}`
+      ? copyText(job.copy)
       : 'the imported data'
     : `backup ${job.backup.id} (created ${atText(job.backup.at)})`;
 

@@ -6,6 +6,7 @@ import { randomName } from '../../../base/core/rng.ts';
 import { volumePath } from '../../../model/backup-manifest.ts';
 import type { CellId } from '../../../model/ids.ts';
 import { isDamaged } from '../../../model/restorable.ts';
+import { isPointId } from '../../../model/restore-point.ts';
 import { backupBeforeLoss } from '../../../model/retention.ts';
 import type { Volume } from '../../../model/volume.ts';
 import type { JobOf } from '../../../model/volume-job.ts';
@@ -51,7 +52,10 @@ async function findSource(context: ApiContext, input: Input, call: Call): Promis
   const { from, at, cell: reader, as, backup, point = backup } = input.body;
   const volume = volumeOf(context.replica.state, params);
   const isPlain =
-    volume?.backup !== undefined && (at ?? as) === undefined && namedCopy(volume, point ?? '') === undefined;
+    volume?.backup !== undefined &&
+    (at ?? as) === undefined &&
+    namedCopy(volume, point ?? '') === undefined &&
+    !isPointId(point ?? '');
 
   if (from !== undefined || isPlain) {
     const { repository, cell, backups } = await backupsFor(context, input, call);
