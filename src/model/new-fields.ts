@@ -9,6 +9,9 @@ type Field = readonly [kind: string, path: string];
 export const guardedFields: readonly Field[] = [
   ['volume', 'adopted.isExclusive'],
   ['volume', 'owner'],
+  ['volume', 'job.point'],
+  ['rehearsal', 'volumes.from.point'],
+  ['rehearsal', 'volumes.from.how=point'],
   ['volume', 'failover.mirror=true'],
   ['revision', 'failover.mirror=true'],
   ['revision', 'volumes.failover.mirror=true'],

@@ -8,6 +8,7 @@ import { applyStepSchema } from './application-record.ts';
 import { cellIdSchema, domainNameSchema, processGuidSchema } from './ids.ts';
 import { secretKindSchema, secretNameSchema } from './secret.ts';
 import { drawnIdSchema, volumeNameSchema } from './volume.ts';
+import { copySourceSchema } from './volume-job.ts';
 
 export const rehearsalLimits = {
   /** Maximum concurrent rehearsal copies. */
@@ -27,9 +28,11 @@ export const dataSourceSchema = z.object({
   /** The host that receives the copy. */
   cellId: cellIdSchema,
   /** `standby`: a clone of the standby copy. `primary`: a copy of a mirrored database, sent from its home. */
-  how: z.enum(['snapshot', 'copy', 'backup', 'standby', 'primary']),
+  how: z.enum(['snapshot', 'copy', 'backup', 'standby', 'primary', 'point']),
   bytes: z.number(),
   backup: z.object({ id: z.string(), at: z.number() }).optional(),
+  /** The restore point that it is copied from. */
+  point: copySourceSchema.omit({ volumeId: true }).optional(),
 });
 export type DataSource = Readonly<z.infer<typeof dataSourceSchema>>;
 

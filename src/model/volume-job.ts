@@ -26,6 +26,15 @@ const jobShape = {
 /** Allows the new data to omit an image `VOLUME` that is stored in the volume. */
 const allowMissing = z.boolean().optional();
 
+/** An inactive copy or a restore point that new data is copied from. */
+export const copySourceSchema = z.object({
+  id: z.string(),
+  volumeId: z.string(),
+  cellId: cellIdSchema,
+  at: z.number(),
+  hostnames: hostnamesSchema.optional(),
+});
+
 export const volumeJobSchema = z.discriminatedUnion('kind', [
   /** Refreshes the standby copy. */
   z.object({ kind: z.literal('copy'), ...jobShape }),
@@ -54,7 +63,9 @@ export const volumeJobSchema = z.discriminatedUnion('kind', [
     kind: z.literal('restore'),
     ...jobShape,
     to: cellIdSchema,
-    backup: backupSchema,
+    /** The source is either a backup or a restore point. */
+    backup: backupSchema.optional(),
+    point: copySourceSchema.optional(),
     /** Whether the backup comes from a repository other than the volume's own. */
     isForeign: z.boolean(),
     /** The copy that holds the downloaded backup. Omitted until the download completes. */
@@ -80,15 +91,7 @@ export const volumeJobSchema = z.discriminatedUnion('kind', [
     set: z.string(),
     ifNew: z.boolean(),
     /** The job first fills the set from this standby copy, snapshot or old copy. */
-    copy: z
-      .object({
-        id: z.string(),
-        volumeId: z.string(),
-        cellId: cellIdSchema,
-        at: z.number(),
-        hostnames: hostnamesSchema.optional(),
-      })
-      .optional(),
+    copy: copySourceSchema.optional(),
     allowMissing,
   }),
   /** Rolls a service back to another definition, and this volume to its snapshot if it has one. */

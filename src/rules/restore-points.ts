@@ -66,6 +66,9 @@ export function restAfterPoint({ tookMs, pausedMs }: { tookMs: number; pausedMs:
   return Math.max(tookMs * ((100 / timePercent) * series - 1), pausedMs * restFactor);
 }
 
+/** The spacing is measured over this time, which thinning does not reach. */
+const spacingWindowMs = 3_600_000;
+
 /** @param points one application's points on one host */
 export function spacingOf(
   points: readonly Dated[],
@@ -75,8 +78,7 @@ export function spacingOf(
   const [oldestAt, newestAt] = [intact[0]?.at, intact.at(-1)?.at];
   if (oldestAt === undefined || newestAt === undefined) return { count: 0 };
 
-  // The host does not know whether the next sync is late, so recent gaps are the best estimate.
-  const recent = intact.filter(({ at }) => newestAt - at <= recentMs - thinnedEveryMs);
+  const recent = intact.filter(({ at }) => newestAt - at <= spacingWindowMs);
   const gaps = [...Map.groupBy(intact, seriesOf).values()].flatMap((series) =>
     series.flatMap((point, place) =>
       recent.includes(point) && place > 0 ? point.at - (series[place - 1]?.at ?? 0) : [],

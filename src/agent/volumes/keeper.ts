@@ -177,7 +177,13 @@ export class VolumeKeeper {
     try {
       const assigned = this.#assigned;
       const usage = await folders.disk();
-      const disk = { folder, ...spaceOf(usage), canSnapshot: usage.canSnapshot };
+      const points = this.#points && (await this.#points.summaries());
+      const disk = {
+        folder,
+        ...spaceOf(usage),
+        canSnapshot: usage.canSnapshot,
+        ...(points?.[0] && { points }),
+      };
       if (assigned === undefined) return disk;
 
       const labels = await folders.list();
@@ -186,14 +192,12 @@ export class VolumeKeeper {
       const present = await dropLabelsWithoutData(folders, labels);
       this.#checker.startDueChecks(present, assigned.records);
       this.#points?.tend(assigned);
-      const points = this.#points?.summaries ?? [];
       const { missing, found, moreFound } = notesOn(present, assigned, this.#cell.clock.now());
       return {
         ...disk,
         ...(missing.length > 0 && { missing }),
         ...(found.length > 0 && { found }),
         ...(moreFound.length > 0 && { moreFound }),
-        ...(points.length > 0 && { points }),
       };
     } catch (error) {
       return { folder, canSnapshot: false, problem: messageOf(error).slice(0, 1_000) };

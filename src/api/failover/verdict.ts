@@ -18,6 +18,8 @@ export const failoverVerdictSchema = z.object({
   obstacles: z.array(z.object({ text: z.string(), hint: z.string() })),
   /** Limits of the protection, such as volumes that recover to different points in time. */
   notes: z.array(z.string()),
+  /** How many restore points it has, their spacing, and what limits them. */
+  restorePoints: z.array(z.string()).optional(),
   lastDrill: applicationSchema.shape.lastDrill,
 });
 export type FailoverVerdict = Readonly<z.infer<typeof failoverVerdictSchema>>;
@@ -30,12 +32,13 @@ export const obstacleLines = ({ obstacles }: FailoverVerdict): string[] =>
 
 /** The summary, followed by indented details. */
 export function verdictLines(verdict: FailoverVerdict): string[] {
-  const { summary, notes, lastDrill } = verdict;
+  const { summary, notes, restorePoints = [], lastDrill } = verdict;
   const day = lastDrill && new Date(lastDrill.at).toISOString().slice(0, 10);
   return [
     summary,
     ...obstacleLines(verdict),
     ...notes.map((note) => `  Note: ${note}`),
+    ...restorePoints.map((line) => `  ${line}`),
     ...(lastDrill
       ? [`  The last drill ${lastDrill.hasPassed ? 'passed' : 'failed'} on ${day}: ${lastDrill.text}`]
       : []),

@@ -13,6 +13,7 @@ const sourceLabels = {
   copy: 'a copy',
   backup: 'a backup',
   standby: 'a clone of the standby copy',
+  point: 'a restore point',
   primary: 'a copy of the primary database',
 } as const;
 

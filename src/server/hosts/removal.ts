@@ -3,7 +3,8 @@
 import type { Obstacle, RemovalPlan } from '../../api/hosts/upkeep-routes.ts';
 import type { Plan } from '../../api/status/plan-shapes.ts';
 import { messageOf, SkepError } from '../../base/core/errors.ts';
-import { shellWord } from '../../base/core/text.ts';
+import { plural, shellWord } from '../../base/core/text.ts';
+import { calmSpan } from '../../base/core/words.ts';
 import { type CellId, instanceName } from '../../model/ids.ts';
 import { imagesToRun } from '../../model/image-name.ts';
 import { isPreparingDrain } from '../../model/pending-drain.ts';
@@ -78,6 +79,7 @@ const planHostRemoval: Handler<'planHostRemoval'> = async (context, { params: { 
       ...(query.force ? bound.map(({ note }) => note) : []),
       ...edge.notes,
       ...copyNotes(state, id),
+      ...restorePointNotes(state, id),
       ...keptOriginalNotes(state, id),
     ],
   };
@@ -210,6 +212,25 @@ function copyNotes(state: ClusterState, host: CellId): string[] {
       (name) =>
         `volume ${name} will lose its standby copy on this host. Check the volume after removing the host: skep volume show ${name}`,
     );
+}
+
+/** A host that is down cannot report its points, so name the applications that it was making them for. */
+function restorePointNotes(state: ClusterState, host: CellId): string[] {
+  const presence = state.cells.get(host)?.value;
+  if (presence === undefined) {
+    const held = volumesOn(state, host).filter(
+      ({ standby, domain }) => standby && state.applications.has(domain),
+    );
+    const names = [...new Set(held.map(({ domain }) => domain))];
+    return names.map((name) => `${name} will lose any restore points on this host`);
+  }
+
+  return (presence.volumeDisk?.points ?? []).flatMap(({ application, count, oldestAt = 0, newestAt = 0 }) => {
+    const reach = count > 1 ? `, which cover ${calmSpan(newestAt - oldestAt)}` : '';
+    return count === 0
+      ? []
+      : `${application} will lose ${plural(count, 'restore point')} on this host${reach}`;
+  });
 }
 
 const drainForRemoval: Handler<'drainForRemoval'> = async (context, { params: { id }, body }, call) => {

@@ -57,12 +57,17 @@ export function isOwnRoute(route: Route, isListed: boolean, guids: ReadonlySet<s
   return isListed ? route.targets.some(isOwn) : route.targets.every(isOwn);
 }
 
+/** What the hosts that are up report about the application's restore points. */
+export const pointSummariesOf = ({ cells }: ClusterState, name: string) =>
+  [...cells].flatMap(([host, { value }]) =>
+    (value.volumeDisk?.points ?? []).flatMap((summary) =>
+      summary.application === name ? { ...summary, host } : [],
+    ),
+  );
+
 /** Whether a host may keep restore points of the application. One that is down cannot report them. */
 export const mayHavePoints = (state: ClusterState, name: string): boolean =>
-  volumesIn(state, name).some(({ standby }) => standby) ||
-  [...state.cells.values()].some(({ value }) =>
-    value.volumeDisk?.points?.some((one) => one.application === name),
-  );
+  volumesIn(state, name).some(({ standby }) => standby) || pointSummariesOf(state, name).length > 0;
 
 export const isApplying = ({ apply }: Application): boolean => apply.endedAt === undefined;
 

@@ -1,4 +1,4 @@
-/** Fills a copy's volumes from backups, standby copies or the real volumes, with one pause per cell. */
+/** Fills a copy's volumes from backups, restore points, standby copies or the real volumes, with one pause per cell. */
 
 import { z } from 'zod';
 import { copiedSchema } from '../../api/volumes/backup-asks.ts';
@@ -14,6 +14,7 @@ import type { Put } from '../../store/core/records.ts';
 import { volumeOf } from '../../store/core/volumes.ts';
 import { recordReadFailure } from '../backups/faults.ts';
 import { readManifest, storedTarget } from '../backups/target.ts';
+import { relayCopy } from '../backups/volumes/relay-copy.ts';
 import { storedRepository } from '../backups/volumes/repository.ts';
 import type { ApiContext, Call } from '../context.ts';
 import { joinedDirectories } from '../mounts/image-data.ts';
@@ -58,6 +59,8 @@ export async function fillVolumes(context: ApiContext, call: Call, seen: Rehears
   const open = rehearsal.volumes.filter((one): one is Open => one.from !== undefined && !one.isFilled);
   for (const one of open.filter(({ from }) => from.how === 'backup'))
     await fill(work, one.from.cellId, [one], fetchBackups);
+  for (const one of open.filter(({ from }) => from.how === 'point'))
+    await fill(work, one.from.cellId, [one], copyPoints);
   const standbys = open.filter(({ from }) => from.how === 'standby');
   for (const [cellId, some] of Map.groupBy(standbys, ({ from }) => from.cellId))
     await fillFromStandby(work, cellId, some);
@@ -191,6 +194,16 @@ async function fetchPrimaries(work: Work, cellId: CellId, some: readonly Filling
     fetched.push({ ...one, pauseMs, hostnames: clone.volume.hostnames });
   }
   return fetched;
+}
+
+async function copyPoints(work: Work, cellId: CellId, some: readonly Filling[]): Promise<Filling[]> {
+  const asker = { context: work.context, signal: work.call.signal };
+  for (const one of some) {
+    const { id: volumeId, point } = one.from;
+    if (point === undefined) throw new SkepError('Internal', `volume ${one.name} has no restore point`);
+    await relayCopy(asker, { ...point, volumeId }, cellId, setOf(work.rehearsal, one));
+  }
+  return some.map((one) => ({ ...one, hostnames: one.from.point?.hostnames }));
 }
 
 async function latestSource(work: Work, from: DataSource) {

@@ -100,7 +100,7 @@ export async function planFor(
   });
   await refuseUnplaced(context, draft, volumes, call);
   const copied = real.filter(({ id }) =>
-    sources.some((one) => one.id === id && one.how !== 'backup' && one.how !== 'standby'),
+    sources.some((one) => one.id === id && !['backup', 'standby', 'point'].includes(one.how)),
   );
   const pauses = rehearsalsOf(replica.state, application)
     .map((one) => one.volumes.flatMap(({ pauseMs }) => pauseMs || []))
@@ -147,7 +147,8 @@ async function measure(
   const backupOf = (volume: Volume) => restored?.backups.get(volume.id) ?? (drilled && volume.backup?.last);
   const isOnStandby = ({ id }: Volume) => standbyHosts?.has(id) === true;
   const local = volumes.filter(
-    (one) => backupOf(one) === undefined && !(isOnStandby(one) && isMirrored(one)),
+    (one) =>
+      backupOf(one) === undefined && !restored?.points?.has(one.id) && !(isOnStandby(one) && isMirrored(one)),
   );
   const originals = local.map((one) =>
     isOnStandby(one) ? { ...one, data: requireStandbyCopy(one).id } : one,
@@ -160,6 +161,11 @@ async function measure(
     const known = { name: volume.name, id: volume.id, cellId, bytes: set?.bytes ?? 0 };
     if (backup)
       return { ...known, how: 'backup', bytes: backup.bytes, backup: { id: backup.id, at: backup.at } };
+    const saved = restored?.points?.get(volume.id);
+    if (saved) {
+      const { bytes, ...point } = saved;
+      return { ...known, how: 'point', bytes, point };
+    }
     if (!isOnStandby(volume)) return { ...known, how: set?.canSnapshot ? 'snapshot' : 'copy' };
     if (!isMirrored(volume)) return { ...known, how: 'standby' };
 
@@ -168,7 +174,10 @@ async function measure(
   };
   const sources = await Promise.all(volumes.map(sourceOf));
 
-  const neededBytes = sources.reduce((sum, { id, bytes }) => sum + (setOf(id)?.canSnapshot ? 0 : bytes), 0);
+  const canClone = context.replica.state.cells.get(cellId)?.value.volumeDisk?.canSnapshot;
+  const isClone = ({ id, point }: DataSource) =>
+    setOf(id)?.canSnapshot ?? (point?.cellId === cellId && canClone);
+  const neededBytes = sources.reduce((sum, one) => sum + (isClone(one) ? 0 : one.bytes), 0);
   // Leave headroom for the copy's own writes.
   const spare = neededBytes / 10 + reserveOf(totalBytes);
   if (neededBytes + spare > freeBytes)

@@ -5,6 +5,7 @@ import { type ApplicationService, withNeeded } from '../../model/application.ts'
 import { defaultDomain } from '../../model/defaults.ts';
 import type { DesiredLrp } from '../../model/desired-lrp.ts';
 import type { CellId, ProcessGuid } from '../../model/ids.ts';
+import type { DataSource } from '../../model/rehearsal.ts';
 import type { Volume } from '../../model/volume.ts';
 import type { Backup } from '../../model/volume-backup.ts';
 import { volumeText } from '../../model/volume-use.ts';
@@ -32,8 +33,12 @@ export interface Subject {
   readonly drilled?: Volume;
   /** For a failover drill: the host that would take over, by volume ID. */
   readonly standbyHosts?: ReadonlyMap<string, CellId>;
-  /** For a restored copy: its name, and the backups by volume ID. No live data is copied. */
-  readonly restored?: { readonly name: string; readonly backups: ReadonlyMap<string, Backup | undefined> };
+  /** For a restored copy: its name, and the backups or restore points by volume ID. No live data is copied. */
+  readonly restored?: {
+    readonly name: string;
+    readonly backups: ReadonlyMap<string, Backup | undefined>;
+    readonly points?: ReadonlyMap<string, NonNullable<DataSource['point']> & Pick<DataSource, 'bytes'>>;
+  };
   readonly notes: readonly string[];
 }
 

@@ -20,12 +20,18 @@ import { followWarnings, pauseFollowing } from '../records/gitops.ts';
 import { decodeRecord, put, putEvent, write } from '../write.ts';
 import { changeVolumes } from './change.ts';
 import { noSuchVolume } from './lookup.ts';
+import { withPointOffer } from './points/undo-offer.ts';
 
 const planUndo: Handler<'planUndo'> = async (context, { params: { guid }, query }, call) => {
   const state = await currentState(context, call.signal);
   const desired = refuseRemoved(state, guid, state.desired.get(guid)?.value);
-  const plan = undoPlan(state, desired, query.to);
-  return { ...plan, warnings: [...plan.warnings, ...followWarnings(state, desired.domain, true)] };
+  try {
+    const plan = undoPlan(state, desired, query.to);
+    return { ...plan, warnings: [...plan.warnings, ...followWarnings(state, desired.domain, true)] };
+  } catch (error) {
+    if (!(error instanceof SkepError) || error.code !== 'ResourceNotFound') throw error;
+    throw await withPointOffer(context, error, { desired, wanted: query.to }, call.signal);
+  }
 };
 
 /** Begins the undo that the operator was shown. Throws when the plan has changed since. */

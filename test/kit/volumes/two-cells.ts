@@ -1,8 +1,10 @@
 /** Two hosts that copy a volume between real directories, with real rsync. */
+
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, onTestFinished, vi } from 'vitest';
+import { pointDirectories } from '../../../src/agent/host/point-directories.ts';
 import { rsyncCopier } from '../../../src/agent/host/rsync-copier.ts';
 import { findStrayWrites } from '../../../src/agent/host/stray-writes.ts';
 import { volumeDirectories } from '../../../src/agent/host/volume-directories.ts';
@@ -34,6 +36,7 @@ function cellOn(disk: string, engine: Partial<Runtime> = {}) {
   const owner = () => ({}) as never;
   const volumes = new CellVolumes({
     volumeDirectories: folders,
+    pointDirectories: pointDirectories(folders.root, clock),
     runtime,
     clock,
     log,
@@ -47,7 +50,7 @@ function cellOn(disk: string, engine: Partial<Runtime> = {}) {
     { volumes, images, clock, log, rng, signal },
     { copier, directSockets: sockets },
   );
-  return { folders, copier, sockets, copies, users };
+  return { volumes, folders, copier, sockets, copies, users };
 }
 
 export async function twoCells(disk = tmpdir(), engine: Partial<Runtime> = {}, standbyDisk = disk) {
@@ -102,5 +105,6 @@ export async function twoCells(disk = tmpdir(), engine: Partial<Runtime> = {}, s
     if (isCompared) expect(shell(listing, copied())).toBe(shell(listing, home()));
   }
   const copied = () => cells.b.folders.pathOf(standbyCopyOf(volume)?.id ?? '');
-  return { ...cells, progress, copy, home, copied, data: volume.data, volumeId: volume.id };
+  const standbyCopy = () => standbyCopyOf(volume) ?? expect.unreachable();
+  return { ...cells, standbyCopy, progress, copy, home, copied, data: volume.data, volumeId: volume.id };
 }

@@ -40,17 +40,17 @@ interface Attempt {
 }
 
 export class PointKeeper {
-  summaries: PointSummary[] = [];
   readonly #cell: Cell;
   readonly #store: PointStore;
   readonly #onChange: () => void;
   readonly #chores: KeyedQueue<string>;
   /** By series. */
   readonly #attempts = new Map<string, Attempt>();
+  #summaries: PointSummary[] | undefined;
   #tidiedAt = -Infinity;
   #asked = { about: '', at: -Infinity };
 
-  /** @param onChange called when `summaries` has changed */
+  /** @param onChange called when the summaries have changed */
   constructor(cell: Cell, store: PointStore, onChange: () => void) {
     this.#cell = cell;
     this.#store = store;
@@ -58,6 +58,12 @@ export class PointKeeper {
     this.#chores = keyedQueue(2, (step, error) => {
       if (!cell.signal.aborted) cell.log.warn('volume.points_not_tended', { step, reason: messageOf(error) });
     });
+  }
+
+  /** Reads the disk only the first time. Servers ask for points only where a summary shows some. */
+  async summaries(): Promise<PointSummary[]> {
+    if (this.#summaries === undefined) await this.#summarize();
+    return this.#summaries ?? [];
   }
 
   /** Starts any pending work in the background. */
@@ -110,7 +116,7 @@ export class PointKeeper {
     const { config, clock } = this.#cell;
     const copies = records.flatMap(({ sets }) => sets.filter(({ kind }) => kind === 'standby'));
     const hasPrimary = records.some(({ home, mirror }) => mirror !== undefined && home === config.cellId);
-    if (copies.length === 0 && !hasPrimary && this.summaries.length === 0) return false;
+    if (copies.length === 0 && !hasPrimary && !this.#summaries?.length) return false;
 
     const about = [...copies, ...discards].map(({ id }) => id).join();
     const now = clock.monotonic();
@@ -174,9 +180,9 @@ export class PointKeeper {
     });
 
     const next = summaries.slice(0, pointLimits.summaries);
-    if (JSON.stringify(next) === JSON.stringify(this.summaries)) return;
-    this.summaries = next;
-    this.#onChange();
+    const isChanged = JSON.stringify(next) !== JSON.stringify(this.#summaries ?? next);
+    this.#summaries = next;
+    if (isChanged) this.#onChange();
   }
 
   #limitOf(application: string, restMs: number): PointSummary['limit'] {

@@ -10,6 +10,7 @@ import type { ClusterState } from '../../../store/core/state.ts';
 import { type Cluster, type Finding, findingsAfterLoss, findingsAfterServerLoss } from './findings.ts';
 import { verdictNotes } from './notes.ts';
 import type { Parts } from './parts.ts';
+import { restorePointLines } from './restore-points.ts';
 
 export interface Judgement {
   readonly verdict: FailoverVerdict;
@@ -58,6 +59,7 @@ export function judge(cluster: Cluster, parts: Parts, lost?: ReadonlySet<CellId>
     unprotected: `${name} would not survive the loss of ${hosts ?? 'a host'}`,
   }[state];
 
+  const restorePoints = lost ? [] : restorePointLines(cluster.state, parts).slice(0, listedMax);
   const verdict: FailoverVerdict = {
     state,
     isRequested,
@@ -66,6 +68,7 @@ export function judge(cluster: Cluster, parts: Parts, lost?: ReadonlySet<CellId>
     obstacles:
       state === 'pending' ? [] : findings.slice(0, listedMax).map(({ text, hint }) => ({ text, hint })),
     notes: isRequested ? verdictNotes(cluster.state, parts).slice(0, listedMax) : [],
+    ...(restorePoints.length > 0 && { restorePoints }),
     ...(lastDrill && { lastDrill }),
   };
   return { verdict, findings };

@@ -1,6 +1,6 @@
 /** Uses the restore points that hosts keep as the source of a restore. */
 
-import type { AppPoint } from '../../../api/volumes/point-routes.ts';
+import type { AppPoint, PointList } from '../../../api/volumes/point-routes.ts';
 import type { PointChoice } from '../../../api/volumes/restore-points.ts';
 import { SkepError } from '../../../base/core/errors.ts';
 import type { CellId } from '../../../model/ids.ts';
@@ -35,25 +35,36 @@ export function hostForPoint(
     : undefined;
 }
 
-/** The point with the given ID, or the latest intact one at or before the given time. Throws if the ID is not found. */
+/** Throws unless a host has listed the point, and it can be restored. */
+export function pointNamed({ points, silent }: PointList, application: string, id: string): AppPoint {
+  const point = points.find((one) => one.id === id);
+  const hint = `to list the restore points: skep backup ls ${application}`;
+  if (point === undefined) {
+    const unasked = silent.map(({ cellId, why }) => `. It may be on ${cellId} (${why})`).join('');
+    throw new SkepError('ResourceNotFound', `${application} has no restore point ${id}${unasked}`, { hint });
+  }
+  if (point.problem === undefined) return point;
+  throw new SkepError('InvalidStateTransition', `cannot use restore point ${id}: ${point.problem}`, { hint });
+}
+
+/** A volume's data in the named point, or in its latest intact point at or before the given time. */
 export async function findHostPoint(
   context: ApiContext,
   volume: Volume,
   { point: id, at = Infinity }: PointChoice,
   signal: AbortSignal,
 ) {
-  const { points, silent } = await listPoints(context, volume.domain, signal);
-  const point = points
-    .filter(({ volumes }) => volumes.some((one) => one.id === volume.id))
-    .find((one) => (id === undefined ? one.at <= at && one.problem === undefined : one.id === id));
-  if (point !== undefined || id === undefined) return point && foundInPoint(point, volume.id);
+  const list = await listPoints(context, volume.domain, signal);
+  const hasVolume = ({ lacks }: AppPoint) => !lacks.includes(volume.name) && volume.isNew !== true;
+  if (id === undefined) {
+    const latest = list.points.find((one) => one.at <= at && one.problem === undefined && hasVolume(one));
+    return latest && foundInPoint(latest, volume.id);
+  }
 
-  const unasked = silent.map(({ cellId, why }) => `. It may be on ${cellId}: ${why}`).join('');
+  const point = pointNamed(list, volume.domain, id);
+  if (hasVolume(point)) return foundInPoint(point, volume.id);
   throw new SkepError(
     'ResourceNotFound',
-    `volume ${volumeText(volume)} has no restore point ${id}${unasked}`,
-    {
-      hint: `to list the restore points: skep backup ls ${volume.domain}`,
-    },
+    `restore point ${id} does not include volume ${volumeText(volume)}`,
   );
 }

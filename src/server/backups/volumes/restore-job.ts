@@ -12,6 +12,7 @@ import { randomName } from '../../../base/core/rng.ts';
 import type { CellId } from '../../../model/ids.ts';
 import { isPointId } from '../../../model/restore-point.ts';
 import { newVolume, switchData, type Volume } from '../../../model/volume.ts';
+import type { Backup } from '../../../model/volume-backup.ts';
 import type { JobOf } from '../../../model/volume-job.ts';
 import { type VolumeId, volumeText } from '../../../model/volume-use.ts';
 import { clipReason } from '../../../model/workload.ts';
@@ -156,18 +157,23 @@ export async function beginNewData(
 /** Volumes that share a job each have their own source and destination in it. */
 const jobOf = (volume: Volume) => volume.job as JobOf<Kind>;
 
-const holdText = (job: JobOf<Kind>): string =>
-  job.kind === 'import' ? 'data is being imported' : `backup ${job.backup.id} is being restored`;
+const copyOf = (job: JobOf<Kind>) => (job.kind === 'import' ? job.copy : job.point);
 
-const copyText = ({ id, at }: { id: string; at: number }): string =>
-  isPointId(id) ? `restore point ${id} (taken ${atText(at)})` : `the data of copy ${id}`;
+function holdText(job: JobOf<Kind>): string {
+  if (job.kind === 'import') return 'data is being imported';
+  return `${job.point ? `restore point ${job.point.id}` : `backup ${job.backup?.id}`} is being restored`;
+}
 
-const sourceText = (job: JobOf<Kind>): string =>
-  job.kind === 'import'
-    ? job.copy
-      ? copyText(job.copy)
-      : 'the imported data'
-    : `backup ${job.backup.id} (created ${atText(job.backup.at)})`;
+function sourceText(job: JobOf<Kind>): string {
+  if (job.kind === 'restore' && job.backup)
+    return `backup ${job.backup.id} (created ${atText(job.backup.at)})`;
+
+  const copy = copyOf(job);
+  if (copy === undefined) return 'the imported data';
+  return isPointId(copy.id)
+    ? `restore point ${copy.id} (taken ${atText(copy.at)})`
+    : `the data of copy ${copy.id}`;
+}
 
 export const setOf = ({ id: volumeId, domain, name, epoch }: Volume, id: string) => ({
   id,
@@ -205,9 +211,12 @@ export async function fetchVolumes(running: Running): Promise<void> {
 async function fetchData(running: Running, volume: Volume): Promise<void> {
   const job = jobOf(volume);
   const set = setOf(volume, randomName(running.context.rng));
+  const copy = copyOf(job);
 
-  if (job.kind === 'restore' && job.set === undefined) await fetchBackup(running, volume, job, set);
-  else if (job.kind === 'import' && job.copy !== undefined) await relayCopy(running, job.copy, job.to, set);
+  if (job.kind === 'restore' && job.set !== undefined) return;
+  if (copy !== undefined) await relayCopy(running, copy, job.to, set);
+  else if (job.kind === 'restore' && job.backup)
+    await fetchBackup(running, volume, { ...job, backup: job.backup }, set);
   else return;
 
   await running.save((stored) =>
@@ -218,7 +227,7 @@ async function fetchData(running: Running, volume: Volume): Promise<void> {
 async function fetchBackup(
   running: Running,
   volume: Volume,
-  job: JobOf<'restore'>,
+  job: JobOf<'restore'> & { readonly backup: Backup },
   set: AskOf<'fetchBackup'>['set'],
 ): Promise<void> {
   const { context, call, signal } = running;
@@ -303,7 +312,7 @@ function switchToRestored(volume: Volume, job: JobOf<Kind>, set: string, at: num
   const hadData = volume.isNew !== true;
 
   // The age of an archive is unknown.
-  const source = job.kind === 'import' ? job.copy : backup;
+  const source = copyOf(job) ?? backup;
   const madeAt = source?.at ?? (hadData ? 0 : at);
   const restored = { at, epoch: volume.epoch + 1, backup, aside: hadData ? volume.data : undefined };
   return {

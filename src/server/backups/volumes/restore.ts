@@ -194,10 +194,11 @@ export async function startRestore(
         ),
       );
     const copy = { id: item.point.id, volumeId, cellId, at, hostnames: item.hostnames };
+    const from = item.point.kind === 'point' ? { point: copy } : backup && { backup };
     orders.push({
       seen: into,
-      job: backup
-        ? { kind: 'restore', ...shared, to, backup, isForeign: isForeign(item), stops, application }
+      job: from
+        ? { kind: 'restore', ...shared, ...from, to, isForeign: isForeign(item), stops, application }
         : { kind: 'import', ...shared, to, copy, set: randomName(context.rng), ifNew: false },
     });
   }

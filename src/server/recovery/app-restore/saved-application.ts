@@ -23,6 +23,7 @@ import {
   secretKey,
   secretValueKey,
 } from '../../../store/core/keys.ts';
+import type { ClusterState } from '../../../store/core/state.ts';
 import { withoutPin } from '../../applications/host-data.ts';
 import { askedFor } from '../../applications/kept.ts';
 import { specOf } from '../../applications/resolve-request.ts';
@@ -117,9 +118,8 @@ export async function restoredDefinition(
   const { records, revision } = saved;
   const digests: Revision['digests'] = {};
   const completed: RestoredDefinition['completed'] = [];
-  const paused: string[] = [];
 
-  const services = revision.services.map((service) => {
+  const asRun = revision.services.map((service) => {
     const { guid } = service.lrp;
     const running = savedRecord(records, 'desired', desiredKey(guid));
     const asked = running && running.removedAt === undefined ? askedFor(running, service.lrp) : service.lrp;
@@ -133,11 +133,9 @@ export async function restoredDefinition(
     );
     if (runs[0] && runs.every((run) => run?.state === 'COMPLETED'))
       completed.push({ guid, at: runs[0].since });
-
-    if (lrp.watchImage?.autoUpdate === undefined) return { ...service, lrp };
-    paused.push(service.name);
-    return { ...service, lrp: { ...lrp, watchImage: { everyMs: lrp.watchImage.everyMs } } };
+    return { ...service, lrp };
   });
+  const { services, paused } = withoutAutoUpdates(asRun);
 
   const secrets = await restoredSecrets(context, saved, services, signal);
   // Drops `fill`, because the directories that populated the volumes are on a client.
@@ -158,15 +156,7 @@ async function restoredSecrets(
   signal: AbortSignal,
 ): Promise<ApplicationSecret[]> {
   const { records, application, revision } = saved;
-  const { desired, schedules } = context.replica.state;
-  const outsiders = [
-    ...[...desired.values()].flatMap(({ value }) =>
-      value.domain === application.name || value.rehearsal ? [] : usesOf(value),
-    ),
-    ...[...schedules.values()].flatMap(({ value }) =>
-      value.application === application.name ? [] : usesOf(ownUsesOf(value.job)),
-    ),
-  ];
+  const outsiders = usesByOthers(context.replica.state, application.name);
   const uses = services.flatMap(({ lrp }) =>
     usesOf(savedRecord(records, 'desired', desiredKey(lrp.guid)) ?? lrp),
   );
@@ -195,3 +185,23 @@ async function restoredSecrets(
   }
   return secrets;
 }
+
+/** An automatic update would undo the restore. `paused` names the services that had them. */
+export function withoutAutoUpdates(all: readonly ApplicationService[]) {
+  const services = all.map((service) => {
+    const { watchImage } = service.lrp;
+    if (watchImage?.autoUpdate === undefined) return service;
+    return { ...service, lrp: { ...service.lrp, watchImage: { everyMs: watchImage.everyMs } } };
+  });
+  return { services, paused: all.flatMap(({ name, lrp }) => (lrp.watchImage?.autoUpdate ? name : [])) };
+}
+
+/** The secrets and files that anything outside the application uses. */
+export const usesByOthers = ({ desired, schedules }: ClusterState, name: string): SecretId[] => [
+  ...[...desired.values()].flatMap(({ value }) =>
+    value.domain === name || value.rehearsal ? [] : usesOf(value),
+  ),
+  ...[...schedules.values()].flatMap(({ value }) =>
+    value.application === name ? [] : usesOf(ownUsesOf(value.job)),
+  ),
+];
