@@ -138,6 +138,8 @@ export const applicationSchema = z.object({
   apply: applySchema,
   /** Whether the latest revision enables failover for the whole application. */
   hasFailover: z.boolean().optional(),
+  /** The setting of the latest revision. */
+  restorePoints: applicationShape.restorePoints,
   spareHosts: z.array(spareHostSchema).optional(),
   /** The result of the last failover drill. */
   lastDrill: z

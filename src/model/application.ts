@@ -137,6 +137,8 @@ export const applicationShape = {
   volumes: z.array(volumeSchema).max(limits.volumes).default([]),
   /** Automatic failover for all volumes, or `false` to disable it. If omitted, each volume keeps its setting. */
   failover: failoverSettingSchema.or(z.literal(false)).optional(),
+  /** `false` turns restore points off. `true` also makes them for a mirrored database on a disk without snapshots. */
+  restorePoints: z.boolean().optional(),
   /** Routes to this application's services. */
   routes: z.array(applicationRouteSchema).max(limits.routes).default([]),
   /** All secrets and files that the services use. */

@@ -19,6 +19,8 @@ export const guardedFields: readonly Field[] = [
   ['desired', 'service.publish.mode'],
   ['revision', 'services.lrp.service.publish.mode'],
   ['revision', 'localPorts'],
+  ['revision', 'restorePoints'],
+  ['application', 'restorePoints'],
   ['revision', 'services.lrp.sharedMounts'],
   ['revision', 'services.update.onFailure'],
   ['cellSpec', 'pendingDrain'],

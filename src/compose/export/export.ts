@@ -189,6 +189,7 @@ function fileOf(
       stored: distinct(lrps.flatMap(variablesOf)).sort(),
       plain: distinct(plain),
       failover: failoverExtensionOf(spec.failover),
+      restorePoints: spec.restorePoints,
       middlewares:
         lrps.length === 0 || Object.keys(spec.middlewares).length > 0
           ? new Kept(spec.middlewares)

@@ -50,6 +50,8 @@ export const projectExtensionSchema = z.strictObject({
   middlewares: applicationShape.middlewares,
   /** Enables automatic failover for all volumes, with the longest period of writes that it may lose, such as `15m`. */
   failover: failoverExtensionSchema.optional(),
+  /** `false` turns restore points off. `true` also makes them for a mirrored database on a disk without snapshots. */
+  restorePoints: z.boolean().optional(),
 });
 export type ProjectExtension = z.infer<typeof projectExtensionSchema>;
 

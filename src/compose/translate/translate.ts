@@ -124,6 +124,7 @@ export function translate(
     secrets: job.contents.list(),
     middlewares: extension.middlewares,
     ...failoverOf(extension.failover),
+    ...(extension.restorePoints !== undefined && { restorePoints: extension.restorePoints }),
     externalNetworks: externalNetworksOf(job),
   });
 

@@ -137,6 +137,7 @@ export function afterApply(
     filled: filledAfter(prepared),
     middlewares: Object.keys(target.middlewares),
     ...(target.failover && { hasFailover: true }),
+    ...(target.restorePoints !== undefined && { restorePoints: target.restorePoints }),
     ...(application?.spareHosts && { spareHosts: application.spareHosts }),
     ...(application?.lastDrill && { lastDrill: application.lastDrill }),
     apply: {

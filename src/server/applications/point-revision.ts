@@ -1,5 +1,6 @@
-/** Finds the configuration that wrote a restore point. */
+/** Relates restore points to revisions: the configuration that wrote a point, and the setting that controls them. */
 
+import type { Difference } from '../../api/status/plan-shapes.ts';
 import type { AppPoint } from '../../api/volumes/point-routes.ts';
 import { SkepError } from '../../base/core/errors.ts';
 import type { Application, Revision } from '../../model/application-record.ts';
@@ -51,4 +52,9 @@ export async function revisionAtPoint(
     return versions.length === 0 ? secret : { ...secret, version: Math.max(...versions) };
   });
   return { ...revision, services, digests, secrets };
+}
+
+export function restorePointDifferences(current: Revision, target: Revision): Difference[] {
+  const [before, after] = [current, target].map(({ restorePoints }) => `${restorePoints ?? 'default'}`);
+  return before === after ? [] : [{ field: 'restorePoints', before, after }];
 }

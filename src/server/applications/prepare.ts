@@ -38,6 +38,7 @@ import { type Kept, withoutKeptVolumes } from './kept.ts';
 import { admitVolumesOf, adoptionsFor } from './known-data.ts';
 import { type MirrorSwitches, planSwitches, withSwitches } from './mirror-switches.ts';
 import { play } from './play.ts';
+import { restorePointDifferences } from './point-revision.ts';
 import { rivalsOf } from './refusals.ts';
 import { type Deployed, type PlanRequest, type ResolvedRequest, resolveRequest } from './resolve-request.ts';
 import { rightsWarnings } from './rights.ts';
@@ -404,6 +405,7 @@ function ownDifferences(
       : []),
     ...middlewares,
     ...statelessFailover(current, target),
+    ...restorePointDifferences(current, target),
   ];
 }
 

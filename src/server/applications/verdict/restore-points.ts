@@ -24,6 +24,7 @@ export function restorePointLines(state: ClusterState, { name, application, volu
   if (application === undefined) return [];
   const own = volumes.flatMap(({ volume }) => (volume.domain === name ? volume : []));
   if (own.length === 0) return [];
+  if (application.restorePoints === false) return ['Its Compose file turns restore points off'];
 
   const isLive = ({ id, home }: Volume) =>
     home !== undefined && volumesCopiedLive(state, application, home).some((one) => one.id === id);
@@ -41,7 +42,7 @@ export function restorePointLines(state: ClusterState, { name, application, volu
       .filter((volume) => isMirrored(volume) && !isLive(volume) && poolFixFor(state, volume.home))
       .map(
         (volume) =>
-          `Mirrored volume ${volumeText(volume)} gets no restore points, because ${volume.home} has no snapshots${poolAdvice(state, volume.home)}`,
+          `Mirrored volume ${volumeText(volume)} gets no restore points, because ${volume.home} has no snapshots${poolAdvice(state, volume.home)}. Or allow full copies with "restorePoints: true" in x-skep`,
       ),
   ];
 }

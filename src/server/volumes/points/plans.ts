@@ -44,7 +44,8 @@ export function pointPlansFor(state: ClusterState, host: CellId, now: number): P
   const byApplication = Map.groupBy(volumesOn(state, host), ({ domain }) => domain);
   return [...byApplication].flatMap(([name, volumes]) => {
     const application = state.applications.get(name)?.value;
-    if (application === undefined || application.apply.kind === 'down') return [];
+    if (application === undefined || application.apply.kind === 'down' || application.restorePoints === false)
+      return [];
     return [...standbyPlans(state, application, volumes, host), ...livePlans(state, application, host, now)];
   });
 }
@@ -55,7 +56,7 @@ export function volumesCopiedLive(state: ClusterState, application: Application,
     (one) => one.domain === application.name && one.home === home && !one.isNew && one.failover !== undefined,
   );
   const canSnapshot = state.cells.get(home)?.value.volumeDisk?.canSnapshot === true;
-  return canSnapshot && volumes.some(isMirrored) ? volumes : [];
+  return (application.restorePoints ?? canSnapshot) && volumes.some(isMirrored) ? volumes : [];
 }
 
 function livePlans(state: ClusterState, application: Application, host: CellId, now: number): PointPlan[] {
