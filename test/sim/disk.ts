@@ -6,6 +6,7 @@ import type { VolumeDirectories } from '../../src/agent/volumes/directories.ts';
 import { SkepError } from '../../src/base/core/errors.ts';
 import { intBetween, type Rng, seededRng } from '../../src/base/core/rng.ts';
 import { type FakeCopier, fakeCopier } from '../kit/volumes/fake-copier.ts';
+import type { FakePointDirectories } from '../kit/volumes/fake-point-directories.ts';
 import {
   type FakeVolumeDirectories,
   fakeHostPaths,
@@ -22,6 +23,8 @@ export class SimDisk {
   copier: FakeCopier | undefined;
   /** Set it to have every container write there instead of to its volume. */
   strayDirectory: string | undefined;
+  /** Set it before the agent starts to have the host keep restore points. */
+  points: FakePointDirectories | undefined;
   readonly #world: World;
   readonly #rng: Rng;
 
@@ -34,7 +37,10 @@ export class SimDisk {
 
   portsFor(
     process: SimProcess,
-  ): Pick<CellOptions, 'volumeDirectories' | 'hostPaths' | 'copier' | 'backupTools' | 'findStrayWrites'> {
+  ): Pick<
+    CellOptions,
+    'volumeDirectories' | 'pointDirectories' | 'hostPaths' | 'copier' | 'backupTools' | 'findStrayWrites'
+  > {
     const { folders } = this;
     const slow =
       <A extends unknown[], R>(work: (...all: A) => Promise<R>) =>
@@ -90,6 +96,7 @@ export class SimDisk {
     const hostPaths = fakeHostPaths({ writable: ['/srv'] });
     return {
       volumeDirectories,
+      pointDirectories: this.points,
       hostPaths,
       copier,
       backupTools,

@@ -19,6 +19,7 @@ import { scanTimeoutMs } from '../../../src/api/volumes/copy-checks.ts';
 import { lastResortPauseMs } from '../../../src/model/backup-limits.ts';
 import { keptDays, keptMax } from '../../../src/model/image-data.ts';
 import { rehearsalLimits } from '../../../src/model/rehearsal.ts';
+import { pointLimits } from '../../../src/model/restore-point.ts';
 import { foundSetsMax } from '../../../src/model/volume-disk.ts';
 import { agentlessMaxMs, failoverDelayMs, permitMs, rebootDelayMs } from '../../../src/rules/failover.ts';
 import { handoverDelayMs } from '../../../src/rules/handover.ts';
@@ -61,6 +62,11 @@ export const dataTopics: readonly Topic[] = [
       ],
       ['Timeout for checking or comparing a copy', time(scanTimeoutMs)],
       ['Retained standby copies per volume and cause', count(retainedMax)],
+      [
+        'Restore points',
+        `one per ${time(pointLimits.everyMs)} for ${time(pointLimits.recentMs)}, then one per ${time(pointLimits.thinnedEveryMs)} for ${time(pointLimits.keptMs)}`,
+      ],
+      ['Free disk space below which restore points are deleted', `${count(pointLimits.freePercent)}%`],
       ['Concurrent standby syncs', count(standbyKind.atOnce)],
       [
         'Minimum interval between syncs, unless failover needs a shorter one',

@@ -15,6 +15,7 @@ import { isApplying } from '../../../src/server/records/applications.ts';
 import type { ClusterState } from '../../../src/store/core/state.ts';
 import { volumeOf } from '../../../src/store/core/volumes.ts';
 import { FakeGit } from '../../kit/applications/fake-git.ts';
+import { fakePointDirectories } from '../../kit/volumes/fake-point-directories.ts';
 import { type SimHost } from '../host.ts';
 import { SimImageVolumes } from '../image-volumes.ts';
 import { Stage } from '../stage.ts';
@@ -49,13 +50,20 @@ export class Shop {
   }
 
   /** A running cluster without an application. */
-  static async start(seed = 1, { hasCache = false, hasFailover = false } = {}): Promise<Shop> {
+  static async start(
+    seed = 1,
+    { hasCache = false, hasFailover = false, hasPoints = false } = {},
+  ): Promise<Shop> {
     const shop = new Shop(seed, hasFailover);
     const { cluster } = shop.stage;
     Object.assign(cluster.world.images, shopImages());
     if (hasCache) shop.file.cache = 1;
     if (hasFailover) shop.file.failover = { maxLossMs };
     for (const host of hasCache ? cluster.hosts : []) host.imageVolumes = new SimImageVolumes(host.engine);
+    for (const { disk } of hasPoints ? cluster.hosts : []) {
+      disk.points = fakePointDirectories(disk.folders);
+      disk.folders.state.canSnapshot = true;
+    }
     cluster.calm();
     cluster.start();
     await shop.stage.advance(3_000);
