@@ -35,12 +35,14 @@ import { runTreeProgram } from './tree-program.ts';
 /** Not a valid copy ID, so code that lists copies skips it. */
 export const pointsName = '.points';
 const labelName = 'point.json';
-/** Maps each file's path to a hash of its content. */
+/** Maps each file's path, size and modification time to a hash of its content. */
 const indexName = 'index';
 /** An upper estimate of an inode and its directory entry. */
 const entryBytes = 1_024;
 
 const rsyncFlags = ['-lptgoDHAX', ...rsyncXattrFlags, '--numeric-ids', '--sparse', '--modify-window=-1'];
+
+const keyOf = ({ path, size, mtime }: Entry): number => textHash(`${size} ${mtime} ${path}`);
 
 /** @param volumeRoot the directory that holds the volume copies, on whose disk the points are stored */
 export const pointDirectories = (volumeRoot: string, clock: Clock): PointDirectories =>
@@ -100,12 +102,13 @@ class DiskPoints implements PointDirectories {
     const base = baseId === undefined ? undefined : { ...to, pointId: baseId };
     const saved = base && (await orMissing(fs.readFile(this.#indexOf(base))));
     const [before, index] = [new NumberTable(saved), new NumberTable()];
-    const isChanged = ({ path }: Entry) => before.get(textHash(path)) !== index.get(textHash(path));
+    const isChanged = (file: Entry) => before.get(keyOf(file)) !== index.get(keyOf(file));
+    const looksUnchanged = (file: Entry) => before.get(keyOf(file)) !== undefined;
 
     let neededBytes = entries * entryBytes;
     for await (const directory of eachDirectory(listing, this.#clock, signal))
       for (const file of filesOf(directory)) {
-        index.set(textHash(file.path), textHash(`${prover.hashOf(file)} ${file.size} ${file.links}`));
+        index.set(keyOf(file), textHash(`${prover.hashOf(file)} ${file.links}`));
         if (isChanged(file)) neededBytes += file.diskBytes;
       }
 
@@ -114,16 +117,21 @@ class DiskPoints implements PointDirectories {
       await fs.writeFile(this.#indexOf(to), index.bytes);
       const sharing = base && saved ? [`--link-dest=${this.pathOf(base)}`] : [];
       await this.#run('rsync', [...rsyncFlags, '--recursive', ...sharing, `${from.path}/`, path], signal);
-      return await this.#unshareChanged({ path: from.path, listing }, to, isChanged, signal);
+      return await this.#unshareChanged(
+        { path: from.path, listing },
+        to,
+        { isChanged, looksUnchanged },
+        signal,
+      );
     };
     return { proof, changedAt, neededBytes, write };
   }
 
-  /** rsync links files by size and modification time, but a memory-mapped database can change and keep both. */
+  /** rsync reuses files by size and modification time, but a memory-mapped database can change and keep both. */
   async #unshareChanged(
     from: { readonly path: string; readonly listing: Listing },
     to: PointPart,
-    isChanged: (file: Entry) => boolean,
+    { isChanged, looksUnchanged }: Record<'isChanged' | 'looksUnchanged', (file: Entry) => boolean>,
     signal: AbortSignal,
   ): Promise<Listing> {
     const written = await this.scan(to, signal);
@@ -133,7 +141,8 @@ class DiskPoints implements PointDirectories {
       const copy = changed.size > 0 ? written.get(directory.path) : undefined;
       for (const { path, links } of copy ? filesOf(copy) : []) {
         const original = changed.get(path);
-        if (original !== undefined && links > original.links) inodes.add(original.inode);
+        // A draft may have files that its index lacks, which only their link count reveals.
+        if (original && (looksUnchanged(original) || links > original.links)) inodes.add(original.inode);
       }
     }
     if (inodes.size === 0) return written;

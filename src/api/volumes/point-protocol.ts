@@ -21,16 +21,16 @@ const pointPlanSchema = hostPointSchema.omit({ id: true, damage: true }).extend(
 });
 export type PointPlan = Readonly<z.infer<typeof pointPlanSchema>>;
 
-/** Asks a quorum which points this host could make now. The host decides which of them are due. */
-export const planPointsRequest = {
-  /** The volumes that the host has points of. */
-  params: z.object({ volumeIds: z.array(drawnIdSchema).max(pointVolumesMax) }),
-  result: z.object({
-    plans: z.array(pointPlanSchema),
-    /** Those of `volumeIds` that have been removed. */
-    removed: z.array(drawnIdSchema),
-  }),
-};
+/** The volumes that a host has points of. */
+export const pointsHeldSchema = z.object({ volumeIds: z.array(drawnIdSchema).max(pointVolumesMax) });
+
+export const pointPlansSchema = z.object({
+  /** The points that the host could make now. It decides which of them are due. */
+  plans: z.array(pointPlanSchema),
+  /** Those of its points' volumes that have been removed. */
+  removed: z.array(drawnIdSchema),
+});
+export type PointPlans = Readonly<z.infer<typeof pointPlansSchema>>;
 
 /** Responds with the host's points that hold any of these volumes. */
 export const pointsAskSchema = z.object({ action: z.literal('points'), volumeIds: z.array(drawnIdSchema) });

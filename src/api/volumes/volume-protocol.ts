@@ -14,7 +14,7 @@ import { mirrorSchema } from '../../model/volume-mirror.ts';
 import { renewPairsRequest } from '../failover/protocol.ts';
 import { changeMirrorRequest } from '../mirror/protocol.ts';
 import { copyCheckSchema } from './copy-checks.ts';
-import { planPointsRequest } from './point-protocol.ts';
+import { pointPlansSchema, pointsHeldSchema } from './point-protocol.ts';
 
 const volumeReportMax = 256;
 
@@ -112,7 +112,6 @@ export type DiskWriter = Readonly<z.infer<typeof diskWriterSchema>>;
 export const volumeRequests = {
   renewPairs: renewPairsRequest,
   changeMirror: changeMirrorRequest,
-  planPoints: planPointsRequest,
   /**
    * Asks a quorum whether this instance or task may start on the volume in this epoch. `first` is a step that the cell
    * must take before retrying. `ResourceConflict` means that it must wait.
@@ -164,8 +163,10 @@ export const volumeRequests = {
         .optional(),
       /** The result of checking a copy. `epoch` is that of the volume when the check began. */
       checked: copyCheckSchema.extend({ ...names, epoch: z.number(), id: drawnIdSchema }).optional(),
+      /** Asks which restore points the cell could make now. A 0.5.0 server ignores it. */
+      points: pointsHeldSchema.optional(),
     }),
-    result: z.object({ mayDetach: z.boolean().optional() }),
+    result: z.object({ mayDetach: z.boolean().optional(), points: pointPlansSchema.optional() }),
   },
 } as const;
 

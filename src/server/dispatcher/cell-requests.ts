@@ -24,7 +24,6 @@ import { certificateForCell } from '../records/sealed.ts';
 import { requestsForCell } from '../routes/open-requests.ts';
 import { valueForCell } from '../secrets/values.ts';
 import { openVolume, recordHostname, reportVolumes } from '../volumes/cell-requests.ts';
-import { planPoints } from '../volumes/points/plans.ts';
 import { refuseMissedStart } from '../workloads/missed-starts.ts';
 import { confirmClaims } from './cell-confirm.ts';
 import { reportCrashed, reportStarted, reportStopped } from './cell-instances.ts';
@@ -91,7 +90,6 @@ const handlers: Handlers = {
   renewPairs,
   changeMirror,
   reportVolumes,
-  planPoints,
   confirm: confirmClaims,
   consoleEvent: (context, params) => recordConsole(context, params).then(empty),
 };

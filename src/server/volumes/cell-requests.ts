@@ -46,6 +46,7 @@ import { withHostname, writtenVolumes } from './core/hostnames.ts';
 import { laterStateProblem } from './later-state.ts';
 import { olderImageProblem, olderTaskProblem, withLaterWriters } from './later-writers.ts';
 import { composeOwnedText, isComposeOwned, mayDetach, outdatedBy } from './ownership.ts';
+import { planPoints } from './points/plans.ts';
 import { mayPrune, oldestSnapshotOn } from './pools.ts';
 
 type Asked = CellRequestParams<'openVolume'>;
@@ -271,8 +272,11 @@ export async function reportVolumes(
     detaching,
     restarted = [],
     needsSpace,
+    points,
   }: CellRequestParams<'reportVolumes'>,
 ): Promise<CellRequestResult<'reportVolumes'>> {
+  if (points !== undefined) return { points: await planPoints(context, points.volumeIds) };
+
   const { cellId, commits } = context;
   for (const { id, bytes, ...names } of sizes) {
     await settleVolume(context, names, true, (volume) => ({

@@ -69,8 +69,8 @@ describe.each(['ext4', 'xfs'] as const)('on %s', (type) => {
     for (const script of [
       `echo one >db; echo same >still; ln still twin; mkdir up; echo x >"up/$(printf 'caf\\351')"; ln -s /etc l`,
       // The size and time stay the same, as with a memory-mapped database.
-      'touch -r db /tmp/$$; echo two | dd of=db conv=notrunc status=none; touch -r /tmp/$$ db; rm /tmp/$$',
-      'rm twin; cp -p still twin; chmod 600 db',
+      'cp -p db ../was; echo two >db; touch -r ../was db',
+      'rm twin; cp -p still twin; cp -p db ../was; echo six >db; touch -r ../was db; chmod 600 db',
       'rm -r up twin; ln still twin; echo three >>db',
     ]) {
       await write(script);
@@ -212,7 +212,7 @@ describe.each(['ext4', 'xfs'] as const)('on %s', (type) => {
   test('the host resumes an overtaken first point, reports it, and deletes it with its volume', async () => {
     const { b, store, volumeId, standbyCopy, plan, write, ids } = await open();
     const removed: string[] = [];
-    const request = async () => ({ plans: removed.length > 0 ? [] : [plan()], removed });
+    const request = async () => ({ points: { plans: removed.length > 0 ? [] : [plan()], removed } });
     const cell = { clock, rng, log, signal, volumes: b.volumes, config: { cellId: 'b' }, links: { request } };
     const keeper = new PointKeeper(cell as never, store, () => undefined);
     async function syncUntil(summaries: object[]): Promise<void> {

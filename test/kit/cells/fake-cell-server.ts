@@ -335,7 +335,6 @@ export class FakeServers {
       changeMirror: () => ({}),
       renewPairs: () => [],
       reportVolumes: () => ({}),
-      planPoints: () => ({ plans: [], removed: [] }),
     };
     return (handlers[method] as (params: unknown) => unknown)(params);
   }

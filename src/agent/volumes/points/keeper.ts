@@ -1,6 +1,6 @@
 /** Makes a host's restore points when they are due, expires them, and summarizes them for its presence. */
 
-import { type PointPlan, pointVolumesMax } from '../../../api/volumes/point-protocol.ts';
+import { type PointPlan, type PointPlans, pointVolumesMax } from '../../../api/volumes/point-protocol.ts';
 import type { AssignedVolumes } from '../../../api/volumes/volume-protocol.ts';
 import { messageOf, SkepError } from '../../../base/core/errors.ts';
 import { randomName } from '../../../base/core/rng.ts';
@@ -89,13 +89,10 @@ export class PointKeeper {
   }
 
   async #makeDuePoints(assigned: AssignedVolumes): Promise<void> {
-    const { links, clock, signal } = this.#cell;
+    const { clock } = this.#cell;
     if (!this.#shouldAsk(assigned)) return;
 
-    const stored = (await this.#store.list()).flatMap(({ volumes }) => volumes.map(({ id }) => id));
-    const ask = () =>
-      links.request('planPoints', { volumeIds: [...new Set(stored)].slice(0, pointVolumesMax) }, { signal });
-    let { plans, removed } = await ask();
+    let { plans, removed } = await this.#ask();
     await this.#store.dropVolumes(removed);
 
     for (const series of plans.map(seriesOf)) {
@@ -106,9 +103,17 @@ export class PointKeeper {
       await this.#attempt(plan, points, plans.length);
       await this.#summarize();
       // The remaining plans may be outdated by now.
-      ({ plans, removed } = await ask());
+      ({ plans } = await this.#ask());
     }
     await this.#summarize();
+  }
+
+  async #ask(): Promise<PointPlans> {
+    const { links, signal } = this.#cell;
+    const stored = (await this.#store.list()).flatMap(({ volumes }) => volumes.map(({ id }) => id));
+    const points = { volumeIds: [...new Set(stored)].slice(0, pointVolumesMax) };
+    const answer = await links.request('reportVolumes', { sizes: [], deleted: [], points }, { signal });
+    return answer.points ?? { plans: [], removed: [] };
   }
 
   /** Asks after each sync, regularly while it has a mirrored database, and otherwise only to find removed volumes. */

@@ -1,7 +1,6 @@
 /** Tells a host which restore points it could make, and which of its points' volumes have been removed. */
 
-import type { CellRequestParams, CellRequestResult } from '../../../api/cells/cell-protocol.ts';
-import type { PointPlan } from '../../../api/volumes/point-protocol.ts';
+import type { PointPlan, PointPlans } from '../../../api/volumes/point-protocol.ts';
 import type { Application } from '../../../model/application-record.ts';
 import { defaults } from '../../../model/defaults.ts';
 import type { CellId } from '../../../model/ids.ts';
@@ -21,8 +20,8 @@ const pauseLimitMaxMs = 5_000;
 
 export async function planPoints(
   { bbs, replica, cellId, clock, signal }: CellContext,
-  { volumeIds }: CellRequestParams<'planPoints'>,
-): Promise<CellRequestResult<'planPoints'>> {
+  volumeIds: readonly string[],
+): Promise<PointPlans> {
   const { revision } = await bbs.read([leaderKey], { signal });
   await replica.waitFor(revision, defaults.cellRequestDeadlineMs, signal);
 
