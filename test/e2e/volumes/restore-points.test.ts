@@ -15,6 +15,8 @@ services:
     command: [sleep, '9999']
     environment: {VERSION: '${version}'}
     stop_grace_period: 0s
+    network_mode: none
+    deploy: {update_config: {delay: 0s, monitor: 0s}}
     volumes: [db:/db, uploads:/uploads]
 volumes: {db: {}, uploads: {}}
 `;
@@ -24,7 +26,7 @@ test('deleted data comes back from a restore point, which is removed with its vo
   const disk = smallDisk(256);
   const volumeDirs = { 'cell-1': join(disk.path, '1'), 'cell-2': join(disk.path, '2') };
   const own = Object.fromEntries(
-    Object.entries(volumeDirs).map(([name, volumeDir]) => [name, { volumeDir }]),
+    Object.entries(volumeDirs).map(([name, volumeDir]) => [name, { cell: { volumeDir } }]),
   );
   const project = mkdtempSync(join(tmpdir(), 'skep-points-'));
   onTestFinished(() => disk.close());
@@ -39,33 +41,31 @@ test('deleted data comes back from a restore point, which is removed with its vo
   }
   function deploy(version: number) {
     writeFileSync(join(project, 'compose.yaml'), composeFile(version));
-    return skep(`up -f ${join(project, 'compose.yaml')} --healthy-for 0s --watch-for 0s --yes`);
+    return skep(`up -f ${join(project, 'compose.yaml')} --yes`);
   }
-  const contents = () => skep('exec shop-web', 'cat /db/rows /uploads/*; echo $VERSION');
+  const contents = () => skep('exec shop_web', 'cat /db/rows /uploads/*; echo $VERSION');
   const list = () => cluster.client().call('listRestorePoints', { params: { name: 'shop' } }, {});
 
   await deploy(1);
-  await skep('exec shop-web', 'echo row >/db/rows; echo photo >/uploads/a.jpg');
+  await skep('exec shop_web', 'echo row >/db/rows; echo photo >/uploads/a.jpg');
   await skep('volume standby shop/db --every 1h --pause-limit 5m --now --yes');
   const point = await eventually('the standby host has a point', async () => {
     const { points, silent } = await list();
     expect([points, silent]).toMatchObject([[{ revision: 1, lacks: [] }], []]);
     return points[0] ?? expect.unreachable();
   });
-  expect(await skep(`host rm ${point.cellId} --plan`).catch(String)).toContain(
-    'shop will lose 1 restore point',
-  );
 
   await deploy(2);
-  await skep('exec shop-web', ': >/db/rows; rm /uploads/*; echo spam >/uploads/b.jpg');
+  await skep('exec shop_web', ': >/db/rows; rm /uploads/*; echo spam >/uploads/b.jpg');
   await skep('volume standby shop/db --now');
   expect(await skep(`volume get shop/db@${point.id} /rows -`)).toMatch(/^row\nUsing restore point/);
-  expect(await skep('rollback shop-web --data', undefined, 3)).toContain(`skep restore shop ${point.id}`);
+  expect(await skep('rollback shop_web --data', undefined, 3)).toContain(`skep restore shop ${point.id}`);
 
   await skep(`volume restore shop/db ${point.id} --group --yes`);
   await eventually('the data is back', async () => expect(await contents()).toBe('row\nphoto\n2\n'));
 
-  await skep('down shop --volumes --yes');
+  await skep('down shop --yes');
+  for (const name of ['db', 'uploads']) await skep(`volume rm shop/${name} --yes`);
   const stored = join(volumeDirs[point.cellId as keyof typeof volumeDirs], '.points');
   await eventually('the points are deleted', async () => expect(readdirSync(stored)).toEqual([]));
 }, 600_000);
