@@ -23,6 +23,10 @@ const exceptions: Readonly<Record<string, readonly [calls: string, reason: strin
   'src/agent/host/image-files.ts': ['open', 'only reads, and follows no link'],
   'src/agent/host/layer-spool.ts': ['open', 'a cache, compared with its digest before use'],
   'src/agent/host/metric-files.ts': ['appendFile', 'rows with checksums; a cut loses the last minutes'],
+  'src/agent/host/point-directories.ts': [
+    'writeFile',
+    'part of a draft, which is flushed before it gets a label',
+  ],
   'src/agent/host/pty-shell.ts': ['writeFile', '/proc'],
   'src/agent/host/rsync-copier.ts': ['writeFile', 'the input of one run of rsync'],
   'src/agent/host/saved-digests.ts': ['open', 'only reads'],

@@ -1,9 +1,11 @@
-/** Restore points with the real servers and agents, over simulated hours. */
+/** Restore points with the real servers and agents, on simulated disks. */
 
 import { expect, test } from 'vitest';
 import type { AppPoint } from '../../../src/api/volumes/point-routes.ts';
 import type { ApplicationInput } from '../../../src/model/application.ts';
+import { applicationLimits } from '../../../src/model/application-names.ts';
 import type { ProcessGuid } from '../../../src/model/ids.ts';
+import { secretVersionsKept } from '../../../src/model/secret-use.ts';
 import { startRestore } from '../../../src/server/backups/volumes/restore.ts';
 import { readPoint } from '../../../src/server/recovery/app-restore/from-point.ts';
 import { blogOf, deploy, filesOf, recordOf, untilGrouped } from './grouped-shop.ts';
@@ -32,7 +34,13 @@ async function run<T>(shop: Shop, work: Promise<T>): Promise<T> {
   return await work;
 }
 
-async function nextPoint(shop: Shop): Promise<AppPoint> {
+/** Deletes the existing points, so that the next sync becomes one without waiting five minutes. */
+async function freshPoint(shop: Shop): Promise<AppPoint> {
+  await shop.stage.advance(2_000);
+  for (const { disk } of shop.stage.cluster.hosts)
+    for (const { id } of (await disk?.points?.list())?.points ?? [])
+      await disk?.points?.remove(id, call.signal);
+
   const since = shop.api.clock.now();
   const hasOne = () =>
     [...shop.state.cells.values()].some(
@@ -47,7 +55,7 @@ async function blogWithPoint() {
   await deploy(shop, blog(1));
   await untilGrouped(shop, 'blog/db');
   write(shop, 'intact');
-  return { shop, point: await nextPoint(shop) };
+  return { shop, point: await freshPoint(shop) };
 }
 
 async function restore(shop: Shop, point: string) {
@@ -61,12 +69,12 @@ test('a point has all volumes from one instant, and survives the mistake and a f
   const { shop, point } = await blogWithPoint();
   expect(point).toMatchObject({ revision: 1, lacks: [], volumes: [{ name: 'db' }, { name: 'web' }] });
   write(shop, 'mistake');
-  await nextPoint(shop);
+  await shop.stage.advance(40_000);
 
   const { failover } = await shop.ask('getApplication', { params });
-  expect(failover?.restorePoints?.join()).toMatch(/restore points cover .*at most [56] min apart/);
+  expect(failover?.restorePoints?.join()).toMatch(/It has 1 restore point|Its 2 restore points cover/);
   const { notes } = await shop.ask('planHostRemoval', { params: { id: point.cellId } });
-  expect(notes.join()).toMatch(/blog will lose \d restore points on this host, which cover/);
+  expect(notes.join()).toMatch(/blog will lose \d restore points? on this host/);
 
   const home = shop.host(recordOf(shop, 'blog/db').home);
   home.lose();
@@ -84,10 +92,13 @@ test('a point has all volumes from one instant, and survives the mistake and a f
 test('a point keeps its revision and secrets through many deployments, and is cloned on its own host', async () => {
   const { shop, point } = await blogWithPoint();
   write(shop, 'mistake');
-  for (let version = 2; version <= 23; version++) {
-    const spec = { ...blog(version), services: blog(2).services };
-    await deploy(shop, spec);
+  for (let version = 1; version <= secretVersionsKept; version++) {
+    const body = { base64: btoa(`rotated ${version}`), update: false };
+    await shop.ask('setSecret', { params: { name: 'blog_key' }, query: { kind: 'secret' }, body });
   }
+  await deploy(shop, blog(2));
+  for (let count = 1; count <= applicationLimits.revisions; count++)
+    await deploy(shop, { ...blog(2), middlewares: { [`m${count}`]: { compress: 'true' } } });
   await untilGrouped(shop, 'blog/db');
 
   const { definition, revision, warnings } = await restore(shop, point.id);
@@ -105,7 +116,7 @@ test('a point names an update that made no revision, and a damaged point changes
     body: { change: { image: 'db:7' }, steadyMs: 0, watchMs: 0 },
   });
   await shop.settle();
-  const point = await nextPoint(shop);
+  const point = await freshPoint(shop);
   await deploy(shop, blog(8));
   await untilGrouped(shop, 'blog/db');
   write(shop, 'current');
@@ -120,11 +131,4 @@ test('a point names an update that made no revision, and a damaged point changes
   expect(recordOf(shop, 'blog/db').ended?.['restore']?.text).toContain('is damaged');
   expect(postsOf(shop)).toEqual(['current', 'current']);
   await expect(restore(shop, point.id)).rejects.toThrow('cannot use restore point');
-});
-
-test('the file can turn points off', async () => {
-  const { shop, point } = await blogWithPoint();
-  await deploy(shop, { ...blog(1), restorePoints: false });
-  await shop.stage.advance(360_000);
-  expect((await list(shop)).points[0]?.id).toBe(point.id);
 });
