@@ -122,9 +122,7 @@ export function translate(
     volumes: volumes.list().map(({ volume }) => volume),
     routes,
     secrets: job.contents.list(),
-    middlewares: extension.middlewares,
-    ...failoverOf(extension.failover),
-    ...(extension.restorePoints !== undefined && { restorePoints: extension.restorePoints }),
+    ...settingsOf(extension),
     externalNetworks: externalNetworksOf(job),
   });
 
@@ -368,3 +366,9 @@ function withOverrides(job: Job, { extension }: Member, fields: Fields): Record<
 
   return withoutNull(lrp);
 }
+
+const settingsOf = ({ middlewares, failover, restorePoints }: Job['extension']) => ({
+  middlewares,
+  ...failoverOf(failover),
+  ...(restorePoints !== undefined && { restorePoints }),
+});

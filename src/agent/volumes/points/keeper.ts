@@ -92,9 +92,10 @@ export class PointKeeper {
     const { clock } = this.#cell;
     if (!this.#shouldAsk(assigned)) return;
 
-    let { plans, removed } = await this.#ask();
-    await this.#store.dropVolumes(removed);
+    const answer = await this.#ask();
+    await this.#store.dropVolumes(answer.removed);
 
+    let { plans } = answer;
     for (const series of plans.map(seriesOf)) {
       const plan = plans.find((one) => seriesOf(one) === series);
       const points = await this.#store.list();
