@@ -6,7 +6,7 @@ import type { RevisionFacts } from '../../model/application-record.ts';
 import { defaults } from '../../model/defaults.ts';
 import type { ProcessGuid } from '../../model/ids.ts';
 import { volumeText } from '../../model/volume-use.ts';
-import { undoLines } from '../../wording/volumes/undo-text.ts';
+import { pointOffer, undoLines } from '../../wording/volumes/undo-text.ts';
 import { listLrps } from '../names/lookup.ts';
 import { follow } from '../progress/follow.ts';
 import type { Cli } from '../session/cli.ts';
@@ -29,7 +29,9 @@ export async function prepareDataRollback(
       'ResourceNotFound',
       `no volume in ${view.name} has a snapshot from revision ${target.number}`,
       {
-        hint: 'snapshots are taken before service updates, and only on XFS or btrfs (to put a host on XFS: skep host storage HOST --size SIZE). Roll back without --data, or restore a backup: skep volume restore --help',
+        hint:
+          (await offerPoint(cli, view, target)) ??
+          'snapshots are taken before service updates, and only on XFS or btrfs (to put a host on XFS: skep host storage HOST --size SIZE). Roll back without --data, or restore a backup: skep volume restore --help',
       },
     );
   }
@@ -70,6 +72,14 @@ export async function prepareDataRollback(
       for (const undo of undos) await carryOutUndo(cli, undo);
     },
   };
+}
+
+/** Offers the last restore point that the target revision wrote, if there is one. */
+async function offerPoint(cli: Cli, { name, history }: ApplicationView, target: RevisionFacts) {
+  const { points } = await cli.client.call('listRestorePoints', { params: { name } }, { signal: cli.signal });
+  const point = points.find(({ revision, problem }) => revision === target.number && problem === undefined);
+  const next = history.findLast(({ number }) => number > target.number);
+  return point && next && pointOffer(name, point, next.at);
 }
 
 /** Uses reverse dependency order, so that no service writes to data that has already been rolled back. */

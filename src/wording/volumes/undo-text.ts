@@ -1,7 +1,8 @@
 /** Describes a data rollback plan for the CLI and the terminal UI. */
 
+import type { AppPoint } from '../../api/volumes/point-routes.ts';
 import type { UndoPlan } from '../../api/volumes/undo-routes.ts';
-import { spanOf } from '../../base/core/words.ts';
+import { calmSpan, spanOf } from '../../base/core/words.ts';
 import { volumeText } from '../../model/volume-use.ts';
 
 /** The lines to show before the confirmation prompt. Escape them before display. */
@@ -23,4 +24,10 @@ export function undoLines({ guid, from, to, volumes, warnings }: UndoPlan, now: 
     'A copy of the current data stays on disk until you delete it.',
     ...warnings.map((text) => `Warning: ${text}`),
   ];
+}
+
+/** What to do instead of a data rollback that has no snapshot. */
+export function pointOffer(application: string, { id, at, volumes }: AppPoint, updatedAt: number): string {
+  const names = volumes.map(({ name }) => name).join(', ');
+  return `return all of ${application} to its last restore point before the update: skep restore ${application} ${id}. That also discards the last ${calmSpan(updatedAt - at)} of writes before the update, in ${names}. Or roll back without --data`;
 }

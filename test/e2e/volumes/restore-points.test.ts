@@ -44,7 +44,10 @@ test('deleted data comes back from a restore point, which is removed with its vo
     return skep(`up -f ${join(project, 'compose.yaml')} --yes`);
   }
   const contents = () => skep('exec shop_web', 'cat /db/rows /uploads/*; echo $VERSION');
-  const list = () => cluster.client().call('listRestorePoints', { params: { name: 'shop' } }, {});
+  const list = () =>
+    cluster
+      .client()
+      .call('listRestorePoints', { params: { name: 'shop' } }, { signal: AbortSignal.timeout(60_000) });
 
   await deploy(1);
   await skep('exec shop_web', 'echo row >/db/rows; echo photo >/uploads/a.jpg');
@@ -59,7 +62,8 @@ test('deleted data comes back from a restore point, which is removed with its vo
   await skep('exec shop_web', ': >/db/rows; rm /uploads/*; echo spam >/uploads/b.jpg');
   await skep('volume standby shop/db --now');
   expect(await skep(`volume get shop/db@${point.id} /rows -`)).toMatch(/^row\nUsing restore point/);
-  expect(await skep('rollback shop_web --data', undefined, 3)).toContain(`skep restore shop ${point.id}`);
+  for (const name of ['shop_web', 'shop'])
+    expect(await skep(`rollback ${name} --data`, undefined, 3)).toContain(`skep restore shop ${point.id}`);
 
   await skep(`volume restore shop/db ${point.id} --group --yes`);
   await eventually('the data is back', async () => expect(await contents()).toBe('row\nphoto\n2\n'));

@@ -1,10 +1,10 @@
 /** Offers a restore point when a data rollback has no snapshot. */
 
 import { SkepError } from '../../../base/core/errors.ts';
-import { calmSpan } from '../../../base/core/words.ts';
 import type { DesiredLrp } from '../../../model/desired-lrp.ts';
 import { volumesOf } from '../../../model/volume-use.ts';
 import { historyOf } from '../../../store/core/definitions.ts';
+import { pointOffer } from '../../../wording/volumes/undo-text.ts';
 import type { ApiContext } from '../../context.ts';
 import { listPoints } from './list.ts';
 
@@ -36,8 +36,5 @@ export async function withPointOffer(
   );
   if (point === undefined) return refusal;
 
-  const volumes = point.volumes.map(({ name }) => name).join(', ');
-  return new SkepError(refusal.code, refusal.message, {
-    hint: `return all of ${domain} to its last restore point before the update: skep restore ${domain} ${point.id}. That also discards the last ${calmSpan(update.at - point.at)} of writes before the update, in ${volumes}. Or roll back without the data: skep rollback ${guid}`,
-  });
+  return new SkepError(refusal.code, refusal.message, { hint: pointOffer(domain, point, update.at) });
 }
