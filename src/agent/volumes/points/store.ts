@@ -191,7 +191,7 @@ export class PointStore {
     return await this.#hasRoom(neededBytes, percent);
   }
 
-  /** Deletes the data of removed volumes from every point. */
+  /** Deletes the data of removed volumes from every point that is not being read right now. */
   async dropVolumes(volumeIds: readonly string[]): Promise<void> {
     const { signal } = this.#options;
     if (volumeIds.length === 0) return;
@@ -199,7 +199,7 @@ export class PointStore {
     await this.#turn.run(async () => {
       for (const label of await this.list()) {
         const volumes = label.volumes.filter(({ id }) => !volumeIds.includes(id));
-        if (volumes.length === label.volumes.length || this.#isRead(label.id)) continue;
+        if (volumes.length === label.volumes.length || this.#readers.get(label.id)?.count) continue;
         if (volumes.length === 0) {
           await this.directories.remove(label.id, signal);
           continue;
