@@ -57,6 +57,7 @@ export const paths = {
   listVolumeBackups: { method: 'POST', path: '/v1/volumes/:domain/:name/backups/list', right: 'change' },
   planVolumeRestore: { method: 'POST', path: '/v1/volumes/:domain/:name/restore-plan', right: 'change' },
   listRestorePoints: { method: 'GET', path: '/v1/applications/:name/restore-points', right: 'read' },
+  listRestoreSources: { method: 'GET', path: '/v1/restore-sources', right: 'read' },
   planAppRestore: {
     method: 'POST',
     path: '/v1/applications/:name/restore-plan',

@@ -110,6 +110,30 @@ const spareHostSchema = z.object({
 });
 export type SpareHost = Readonly<z.infer<typeof spareHostSchema>>;
 
+/** Marks an application as an isolated copy of another. It applies to every deployment. */
+const stagingSchema = z.object({
+  /** The application that it was restored from. */
+  of: applicationNameSchema,
+  /** The only hostname that reaches the copy. */
+  host: z.string(),
+  /** The hash of the route's password. The user is named after the copy. */
+  hash: z.string(),
+  /** Where the route leads. If omitted, it mirrors the application's own HTTP routes. */
+  target: z.object({ service: z.string(), port: z.number().int() }).optional(),
+});
+export type Staging = Readonly<z.infer<typeof stagingSchema>>;
+
+/** What an in-place restore replaced, which is enough to undo it. */
+const replacedSchema = z.object({
+  id: z.string(),
+  at: z.number(),
+  revision: revisionNumberSchema,
+  /** The IDs of the volumes' old copies. */
+  sets: z.array(z.string()),
+  completed: applySchema.shape.completed,
+});
+export type Replaced = Readonly<z.infer<typeof replacedSchema>>;
+
 export const applicationSchema = z.object({
   v: z.literal(1),
   name: applicationNameSchema,
@@ -141,6 +165,9 @@ export const applicationSchema = z.object({
   /** The setting of the latest revision. */
   restorePoints: applicationShape.restorePoints,
   spareHosts: z.array(spareHostSchema).optional(),
+  staging: stagingSchema.optional(),
+  /** Newest first. */
+  replaced: z.array(replacedSchema).optional(),
   /** The result of the last failover drill. */
   lastDrill: z
     .object({

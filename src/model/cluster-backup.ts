@@ -28,6 +28,8 @@ const runSchema = z.object({
   mustCheck: z.boolean().optional(),
   /** Start time of the incomplete run that this one retries. Volumes backed up since then are skipped. */
   repeats: z.number().optional(),
+  /** Backs up only this application's volumes. The others keep their previous backups, if those succeeded. */
+  application: z.string().optional(),
   /**
    * `open` checks the owner. `volumes` waits for their jobs. `store` writes the images, the store and the manifest. `tidy`
    * removes old backups, and checks the new one.
@@ -54,7 +56,13 @@ export const clusterBackupSchema = clusterBackupSettingsSchema.extend({
   run: runSchema.optional(),
   /** Result of the last run. `since` is its start time, or that of the run it retried. */
   ended: z
-    .object({ id: z.string(), since: z.number(), at: z.number(), failure: z.string().optional() })
+    .object({
+      id: z.string(),
+      since: z.number(),
+      at: z.number(),
+      failure: z.string().optional(),
+      application: z.string().optional(),
+    })
     .optional(),
   /** The latest backup. `gaps` lists the first few omissions, failures first. */
   last: z

@@ -35,6 +35,20 @@ export const copySourceSchema = z.object({
   hostnames: hostnamesSchema.optional(),
 });
 
+const applicationRestoreShape = {
+  /** Present if several volumes or an application are restored: services to stop, which must not see the older data. */
+  stops: z.array(processGuidSchema).optional(),
+  /** Present if the job also deploys the application's configuration. */
+  application: z
+    .object({
+      /** The ID of the cluster backup, restore point or replaced data that has the configuration. */
+      backup: z.string(),
+      /** The instance counts of the stopped services, to restart them if the restore fails. */
+      instances: z.record(z.string(), z.number().int()).optional(),
+    })
+    .optional(),
+};
+
 export const volumeJobSchema = z.discriminatedUnion('kind', [
   /** Refreshes the standby copy. */
   z.object({ kind: z.literal('copy'), ...jobShape }),
@@ -71,17 +85,7 @@ export const volumeJobSchema = z.discriminatedUnion('kind', [
     /** The copy that holds the downloaded backup. Omitted until the download completes. */
     set: z.string().optional(),
     allowMissing,
-    /** Present if several volumes or an application are restored: services to stop, which must not see the older data. */
-    stops: z.array(processGuidSchema).optional(),
-    /** Present if the job also deploys the application's configuration. */
-    application: z
-      .object({
-        /** The cluster backup that contains the configuration. */
-        backup: z.string(),
-        /** The instance counts of the stopped services, to restart them if the restore fails. */
-        instances: z.record(z.string(), z.number().int()).optional(),
-      })
-      .optional(),
+    ...applicationRestoreShape,
   }),
   /** Starts once the whole archive has been received. With `ifNew`, it never replaces existing data. */
   z.object({
@@ -110,10 +114,23 @@ export const volumeJobSchema = z.discriminatedUnion('kind', [
     ...jobShape,
     set: z.object({ id: z.string(), cellId: cellIdSchema }),
     leastEpoch: z.number().int(),
+    ...applicationRestoreShape,
   }),
 ]);
 export type VolumeJob = Readonly<z.infer<typeof volumeJobSchema>>;
 export type JobOf<K extends VolumeJob['kind']> = Extract<VolumeJob, { readonly kind: K }>;
+
+/** Whether an application restore has activated its data, and has only the deployment left. */
+export const hasSwitched = ({
+  job,
+  data,
+}: {
+  readonly job?: VolumeJob | undefined;
+  readonly data: string;
+}): boolean =>
+  job?.kind === 'switch'
+    ? job.application !== undefined && job.set.id === data
+    : job?.kind === 'restore' && job.set === data;
 
 /** The name of each job kind in messages, as in "the move failed". */
 export const jobLabels: Readonly<Record<VolumeJob['kind'], string>> = {

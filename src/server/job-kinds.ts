@@ -2,11 +2,11 @@
 
 import { backupJob } from './backups/volumes/backup-job.ts';
 import { importJob } from './backups/volumes/restore-job.ts';
-import { restoreKind } from './recovery/app-restore/job.ts';
+import { restoreKind, switchOrUndoKind } from './recovery/app-restore/job.ts';
 import type { JobKinds } from './volumes/jobs.ts';
 import { moveKind } from './volumes/move.ts';
 import { standbyKind } from './volumes/standby.ts';
-import { switchKind, undoKind } from './volumes/undo.ts';
+import { undoKind } from './volumes/undo.ts';
 
 export const jobKinds: JobKinds = {
   copy: standbyKind,
@@ -15,5 +15,5 @@ export const jobKinds: JobKinds = {
   restore: restoreKind,
   import: importJob,
   undo: undoKind,
-  switch: switchKind,
+  switch: switchOrUndoKind,
 };

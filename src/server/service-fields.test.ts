@@ -3,7 +3,7 @@ import { expect, test } from 'vitest';
 import { type DesiredLrpInput, desiredLrpSpecSchema, updatedFieldsSchema } from '../model/desired-lrp.ts';
 import { fieldsWith, type ServiceField } from '../model/service-fields.ts';
 import { differencesOf } from '../wording/updates/definition-diff.ts';
-import { copyOf } from './rehearsals/core/copy-of.ts';
+import { copyOf } from './applications/core/copy-of.ts';
 
 /** A value for each field that differs from its default. */
 const samples: Required<Pick<DesiredLrpInput, ServiceField>> = {

@@ -79,7 +79,11 @@ async function openBackup(path: string): Promise<Handle> {
     throw new SkepError(
       missing ? 'ResourceNotFound' : 'InvalidRequest',
       `${path}: ${missing ? 'no such file' : messageOf(error)}`,
-      { field: 'file', hint: "list the backups on a server with 'skep backup ls'", cause: error },
+      {
+        field: 'file',
+        hint: "list the state files on a server with 'skep backup ls --state-files'",
+        cause: error,
+      },
     );
   }
 }

@@ -145,7 +145,7 @@ export class BackupKeeper implements Backups {
   async save({ signal }: { readonly signal: AbortSignal }): Promise<StoredBackup> {
     if (this.#isSaving) {
       throw new SkepError('Busy', `a backup is already in progress on server ${this.#options.server}`, {
-        hint: "wait a few seconds, then check 'skep backup ls'",
+        hint: "wait a few seconds, then check 'skep backup ls --state-files'",
       });
     }
     this.#isSaving = true;
@@ -218,7 +218,7 @@ export class BackupKeeper implements Backups {
   async remove(name: string): Promise<void> {
     if (!isBackupName(name) || !(await this.#names()).includes(name)) {
       throw new SkepError('ResourceNotFound', `server ${this.#options.server} has no backup ${name}`, {
-        hint: "list backups with 'skep backup ls'. Each server stores its own backups; to select a server, add --server HOST:PORT",
+        hint: "only state files can be removed. List them with 'skep backup ls --state-files'. Each server stores its own; to select a server, add --server HOST:PORT",
       });
     }
     await rm(join(this.#options.folder, name));

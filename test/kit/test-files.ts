@@ -67,6 +67,7 @@ export const nightlyFiles: readonly string[] = [
   'test/e2e/install/release',
   'test/e2e/install/upgrade',
   'test/e2e/networking/services',
+  'test/e2e/volumes/app-restore',
 ];
 
 export const isNightly = (path: string): boolean => nightlyFiles.some((name) => fits(name, path));

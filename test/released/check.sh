@@ -220,7 +220,6 @@ user ls
 cert ls -o name
 cert rotate-ca status
 server ls
-backup ls -o name
 backup verify BACKUP
 ctx ls
 ctx show prod

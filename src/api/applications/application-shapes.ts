@@ -51,6 +51,8 @@ export const applicationRowSchema = z.object({
   middlewares: z.array(z.string()),
   /** Whether it survives the loss of any one host. Absent if it has no services to run. */
   failover: failoverVerdictSchema.optional(),
+  /** For a staging copy, the application that it was restored from. */
+  copyOf: z.string().optional(),
   /** Recovery status after a host failure. */
   outage: z.string().optional(),
   /** Omitted unless the application is deployed from a Git repository. */

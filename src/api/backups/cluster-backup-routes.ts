@@ -1,6 +1,7 @@
 /** Routes for cluster backups. Responses never include passwords or credentials. */
 
 import { z } from 'zod';
+import { applicationNameSchema } from '../../model/application.ts';
 import { gapSchema, targetLoginSchema } from '../../model/backup-manifest.ts';
 import {
   bindMountSettingsSchema,
@@ -132,6 +133,8 @@ export const clusterBackupRoutes = {
     body: z.strictObject({
       /** Checks afterwards that the backup can be opened for a restore. */
       check: z.boolean().optional(),
+      /** Backs up only this application's volumes. The others keep their previous backups. */
+      application: applicationNameSchema.optional(),
     }),
     response: z.object({ runId: z.string() }),
   },

@@ -7,6 +7,7 @@ import { chosenSettings } from '../../model/backup-limits.ts';
 import { targetKey } from '../../model/backup-target.ts';
 import { volumeText } from '../../model/volume-use.ts';
 import { exitCodes } from '../core/exit-codes.ts';
+import { applicationIfAny } from '../names/find-application.ts';
 import type { Cli } from '../session/cli.ts';
 import { retentionPreview, setUp } from '../volumes/backup.ts';
 import { findVolume } from '../volumes/find.ts';
@@ -32,6 +33,9 @@ export async function dueBackups(
   domain: string,
   options: readonly { volume: string; settings: BackupExtension }[] = [],
 ): Promise<DueBackup[]> {
+  // A staging copy must not write to its original's repositories.
+  if (options.length > 0 && (await applicationIfAny(cli, domain))?.copyOf !== undefined) return [];
+
   const due: DueBackup[] = [];
   for (const { volume, settings: wished } of options) {
     const view = await volumeIfAny(cli, { domain, name: volume });

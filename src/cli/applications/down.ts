@@ -17,13 +17,14 @@ import { tellLostSchedules } from '../schedules/of-application.ts';
 import { checkRequest } from '../session/check-request.ts';
 import { type Cli, isMachineOutput, printData, runCli } from '../session/cli.ts';
 import { confirm } from '../session/prompt.ts';
-import type { CliProcess } from '../terminal/io.ts';
+import type { CliProcess, Exit } from '../terminal/io.ts';
 import { tellImageData } from '../volumes/image-data.ts';
 import { type ApplyFlags, planAndApply } from './apply.ts';
 import { followApply } from './follow.ts';
 import { applyTimeoutMs, withFollowFlags } from './follow-flags.ts';
 import { limitScope, type ScopeFlag, scopeOption } from './project-scope.ts';
 import { releaseAfterDown } from './release-volumes.ts';
+import { removeStaging } from './staging.ts';
 
 interface Flags extends Pick<ApplyFlags, 'detach' | 'timeout'>, ScopeFlag {
   readonly removeOrphans?: boolean;
@@ -33,7 +34,7 @@ interface Flags extends Pick<ApplyFlags, 'detach' | 'timeout'>, ScopeFlag {
 const manual = `
 Routes are removed first, then services stop in reverse dependency order. Volumes, secrets
 and history are kept, and the next 'skep up' reuses them. Only 'skep volume rm' deletes
-data.
+data. A copy made with 'skep restore --as' is removed completely, with its volumes.
 
 Examples:
   $ skep down
@@ -68,11 +69,20 @@ async function nameOf(cli: Cli, name = '.'): Promise<string> {
   });
 }
 
-async function takeDown(cli: Cli, name: string, flags: Flags): Promise<number> {
+async function takeDown(cli: Cli, name: string, flags: Flags): Promise<Exit> {
   const { plan, forget = false, detach = false, timeout = applyTimeoutMs, removeOrphans = false } = flags;
-  const view = await findApplication(cli, name);
+  const found = await applicationIfAny(cli, name);
+  if (found === undefined && (await isRestoredCopy(cli, name)))
+    return {
+      words: ['rehearsal', 'rm', name],
+      without: ['--forget', '--detach', '--timeout', '--remove-orphans'],
+    };
+
+  const view = found ?? (await findApplication(cli, name));
   const scope = removeOrphans ? view : await limitScope(cli, view, 'down', flags);
   if (scope.services.length < view.services.length) return await removeServices(cli, view, scope, flags);
+
+  if (view.copyOf !== undefined) return await removeStaging(cli, view, { plan: plan === true, timeout });
 
   const tasks = await tasksToCancel(cli, name, removeOrphans);
   const { state, services, wanted, volumes, addresses, follow } = view;
@@ -106,6 +116,12 @@ async function takeDown(cli: Cli, name: string, flags: Flags): Promise<number> {
   if (code === exitCodes.done && names.length > 0)
     cli.note(`Volumes kept: ${names.join(', ')}. To delete their data: skep volume rm VOLUME…`);
   return code === exitCodes.done && hasRoutes && !detach ? await edgeInForce(cli, { revokes: true }) : code;
+}
+
+/** A restored copy without a route is a rehearsal, not an application. */
+async function isRestoredCopy(cli: Cli, name: string): Promise<boolean> {
+  const { rows } = await cli.client.call('listRehearsals', { query: {} }, cli);
+  return rows.some((row) => row.name === name && row.purpose === 'restore');
 }
 
 /** Without `--remove-orphans`, only warns about unfinished tasks. */

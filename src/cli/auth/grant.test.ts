@@ -56,3 +56,19 @@ test.skipIf(because(noRoot))('a permission error suggests the least privilege ne
   const { err } = await skep(['export', 'shop'], false, { SKEP_CONTEXT_DATA: out });
   expect(err).toContain('--app shop --role operator');
 });
+
+test.skipIf(because(noRoot))('an application-scoped user cannot back up, restore or move it', async () => {
+  const { skep, env } = await withUser();
+  for (const line of [
+    'backup',
+    'backup ls shop',
+    'restore shop',
+    'restore shop --at 1h',
+    'move shop',
+    'drill shop',
+  ])
+    expect(await skep(line.split(' '), false, env), line).toMatchObject({
+      code: 8,
+      err: expect.stringContaining('ci is restricted to shop'),
+    });
+});

@@ -4,6 +4,7 @@ import type { ClusterBackupRow, ClusterBackupView } from '../../api/backups/clus
 import { remediesFor } from '../../api/backups/damage.ts';
 import { messageOf, SkepError } from '../../base/core/errors.ts';
 import { plural } from '../../base/core/text.ts';
+import { didYouMean } from '../../base/core/words.ts';
 import { isFailure } from '../../model/backup-manifest.ts';
 import type { ClusterBackup } from '../../model/cluster-backup.ts';
 import { currentFaults } from '../../model/cluster-backup.ts';
@@ -11,6 +12,8 @@ import { retentionText } from '../../wording/volumes/backup-text.ts';
 import { sizeText } from '../../wording/volumes/volume-text.ts';
 import { exitCodes } from '../core/exit-codes.ts';
 import { formatAge } from '../core/format.ts';
+import { findDataOwner, ownerArgument } from '../names/data-owner.ts';
+import { applicationIfAny, findApplication } from '../names/find-application.ts';
 import { Command } from '../parsing/command.ts';
 import { withGlobals } from '../parsing/flags.ts';
 import { follow, whenChanged } from '../progress/follow.ts';
@@ -29,27 +32,56 @@ interface NowFlags {
 }
 
 const nowManual = `
+'skep backup' is short for this command. With an application, other applications' volumes
+keep their previous backups and are not paused.
+
 If a backup is already running, the command waits for it to finish first. The exit status is
 0 only if the new backup is complete.
 
 Examples:
-  $ skep backup now
+  $ skep backup
+  $ skep backup shop
   $ skep backup now --check`;
 
 export function nowCommand(host: CliProcess): Command {
   const command: Command = new Command('now')
-    .summary('back up the whole cluster now')
+    .summary('back up the cluster, an application or a volume now (default)')
     .description(
       "Backs up the cluster state, volumes and images to the target set with 'skep backup to TARGET'.",
     )
+    .argument('[name]', `${ownerArgument} (default: the whole cluster)`)
     .option(
       '--check',
       'verify afterwards that the backup can be opened for a restore; Skep also does this weekly',
     )
     .option('-d, --detach', 'do not wait for the backup')
     .details(nowManual)
-    .action((flags: NowFlags) => runCli(host, command, (cli) => backUpNow(cli, flags)));
+    .action((typed: string | undefined, flags: NowFlags) =>
+      runCli(host, command, async (cli) => {
+        if (typed === undefined) return await backUpNow(cli, flags);
+        const { kind, name } = await findDataOwner(cli, 'backup', typed);
+        if (kind === 'volume') return { words: ['volume', 'backup', name] };
+        await requireApplication(cli, command, name);
+        return await backUpNow(cli, flags, name);
+      }),
+    );
   return withGlobals(command);
+}
+
+/** The name may be a mistyped subcommand. */
+async function requireApplication(cli: Cli, { parent }: Command, name: string): Promise<void> {
+  const meant = didYouMean(
+    name,
+    parent?.commands.flatMap((sibling) => (sibling.isHidden ? [] : sibling.name())) ?? [],
+  );
+  if (meant !== undefined && (await applicationIfAny(cli, name)) === undefined)
+    throw new SkepError('InvalidRequest', `unknown command or application "${name}"`, { hint: meant });
+
+  const { copyOf } = await findApplication(cli, name);
+  if (copyOf !== undefined)
+    throw new SkepError('InvalidRequest', `${name} is a copy of ${copyOf}, and copies are not backed up`, {
+      hint: `to save one of its volumes: skep volume export ${name}/VOLUME > FILE`,
+    });
 }
 
 const view = ({ client, signal }: Cli) => client.call('getClusterBackup', {}, { signal });
@@ -71,10 +103,18 @@ function followRun(
 }
 
 /** Returns the exit status. */
-export async function backUpNow(cli: Cli, { check, detach }: NowFlags): Promise<number> {
+export async function backUpNow(
+  cli: Cli,
+  { check, detach }: NowFlags,
+  application?: string,
+): Promise<number> {
   // A backup already in progress may miss the latest writes.
   const before = await followRun(cli, (backup) => backup?.run === undefined);
-  const { runId } = await cli.client.call('startClusterBackup', { body: { check } }, { signal: cli.signal });
+  const { runId } = await cli.client.call(
+    'startClusterBackup',
+    { body: { check, application } },
+    { signal: cli.signal },
+  );
   if (detach) {
     cli.note('Backup started. To check its progress: skep backup show');
     if (isMachineOutput(cli)) await printData(cli, await view(cli));
@@ -113,6 +153,8 @@ function tellEnd(cli: Cli, backup: ClusterBackup): number {
   cli.note(
     `Backup ${id} contains the cluster state, ${plural(volumes, 'volume')}${binds} and ${plural(images, 'image')} (${sizeText(bytes)}).`,
   );
+  if (ended?.application !== undefined)
+    cli.note(`Volumes outside ${ended.application} keep their previous backups.`);
   const faults = [...gaps.filter(isFailure).map(({ text }) => text), ...currentFaults(backup)];
   if (faults.length === 0 && checked !== undefined && checked.at >= last.at)
     cli.note('Check passed: the backup can be opened for a restore, and nothing is missing.');
@@ -197,7 +239,7 @@ async function printRows(cli: Cli, rows: ClusterBackupRow[], isText: boolean): P
     ],
     rows,
     nameOf: ({ id }) => id,
-    none: 'The target has no backups yet. To create one: skep backup now',
+    none: 'The target has no backups yet. To create one: skep backup',
   });
 }
 

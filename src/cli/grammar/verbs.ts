@@ -2,6 +2,7 @@
 
 const group = 'General:';
 const load = () => import('./any-name.ts');
+const loadDataVerbs = () => import('./data-verbs.ts');
 
 export const anyNameVerbs = [
   {
@@ -49,5 +50,23 @@ export const anyNameVerbs = [
     summary: 'cancel an update, restart, task, drain or volume operation',
     group,
     load: async () => (await load()).orderCommand('cancel'),
+  },
+  {
+    name: 'restore',
+    summary: 'restore an application or volume to an earlier time',
+    group,
+    load: async () => (await loadDataVerbs()).restoreCommand,
+  },
+  {
+    name: 'move',
+    summary: 'move an application or volume to another host',
+    group,
+    load: async () => (await loadDataVerbs()).moveCommand,
+  },
+  {
+    name: 'drill',
+    summary: "test an application's failover or a volume's backup",
+    group,
+    load: async () => (await loadDataVerbs()).drillCommand,
   },
 ] as const;

@@ -17,10 +17,11 @@ Usage: skep VERB NAME
   deploy    up, build, run, update, edit, rollback, down, rm
   connect   shell, exec, cp, forward
   control   scale, restart, stop, start, pause, resume, cancel
+  data      backup, restore, move, drill
 
 Usage: skep NOUN ls|show|add|set|rm [NAME]      Short for ls: skep hosts
   workloads app, volume, route, https, secret, file, task, schedule, image
-  cluster   host, server, address, alert, sink, backup
+  cluster   host, server, address, alert, sink
   access    user, token, ctx, registry, cert
 
 Help for a command: skep COMMAND -h

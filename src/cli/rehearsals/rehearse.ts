@@ -110,5 +110,7 @@ export async function printReport(cli: Cli, rehearsal: Rehearsal): Promise<void>
   );
   for (const command of [`exec -it ${guid} sh`, `forward ${guid} PORT`, `logs --app ${name}`])
     cli.note(`  skep ${command}`);
-  cli.note(`To remove the test copy now: skep rehearsal rm ${name}`);
+  cli.note(
+    `To remove the test copy now: skep ${rehearsal.purpose === 'restore' ? 'down' : 'rehearsal rm'} ${name}`,
+  );
 }

@@ -9,16 +9,16 @@ export const verbs: readonly Verb[] = [
   {
     name: 'backup',
     plural: 'backups',
-    summary: 'back up the cluster, or save and restore its state',
+    summary: 'back up now, and list or configure backups',
     group: care,
     commands: [
       'to',
       'now',
+      'ls',
       'show',
       'restore-dir',
       'off',
       'save',
-      'ls',
       'verify',
       'restore',
       'rm',

@@ -1,4 +1,4 @@
-/** `skep backup`: saves the state of the cluster in a file, and restores it from one. */
+/** `skep backup`, and its commands for state files. */
 
 import { existsSync } from 'node:fs';
 import { dirname, resolve } from 'node:path';
@@ -16,8 +16,10 @@ import { namesText } from '../../daemon/core/sealed-values.ts';
 import { verifyBackup, writeBackupFile } from '../../store/backup-file.ts';
 import { nowCommand, offCommand, showCommand } from '../backups/commands.ts';
 import { restoreDirectoryCommand } from '../backups/restore-directory.ts';
+import { printTimeline } from '../backups/timeline.ts';
 import { formatAge } from '../core/format.ts';
 import { type Column } from '../core/table.ts';
+import { findDataOwner, ownerArgument } from '../names/data-owner.ts';
 import { Command, Option } from '../parsing/command.ts';
 import { withGlobals } from '../parsing/flags.ts';
 import { type Cli, printData, printListing, runCli } from '../session/cli.ts';
@@ -42,15 +44,15 @@ const stateFiles = 'Commands for state files (no volumes or images):';
 
 export function backupCommand(host: CliProcess): Command {
   return new Command('backup')
-    .description('Backs up the whole cluster, or saves, verifies and restores the cluster state.')
-    .usage('COMMAND [OPTIONS]')
+    .description('Backs up the cluster, an application or a volume, and manages backups and state files.')
+    .usage('[NAME | COMMAND] [OPTIONS]')
     .addCommand(toCommand(host).helpGroup(clusterBackups))
-    .addCommand(nowCommand(host).helpGroup(clusterBackups))
+    .addCommand(nowCommand(host).helpGroup(clusterBackups), { isDefault: true })
+    .addCommand(listCommand(host).helpGroup(clusterBackups))
     .addCommand(showCommand(host).helpGroup(clusterBackups))
     .addCommand(restoreDirectoryCommand(host).helpGroup(clusterBackups))
     .addCommand(offCommand(host).helpGroup(clusterBackups))
     .addCommand(saveCommand(host).helpGroup(stateFiles))
-    .addCommand(listCommand(host).helpGroup(stateFiles))
     .addCommand(verifyCommand(host).helpGroup(stateFiles))
     .addCommand(restoreCommand(host).helpGroup(stateFiles))
     .addCommand(removeCommand(host).helpGroup(stateFiles))
@@ -121,25 +123,40 @@ function warnOfSecrets(cli: Cli, secrets: BackupSecrets | undefined): void {
 function listCommand(host: CliProcess): Command {
   const command = new Command('ls')
     .alias('list')
-    .summary('list the state files stored on a server')
-    .description('Lists the state files stored on the server you are connected to.')
+    .summary('list backups and restore points')
+    .description('Lists backups and restore points in one timeline, newest first.')
+    .argument('[name]', `${ownerArgument} (default: the whole cluster)`)
+    .option('--state-files', 'list the state files on the server you are connected to instead')
     .details(backupTexts.list)
     .watchable()
-    .action(() =>
+    .action((name: string | undefined, { stateFiles: wantsFiles }: { stateFiles?: boolean }) =>
       runCli(host, command, async (cli) => {
-        const { server, rows } = await cli.client.call('listBackups', {}, { signal: cli.signal });
-        await printListing(cli, {
-          columns: columns(cli.io.clock.now()),
-          rows,
-          nameOf: ({ name }) => name,
-          none: `server ${server} has no backups yet. The first is created within a few minutes. To create one now: skep backup save`,
-        });
-        if (cli.format === 'table' || cli.format === 'wide')
-          cli.note('State files contain no volumes. To list full cluster backups: skep backup show');
-        return 0;
+        if (wantsFiles) return await listStateFiles(cli, name);
+        const owner = name === undefined ? undefined : await findDataOwner(cli, 'backup ls', name);
+        const { code } = await printTimeline(cli, owner);
+        if (owner === undefined && (cli.format === 'table' || cli.format === 'wide'))
+          cli.note("For an application's timeline, add its name. For state files, add --state-files.");
+        return code;
       }),
     );
   return withGlobals(command);
+}
+
+async function listStateFiles(cli: Cli, name: string | undefined): Promise<number> {
+  if (name !== undefined)
+    throw new SkepError(
+      'InvalidRequest',
+      '--state-files takes no name, because a state file covers the whole cluster',
+    );
+
+  const { server, rows } = await cli.client.call('listBackups', {}, { signal: cli.signal });
+  await printListing(cli, {
+    columns: columns(cli.io.clock.now()),
+    rows,
+    nameOf: (row) => row.name,
+    none: `server ${server} has no state files yet. The first is created within a few minutes. To create one now: skep backup save`,
+  });
+  return 0;
 }
 
 function columns(now: number): Column<BackupView>[] {
@@ -268,12 +285,12 @@ function removeCommand(host: CliProcess): Command {
     .aliases(['remove', 'delete'])
     .summary('remove a state file stored on a server')
     .description('Removes a state file from the server you are connected to.')
-    .argument('<name>', "backup name, as shown by 'skep backup ls'")
+    .argument('<name>', "file name, as shown by 'skep backup ls --state-files'")
     .plannable()
     .example('NAME')
     .action((name: string) =>
       runCli(host, command, async (cli) => {
-        await confirm(cli, `Remove backup ${name}?`);
+        await confirm(cli, `Remove state file ${name}?`);
         await cli.client.call('removeBackup', { params: { name } }, { signal: cli.signal });
         cli.note(`Removed ${name}.`);
         return 0;

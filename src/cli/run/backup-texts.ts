@@ -3,20 +3,22 @@
 export const backupTexts = {
   manual: `
 Use 'to' to set one backup target for the cluster state, all volumes and any images that are
-not in a registry. 'now', 'show' and 'off' act on that target. To restore everything, use
-'skep host add --restore'.
+not in a registry. Without a command, 'skep backup [NAME]' backs up now. If an application is
+named like a command, write app:NAME. To restore an application or a volume, use
+'skep restore'. To restore everything, use 'skep host add --restore'.
 
-The other commands work with files that contain only the cluster state. Every server creates
-one hourly, under "backups" in its data directory, and retains the latest 24 plus the last
-one from each of the past seven days. Each file is a point-in-time snapshot of all records:
+State files contain only the cluster state. Every server creates one hourly, under "backups"
+in its data directory, and retains the latest 24 plus the last one from each of the past
+seven days. Each file is a point-in-time snapshot of all records:
 services and their environment variables, instances, tasks, settings and events. It is
 readable only by its owner. Secrets and credentials remain encrypted, and can be decrypted
 by one of the cluster's servers or with the passphrase set by 'skep backup passphrase'.
 
 Examples:
   $ skep backup to sftp:bak@nas:/srv/skep
-  $ skep backup now
-  $ skep backup show
+  $ skep backup
+  $ skep backup shop
+  $ skep backup ls shop
   $ skep backup save /mnt/nas/cluster.skep-backup`,
   to: `
 Each backup contains the cluster state (including secrets and CAs), every volume, writable
@@ -49,10 +51,16 @@ Examples:
   To store it on the server:
     $ skep backup save`,
   list: `
-Each server keeps its own backups. Use --server to query a different server.
+Pass a time or an ID from the list to 'skep restore'. "Replaced data" is what an earlier
+restore replaced. Only admins see cluster backups, and the exit status is 9 if the list is
+incomplete.
 
-Example:
-  $ skep backup ls --server 10.0.0.2:7400`,
+Each server keeps its own state files. Use --server to query a different server.
+
+Examples:
+  $ skep backup ls
+  $ skep backup ls shop
+  $ skep backup ls --state-files --server 10.0.0.2:7400`,
   verify: `
 To check a full cluster backup instead, use 'skep backup now --check'.
 
@@ -74,8 +82,8 @@ Examples:
   $ skep backup passphrase
   $ skep backup passphrase --passphrase-file /root/passphrase`,
   restore: `
-This restores no volumes. To restore data, use 'skep volume restore', 'skep app restore' or,
-for a whole cluster, 'skep host add --restore'.
+This restores no volumes. To restore data, use 'skep restore' or, for a whole cluster,
+'skep host add --restore'.
 
 This host becomes the cluster's only server, with the state from the backup and the same
 cluster ID. The previous etcd data is renamed, not deleted. When you start the agent again,

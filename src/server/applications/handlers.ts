@@ -20,6 +20,7 @@ import { existingApplication, ownLrp, readRevision } from '../records/applicatio
 import { followKey, followWarnings, pausePuts } from '../records/gitops.ts';
 import { routeViewer } from '../routes/view.ts';
 import { adoptVolumes } from '../volumes/adopt.ts';
+import { volumesOfApplication } from '../workloads/earlier-runs.ts';
 import { decodeRecord, put, putEvent, write } from '../write.ts';
 import { runningBasis } from './basis.ts';
 import { saveCommonHome } from './common-home.ts';
@@ -86,7 +87,7 @@ const getApplicationSpec: Handler<'getApplicationSpec'> = async (context, { para
 /**
  * Returns the spec as it is running, including manual changes and the old version of any service whose update failed.
  */
-function asItRuns(state: ClusterState, spec: ApplicationSpec): ApplicationSpec {
+export function asItRuns(state: ClusterState, spec: ApplicationSpec): ApplicationSpec {
   const services = spec.services.map((service) => {
     const lrp = ownLrp(state, spec.name, service.lrp.guid);
     return lrp === undefined
@@ -218,6 +219,14 @@ function appliedText({ history: [{ number, from, changes, message }] }: Applicat
   return clipReason(`${[what, ...changes].join('; ')}${message === '' ? '' : ` (${message})`}`);
 }
 
+/** Without its record, the next `skep up` would run on the original's data without isolation. */
+function refuseForgottenCopy(state: ClusterState, { name, staging }: Application): void {
+  if (staging === undefined || volumesOfApplication(state, name).length === 0) return;
+  throw new SkepError('InvalidStateTransition', `${name} is a copy of ${staging.of}, and still has volumes`, {
+    hint: `to remove it with its data: skep down ${name}`,
+  });
+}
+
 const removeApplication: Handler<'removeApplication'> = async (
   context,
   { params: { name }, query },
@@ -233,6 +242,7 @@ const removeApplication: Handler<'removeApplication'> = async (
       const { services, routes, apply } = application;
       if (apply.kind === 'down' && !query.forget && services.length + routes.length === 0)
         return { result: undefined };
+      if (query.forget) refuseForgottenCopy(context.replica.state, application);
       const next = afterDown(application, authorOf(context, call), query.forget);
       const message = `is being taken down${query.forget ? ' and its history deleted' : ''}; volumes are kept`;
       const line = putEvent(context, call, { type: 'application.removed', subject: name, message });

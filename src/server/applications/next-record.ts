@@ -139,6 +139,8 @@ export function afterApply(
     ...(target.failover && { hasFailover: true }),
     ...(target.restorePoints !== undefined && { restorePoints: target.restorePoints }),
     ...(application?.spareHosts && { spareHosts: application.spareHosts }),
+    ...(application?.staging && { staging: application.staging }),
+    ...(application?.replaced && { replaced: application.replaced }),
     ...(application?.lastDrill && { lastDrill: application.lastDrill }),
     apply: {
       ...author,

@@ -21,7 +21,7 @@ import { authorizeJob } from '../schedules/handlers.ts';
 import { latestState } from '../write.ts';
 import { type Prepared, prepare } from './prepare.ts';
 import type { PlanRequest } from './resolve-request.ts';
-import { specOf } from './resolve-request.ts';
+import { isolateIfStaging, specOf } from './resolve-request.ts';
 
 export async function requireGrants(
   context: ApiContext,
@@ -67,8 +67,8 @@ export async function prepareFor(
   const admit = (spec: ApplicationSpec, digests: Readonly<Record<string, string>>) =>
     requireGrants(context, spec, digests, signal);
   // Check grants first, because the comparison could confirm guesses about other applications.
-  if (request.spec !== undefined)
-    await admit(request.spec, request.restored?.digests ?? request.digests ?? {});
+  const { spec: requested } = isolateIfStaging(request, state.applications.get(name)?.value).request;
+  if (requested !== undefined) await admit(requested, request.restored?.digests ?? request.digests ?? {});
   else if (request.to !== undefined) {
     const application = existingApplication(narrowed(context, name).replica.state, name);
     const earlier = await readRevision(context, application, request.to, signal);

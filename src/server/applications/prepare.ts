@@ -40,7 +40,13 @@ import { type MirrorSwitches, planSwitches, withSwitches } from './mirror-switch
 import { play } from './play.ts';
 import { restorePointDifferences } from './point-revision.ts';
 import { rivalsOf } from './refusals.ts';
-import { type Deployed, type PlanRequest, type ResolvedRequest, resolveRequest } from './resolve-request.ts';
+import {
+  type Deployed,
+  isolateIfStaging,
+  type PlanRequest,
+  type ResolvedRequest,
+  resolveRequest,
+} from './resolve-request.ts';
 import { rightsWarnings } from './rights.ts';
 import { compareSchedules, type ScheduleChange, scheduleDifference } from './schedules.ts';
 import { type ComparedSecret, secretsAfter } from './secrets.ts';
@@ -98,10 +104,11 @@ interface Changes
 export async function prepare(
   context: ApiContext,
   name: string,
-  request: PlanRequest,
+  given: PlanRequest,
   signal: AbortSignal,
 ): Promise<Prepared> {
-  const deployed = await readDeployed(context, name, request, signal);
+  const deployed = await readDeployed(context, name, given, signal);
+  const { request, notes } = isolateIfStaging(given, deployed.application);
   const { resolved, workers, uncheckedHosts } = await resolveWithImages(context, deployed, request, signal);
 
   const { projected, ...changes } = await computeChanges(context, deployed, resolved, request, signal);
@@ -124,6 +131,7 @@ export async function prepare(
   const volumes = withSwitches(changes.volumes, switches);
   const hasChanges = application === undefined || changesAnything({ ...changes, volumes });
   const warnings = [
+    ...notes,
     ...changes.warnings,
     ...resolved.warnings,
     ...rightsWarnings(state, services),

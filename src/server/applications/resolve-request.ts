@@ -2,7 +2,7 @@
 
 import { SkepError } from '../../base/core/errors.ts';
 import { type ApplicationSpec, inDependencyOrder } from '../../model/application.ts';
-import type { Application, Apply, Revision } from '../../model/application-record.ts';
+import type { Application, Apply, Revision, Staging } from '../../model/application-record.ts';
 import type { Defined } from '../../model/definition.ts';
 import type { DesiredLrp, DesiredLrpSpec } from '../../model/desired-lrp.ts';
 import type { CellId } from '../../model/ids.ts';
@@ -18,6 +18,7 @@ import { existingApplication, ownLrp, readRevision } from '../records/applicatio
 import { refuseForeignLogins } from '../routes/logins.ts';
 import { basisOf, guidsOf } from './basis.ts';
 import { checkedRoute } from './compare-routes.ts';
+import { isolate } from './core/staging.ts';
 import { withSupportedMirrors } from './failover.ts';
 import { type Kept, keptWarnings, withKept } from './kept.ts';
 import { type KeptImages, keptImages } from './kept-images.ts';
@@ -31,7 +32,22 @@ export type PlanRequest = HandlerInput<'planApplication'>['body'] & {
   readonly restored?: Pick<Revision, 'digests'> & Pick<Apply, 'completed' | 'pausedSchedules'>;
   /** Skips the port checks on this host, where the containers that are being migrated still hold the ports. */
   readonly releasesPortsOn?: CellId;
+  /** Set to plan a staging copy whose settings are not stored yet. */
+  readonly staging?: Staging | undefined;
 };
+
+/** A rollback needs no change, because the revisions of a staging copy are already isolated. */
+export function isolateIfStaging(request: PlanRequest, application: Application | undefined) {
+  const staging = request.staging ?? application?.staging;
+  if (staging === undefined || request.spec === undefined) return { request, notes: [] };
+
+  const { spec, notes } = isolate(request.spec, staging);
+  const reminder = `${spec.name} is an isolated copy of ${staging.of}: it has no outbound traffic or published ports, and is served only at ${staging.host}`;
+  return {
+    request: { ...request, spec, adopt: undefined },
+    notes: request.restored ? notes : [reminder, ...notes],
+  };
+}
 
 /** An application as it is now. Before its first deployment, it has no record and no revision. */
 export interface Deployed {

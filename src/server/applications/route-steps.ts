@@ -1,6 +1,7 @@
 /** Runs the route steps. Steps that are due together are written together, so HAProxy reloads once. */
 
 import { SkepError } from '../../base/core/errors.ts';
+import { lrpNameOf } from '../../model/application-names.ts';
 import type { Step } from '../../model/application-record.ts';
 import { isGuarded, type RouteSpec, routeName, routeSpecSchema, servingRoute } from '../../model/route.ts';
 import { targetsText } from '../../wording/routes/route-text.ts';
@@ -19,7 +20,14 @@ export async function changeRoutes(
   steps: readonly Step[],
   call: Call,
 ): Promise<Map<Step, unknown>> {
-  const guids = new Set<string>(application.services.map(({ guid }) => guid));
+  // A service that was removed first has left the record, but a route may still lead to it.
+  const removed = application.apply.steps.filter(
+    ({ kind, action }) => kind === 'service' && action === 'remove',
+  );
+  const guids = new Set<string>([
+    ...application.services.map(({ guid }) => guid),
+    ...removed.map(({ name }) => lrpNameOf(application.name, name)),
+  ]);
   const inFile = new Map(
     application.apply.kind === 'down' ? [] : revision.routes.map((one) => [routeName(one), one]),
   );

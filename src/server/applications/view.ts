@@ -115,6 +115,7 @@ export function applicationRow(viewContext: ViewContext, application: Applicatio
       traffic: { rate: sum(counted, (one) => one.rate), errorRate: sum(counted, (one) => one.errorRate) },
     }),
     middlewares,
+    copyOf: application.staging?.of,
     follow: viewContext.followOf(name),
   };
 }

@@ -48,7 +48,17 @@ const startClusterBackup: Handler<'startClusterBackup'> = async (context, { body
   const [id, since] = [randomName(context.rng), context.clock.now()];
   await changeClusterBackup(context, call, (backup) => {
     if (backup.run === undefined)
-      return { ...backup, run: { id, since, by: call.actor, mustCheck: body.check, step: 'open' } };
+      return {
+        ...backup,
+        run: {
+          id,
+          since,
+          by: call.actor,
+          mustCheck: body.check,
+          application: body.application,
+          step: 'open',
+        },
+      };
     throw new SkepError('Busy', 'a cluster backup is already in progress', {
       hint: 'to see its progress: skep backup show',
     });

@@ -159,7 +159,13 @@ async function save(
   outcome: Outcome,
 ) {
   const { next, facts, failure } = outcome;
-  const ended = { id: run.id, since: run.repeats ?? run.since, at: context.clock.now(), failure };
+  const ended = {
+    id: run.id,
+    since: run.repeats ?? run.since,
+    at: context.clock.now(),
+    failure,
+    application: run.application,
+  };
   const change = (one: ClusterBackup): ClusterBackup => {
     if (one.run?.id !== run.id) return one;
     return {

@@ -25,7 +25,7 @@ const saveBackup: Handler<'saveBackup'> = async (context, _input, { signal }) =>
 const removeBackup: Handler<'removeBackup'> = async (context, { params }, call) => {
   if (call.isDryRun && !(await context.backups.list()).some(({ name }) => name === params.name))
     throw new SkepError('ResourceNotFound', `backup "${params.name}" not found`, {
-      hint: 'to list the backups: skep backup ls',
+      hint: 'to list the state files: skep backup ls --state-files',
     });
   endDryRun(call);
   await context.backups.remove(params.name);

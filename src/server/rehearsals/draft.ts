@@ -8,11 +8,11 @@ import type { ProcessGuid } from '../../model/ids.ts';
 import { directoriesAt } from '../../model/image-data.ts';
 import type { RehearsedService } from '../../model/rehearsal.ts';
 import { mapUses, pathOf, type SecretId } from '../../model/secret-use.ts';
-import { applicationZone, fullName, serviceNames } from '../../model/service.ts';
+import { serviceNames } from '../../model/service.ts';
 import type { Volume } from '../../model/volume.ts';
-import { volumeMounts, volumesOf } from '../../model/volume-use.ts';
+import { volumesOf } from '../../model/volume-use.ts';
 import { volumeOf } from '../../store/core/volumes.ts';
-import { copyOf } from './core/copy-of.ts';
+import { copyOf, instancesOf, otherNames } from '../applications/core/copy-of.ts';
 import { hasCompleted, type Subject } from './subjects.ts';
 
 export interface Draft {
@@ -37,7 +37,7 @@ export function draftOf(subject: Subject, name: string): Draft {
       guid: lrpNameOf(name, real.name.slice(0, 63)) as ProcessGuid,
       domain: name,
       instances: instancesOf(real.lrp),
-      aliases: otherNames(real).filter((one) => !taken.has(one) && taken.add(one)),
+      aliases: otherNames(real.lrp, real.lrp.domain).filter((one) => !taken.has(one) && taken.add(one)),
       hasDriver: (volume) =>
         volumeOf(subject.state, { domain: subject.application, name: volume })?.driver !== undefined,
       lacks: (what) => void lacks.add(what),
@@ -101,20 +101,6 @@ function withoutCompleted({ services, completed }: Subject): ApplicationService[
     needs.set(name, [...new Map(all.map((on) => [`${on.service} ${on.condition}`, on])).values()]);
   }
   return services.filter(runs).map((one) => ({ ...one, dependsOn: needs.get(one.name) ?? [] }));
-}
-
-/** One instance is enough to test a version, unless each has its own volume. */
-function instancesOf(lrp: DesiredLrpSpec): number {
-  if (lrp.everyCell === true) return 1;
-  const wanted = lrp.autoscale ? Math.max(1, lrp.instances) : lrp.instances;
-  return volumeMounts(lrp).some(({ each }) => each) ? wanted : Math.min(1, wanted);
-}
-
-/** Returns DNS names that contain the real application's name or are aliases on a shared network. */
-function otherNames({ lrp }: ApplicationService): string[] {
-  const [zone, [name = '']] = [applicationZone(lrp.domain), serviceNames(lrp)];
-  const shared = lrp.networks?.flatMap(({ aliases = [] }) => aliases) ?? [];
-  return [fullName(name, zone), `${zone}-${name}-1`, `${name}.${zone}_default`, ...shared];
 }
 
 /** A service that has completed before must complete again. Otherwise it would pass as soon as it started. */

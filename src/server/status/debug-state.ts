@@ -92,6 +92,8 @@ function valueAt(state: ClusterState, text: string): unknown {
   const follow = key?.kind === 'follow' ? state.follows.get(key.name)?.value : undefined;
   // Error details may quote files from the repository.
   if (follow !== undefined) return { ...follow, head: follow.head && { ...follow.head, details: [] } };
+  const application = key?.kind === 'application' ? state.applications.get(key.name)?.value : undefined;
+  if (application?.staging) return { ...application, staging: { ...application.staging, hash: '' } };
   const task = key?.kind === 'task' ? state.tasks.get(key.guid)?.value : undefined;
   if (task?.completionCallbackUrl)
     return { ...task, completionCallbackUrl: shownUrl(task.completionCallbackUrl) };

@@ -5,7 +5,7 @@ import { randomName } from '../../base/core/rng.ts';
 import { spanOf } from '../../base/core/words.ts';
 import type { CellId } from '../../model/ids.ts';
 import { standbyHostOf, type Volume } from '../../model/volume.ts';
-import { type JobOf, jobLabels } from '../../model/volume-job.ts';
+import { hasSwitched, type JobOf, jobLabels } from '../../model/volume-job.ts';
 import { isMirrored } from '../../model/volume-protection.ts';
 import { standbySettingSchema } from '../../model/volume-standby.ts';
 import { volumeMounts, volumesOf, volumeText } from '../../model/volume-use.ts';
@@ -166,7 +166,7 @@ function cancelJob(volume: Volume, actor: string): Volume {
       `no operation is in progress on volume ${text}`,
       `to see recent results: skep volume show ${text}`,
     );
-  if (job.kind === 'restore' && job.set === volume.data)
+  if (hasSwitched(volume))
     throw refusal(
       `volume ${text} has already been restored`,
       `to switch back to the previous data: skep volume use ${text}`,

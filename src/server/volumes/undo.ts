@@ -87,7 +87,7 @@ export const switchKind: JobKind<'switch'> = {
   atOnce: 16,
   async run(job) {
     const { set, leastEpoch } = job.job;
-    await checkChosenCopy(job);
+    await checkChosenCopy(job, job.volumes[0], set.id);
 
     const stoppedAt = await stopUsers(job, 'the volume is being switched to another copy');
     const [old] = job.volumes;
@@ -109,6 +109,21 @@ export const switchKind: JobKind<'switch'> = {
     await job.finish(change, `copy ${set.id} on ${set.cellId} is now active`, 'volume.switched');
   },
 };
+
+/** Stops the users of several volumes once. Returns the change that activates the old copy that each one's job names. */
+export async function prepareOldCopies(job: RunningJob<'switch'>, beforeStop: () => Promise<void>) {
+  const setOf = (volume: Volume) => (volume.job as JobOf<'switch'>).set;
+  for (const volume of job.volumes) await checkChosenCopy(job, volume, setOf(volume).id);
+
+  await beforeStop();
+  const stoppedAt = await stopUsers(job, 'a restore is being undone');
+  for (const volume of job.volumes) await requireReady(job, volume, setOf(volume), false);
+
+  return {
+    switched: (volume: Volume) => switchWithSizes(volume, setOf(volume), stoppedAt),
+    textOf: (volume: Volume) => `the data from before the restore is active again on ${setOf(volume).cellId}`,
+  };
+}
 
 /**
  * Keeps the recorded set active. A restored store may reference the right set, but with an old epoch or marked as new.
@@ -142,9 +157,8 @@ const stopUsers = (job: Job, text: string): Promise<number> =>
   takeLease(job, { text }).then(() => job.context.clock.now());
 
 /** Skips a copy whose damage the user was shown, and one that is newer than a restored store's fingerprint. */
-async function checkChosenCopy(job: RunningJob<'switch'>): Promise<void> {
-  const [volume] = job.volumes;
-  const set = volume.sets.find(({ id }) => id === job.job.set.id);
+async function checkChosenCopy(job: RunningJob<'switch'>, volume: Volume, id: string): Promise<void> {
+  const set = volume.sets.find((candidate) => candidate.id === id);
   const isNewer = foundSets(job.context.replica.state, volume).some(({ id }) => id === set?.id);
   if (set !== undefined && set.damage === undefined && !isNewer) await requireIntact(job, volume, set);
 }

@@ -3,6 +3,7 @@
 import type { LrpView, RouteOutput } from '../../api/endpoints.ts';
 import { SkepError } from '../../base/core/errors.ts';
 import { randomName } from '../../base/core/rng.ts';
+import { lrpNameOf } from '../../model/application-names.ts';
 import {
   updateLrp as applyUpdate,
   type DesiredLrp,
@@ -93,7 +94,7 @@ export async function createLrp(
     refuseExisting(body.guid, record);
     refuseReached(context.replica.state, body);
     const fresh = freshLrp(
-      admitMounts(state, pinSecrets(state, body)),
+      { ...admitMounts(state, pinSecrets(state, body)), ...stagingMark(state, body) },
       context.clock.now(),
       randomName(context.rng),
     );
@@ -113,6 +114,14 @@ export async function createLrp(
     ...newImageNotes(state, written.result, context.images.volumesOf(body.image)),
   ]);
   return { revision: written.revision, desired: written.result, ...told };
+}
+
+/** Hosts isolate every service of a staging copy as they do a rehearsal, however it was created or is later updated. */
+function stagingMark(state: ClusterState, { guid, domain }: DesiredLrpSpec) {
+  const staging = state.applications.get(domain)?.value.staging;
+  if (staging === undefined) return {};
+  const service = guid.startsWith(`${domain}_`) ? guid.slice(domain.length + 1) : guid;
+  return { rehearsal: { id: 'staging', of: lrpNameOf(staging.of, service).slice(0, 128) } };
 }
 
 function refuseCountOnEveryCell({ instances }: HandlerInput<'desireLrp'>['body']): void {

@@ -57,7 +57,7 @@ export function specLike(state: ClusterState, like: Like, now: Millis): LikeSpec
   if (desired.rehearsal !== undefined)
     throw new SkepError(
       'InvalidRequest',
-      `${service} is part of a rehearsal, and a task could bypass the rehearsal's isolation`,
+      `${service} is part of a rehearsal or staging copy, and a task could bypass its isolation`,
       {
         hint: `run the command inside a running instance: skep exec ${service}`,
       },

@@ -83,8 +83,8 @@ export const shownFields = words({
   setEdge: 'proxyFrom',
   backup: 'target schedule timeZone s3.region ssh.hostKeys backup exclude bindMounts.exclude',
   restoreDirectory: 'path to backup',
-  planAppRestore: 'as backup',
-  restoreAppData: 'as backup volumes',
+  planAppRestore: 'as backup route.host route.target.service',
+  restoreAppData: 'as backup route.host route.target.service',
   deployRestoredApp: 'backup',
   // A check stores nothing.
   checkRequest: 'params query body',
@@ -134,6 +134,7 @@ const groups: readonly (readonly [RegExp, string])[] = [
   [/^setSchedule:job\.(change|task)\./, 'work:'],
   [/^(plan|startUpdate):/, 'update:'],
   [/^createVolume:|^\w+:spec\.volumes\./, 'volume:'],
+  [/^(planAppRestore|restoreAppData):route\.(?=hash)/, 'route:users.'],
   [/^(add|change)Route:|^\w+:spec\.routes\./, 'route:'],
   [
     /^(setVolumeBackup|setDrill|(plan|set)ClusterBackup):|^setBackupPassphrase:(?=passphrase)|^(listVolumeBackups|restoreVolume|planVolumeRestore):(from\.(keys\.)?)?|^continueRecovery:volumes\.from\.(keys\.)?/,

@@ -53,7 +53,7 @@ async function followDatabaseGuide(notes: Notes): Promise<void> {
   notes.holds('the dump has the tables', (await must(laptop, 'cat dump.sql')).includes('public.orders'));
   await run(staging);
   notes.holds('staging has the order', (await psql('staging_db', 'TABLE orders')) === '1\n');
-  await type(notes, 'skep down staging --forget --yes && skep volume rm staging/data --yes');
+  await type(notes, 'skep down staging --yes');
 
   const image = 'skep-test/postgres:17';
   await must('h1', `docker tag ${imageOf('postgres')} ${image} && skep image push ${image}`);
@@ -72,15 +72,17 @@ async function followDatabaseGuide(notes: Notes): Promise<void> {
 }
 
 async function restoreParts(notes: Notes): Promise<void> {
-  await type(notes, 'skep backup now && skep exec shop_web -- rm /srv/uploads/2026/a.pdf');
+  await type(notes, 'skep backup');
+  const beforeMistakes = new Date().toISOString();
+  await type(notes, 'skep exec shop_web -- rm /srv/uploads/2026/a.pdf');
   await psql('shop_db', 'DELETE FROM coupons WHERE id > 1');
   await placeOrder('h1');
   await follow(notes, 'Restore a file');
-  await follow(notes, 'Restore a table');
+  await follow(notes, 'Restore a table', beforeMistakes);
   await checkShop(notes, 'h1', 'after restoring a file and a table', 2);
 
   await type(notes, 'skep down wiki --forget --yes && skep volume rm wiki/pages.folder --yes');
-  await follow(notes, 'Restore an application');
+  await follow(notes, 'Restore an application', beforeMistakes);
   notes.holds('the wiki is back', (await visit('h1', 8081, '/')) === 'welcome');
   await waitForProtection();
   await type(notes, 'skep backup now');

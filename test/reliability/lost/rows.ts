@@ -27,7 +27,10 @@ const named = {
 const page = readFileSync(new URL('../../../docs/guides/disaster-recovery.md', import.meta.url), 'utf8');
 
 /** Returns the commands under a heading of the guide, each with the machine named in its prompt. */
-export function commandsOf(heading: string): { readonly host: string; readonly command: string }[] {
+export function commandsOf(
+  heading: string,
+  at = 'now',
+): { readonly host: string; readonly command: string }[] {
   const section = page.split(/^## /m).find((text) => text.startsWith(`${heading}\n`)) ?? '';
   const inRig = section.replace(
     /\b(host-[a-d]|new-[ab]|spare)\b/g,
@@ -38,12 +41,15 @@ export function commandsOf(heading: string): { readonly host: string; readonly c
   return lines.map((line) => {
     const [, prompt = '', command] = /^(\w+)\$ (.+)$/.exec(line) ?? [];
     if (command === undefined) throw new Error(`this line has no prompt: ${line}`);
-    return { host: prompt === 'laptop' ? laptop : prompt, command };
+    return {
+      host: prompt === 'laptop' ? laptop : prompt,
+      command: command.replace('--at 14:04', `--at ${at}`),
+    };
   });
 }
 
-export async function follow(notes: Notes, heading: string): Promise<void> {
-  for (const { host, command } of commandsOf(heading)) {
+export async function follow(notes: Notes, heading: string, at?: string): Promise<void> {
+  for (const { host, command } of commandsOf(heading, at)) {
     await type(notes, command, host);
     // A user would also wait until the host is ready.
     if (command === 'systemctl start skep')

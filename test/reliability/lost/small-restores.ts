@@ -78,9 +78,9 @@ async function followSection(notes: Notes, heading: string, commandsMax: number)
   const commands = commandsOf(heading);
   notes.count(`commands in "${heading}"`, commands.length, commandsMax);
   for (const { command } of commands) {
-    if (command.includes('rehearsal rm')) await checkIsolation(notes);
+    if (command.includes('skep down')) await checkIsolation(notes);
     const output = await type(notes, command);
-    if (command.includes('app restore'))
+    if (command.includes('skep restore'))
       notes.holds('no image is reported missing', !output.includes('no reachable host'));
   }
 }
@@ -134,7 +134,7 @@ async function restoreInPlace(notes: Notes): Promise<void> {
     "cd wiki && echo second-word >word && sed -i 's/migration 1/migration 2/' compose.yaml && skep up --yes",
   );
 
-  const output = await type(notes, 'skep app restore wiki --yes', 'h1');
+  const output = await type(notes, 'skep restore wiki --at now --yes', 'h1');
   notes.holds('the plan lists the secret that it reverts', /revert .*: wiki_word/.test(output));
   notes.holds('the earlier version runs on the earlier data', (await readWiki()) === before);
   notes.holds(

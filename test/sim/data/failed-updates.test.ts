@@ -219,7 +219,7 @@ test("after a one-shot migration, the way back restores the whole application's 
   shop.writes.agreeToLeave('db');
   await shop.ask('restoreAppData', {
     ...request,
-    body: { ...request.body, volumes: volumes.map(({ backup }) => backup.id) },
+    body: { ...request.body, volumes: volumes.map(({ id }) => id) },
   });
   await shop.stage.advance(200_000);
   expect([filesOf(shop, 'shop/other').get('schema'), problems()]).toEqual(['old', []]);

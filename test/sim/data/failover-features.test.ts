@@ -125,7 +125,7 @@ async function restoreApplication(shop: Shop): Promise<() => Promise<unknown>> {
 
   await shop.ask('restoreAppData', {
     params: app,
-    body: { volumes: plan.volumes.map(({ backup }) => backup.id) },
+    body: { volumes: plan.volumes.map(({ id }) => id) },
   });
   await shop.stage.until(() => shop.volume(data)?.epoch !== epoch, 60_000);
   return () => shop.ask('deployRestoredApp', { params: app, body: { backup: plan.backup.id } });

@@ -37,7 +37,7 @@ test("'app restore' uses the last common backup, and the group forms again", asy
   for (const service of ['db', 'vpn']) shop.writes.agreeToLeave(service);
   await shop.ask('restoreAppData', {
     params,
-    body: { volumes: plan.volumes.map(({ backup }) => backup.id) },
+    body: { volumes: plan.volumes.map(({ id }) => id) },
   });
   await shop.settle();
   expect([data, side].map((text) => filesOf(shop, text).get('orders'))).toEqual(['first', 'first']);

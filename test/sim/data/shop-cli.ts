@@ -1,4 +1,5 @@
 /** Runs real `skep` commands against a simulated cluster. Time passes only while a command waits. */
+import { randomUUID } from 'node:crypto';
 import { once } from 'node:events';
 import { mkdtemp, rm } from 'node:fs/promises';
 import { createServer, type IncomingMessage } from 'node:http';
@@ -14,7 +15,7 @@ import type { Shop } from './shop.ts';
 
 async function respond(shop: Shop, directory: string, request: IncomingMessage): Promise<unknown> {
   const { pathname, searchParams } = new URL(request.url ?? '', 'http://localhost');
-  if (pathname === routes.challenge.path) return { file: join(directory, 'ticket'), ticket: 'ticket' };
+  if (pathname === routes.challenge.path) return { file: join(directory, randomUUID()), ticket: 'ticket' };
   // Simulated servers have no etcd members, so their health would be unknown.
   if (pathname === routes.status.path) return { ...(await shop.ask('status', {})), servers: [] };
 

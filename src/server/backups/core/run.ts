@@ -22,7 +22,9 @@ const checkEveryMs = 7 * 86_400_000;
 /** Returns the next run. Missed runs are caught up once, and failures are retried after an hour. */
 export function dueRun(backup: ClusterBackup, now: number): { at: number; repeats?: number } | undefined {
   const { since, ended, last } = backup;
-  const at = nextRun(backup, latestPast(now, since, ended?.since, ended?.at));
+  // A backup of one application does not replace a scheduled run that fell due in the meantime.
+  const coveredUntil = ended?.application === undefined ? ended?.at : undefined;
+  const at = nextRun(backup, latestPast(now, since, ended?.since, coveredUntil));
   if (at === undefined) return undefined;
   if (isFuture(ended?.at ?? since, now)) return { at: now };
 
@@ -52,10 +54,11 @@ export const groupOf = (state: ClusterState, volume: Volume): Volume[] =>
       : [];
   });
 
-function hasHadItsTurn({ id, repeats }: BackupRun, { backup }: Volume): boolean {
+function hasHadItsTurn({ id, repeats, application }: BackupRun, { backup, domain }: Volume): boolean {
   if (backup?.inRun?.id === id) return true;
   const at = backup?.inRun?.failure === undefined ? backup?.forCluster?.at : undefined;
-  return repeats !== undefined && at !== undefined && at >= repeats;
+  if (at === undefined) return false;
+  return (application ?? domain) !== domain || at >= (repeats ?? Infinity);
 }
 
 function lackOfData({ cells }: ClusterState, { isNew, home }: Volume): string | undefined {

@@ -1,4 +1,4 @@
-/** Deploys an application's configuration from a cluster backup as a new revision. */
+/** Deploys an application's configuration from a backup or restore point as a new revision. */
 
 import { restoredMessage } from '../../../api/backups/app-restore-routes.ts';
 import { asUserOf } from '../../access/as-user.ts';
@@ -8,17 +8,23 @@ import type { PlanRequest } from '../../applications/resolve-request.ts';
 import type { ApiContext, Call } from '../../context.ts';
 import type { RestoredDefinition } from './saved-application.ts';
 
-/** Applies the application's current grants, so that a restore does not bring back a revoked permission. */
-export const deployerOf = ({ replica }: ApiContext, name: string, call: Call): Call =>
-  replica.state.grants.has(name) ? asUserOf(name, call) : call;
+/**
+ * Applies the application's current grants, so that a restore does not bring back a revoked permission. A staging copy
+ * is checked against the grants of its original instead.
+ */
+export function deployerOf({ replica: { state } }: ApiContext, name: string, call: Call): Call {
+  const isLimited = state.grants.has(name) && state.applications.get(name)?.value.staging === undefined;
+  return isLimited ? asUserOf(name, call) : call;
+}
 
 export const requestOf = ({
   spec,
+  rollbackTo,
   digests,
   completed,
   pausedSchedules,
 }: RestoredDefinition): PlanRequest => ({
-  spec,
+  ...(rollbackTo === undefined ? { spec } : { to: rollbackTo }),
   pull: false,
   refill: [],
   restored: { digests, completed, pausedSchedules },

@@ -320,3 +320,103 @@ test('a schedule that was paused in the backup returns paused', async () => {
   ]);
   expect(Object.fromEntries(paused)).toEqual({ shop_web_night: true, shop_web_noon: false });
 });
+
+const hashOf = (letter: string) => `$6$rounds=1000$salt$${letter.repeat(86)}`;
+const published = { service: { name: 'web', publish: [{ hostPort: 8080, containerPort: 80 }] } };
+
+async function startStaging(world: ApplicationWorld, backup: string, hash = hashOf('a')) {
+  const body = { as: 'staging', route: { host: 'staging.test', hash }, volumes: [] };
+  await world.call('restoreAppData', { params, body });
+  await world.call('deployRestoredApp', { params: { name: 'staging' }, body: { backup } });
+  await stagingDeployed(world);
+}
+
+async function stagingDeployed(world: ApplicationWorld) {
+  const apply = () => world.state.applications.get('staging')?.value.apply;
+  await world.until(() => apply()?.endedAt !== undefined);
+  expect(apply()?.steps.filter(({ state }) => state !== 'done')).toEqual([]);
+}
+
+test('a staging copy has its own secrets and a route with a password, which a refresh keeps', async () => {
+  const { world, backup } = await backedUpShop(published);
+  await startStaging(world, backup);
+  await startStaging(world, backup, hashOf('b'));
+
+  const web = world.state.desired.get('staging_web' as ProcessGuid)?.value;
+  expect(web).toMatchObject({ rehearsal: { of: 'shop_web' }, service: { egress: [] } });
+  expect(web?.secrets?.[0]).toMatchObject({ name: 'staging_own', path: '/run/secrets/shop_own' });
+  expect([web?.service?.publish, web?.watchImage]).toEqual([undefined, undefined]);
+  expect(world.state.edge.routes.get('staging.test')?.value).toMatchObject({
+    targets: [{ guid: 'staging_web', port: 80 }],
+    users: [{ name: 'staging', hash: hashOf('a') }],
+  });
+  expect(JSON.stringify(await world.call('debugState', { query: { limit: 1_000 } }))).toContain('"hash":""');
+});
+
+test("deploying the original's file to a staging copy keeps it isolated", async () => {
+  const { world, backup } = await backedUpShop(published);
+  await startStaging(world, backup);
+
+  const lrp = { guid: 'staging_api', domain: 'staging', image: 'web:1.0', ...published };
+  const mounts = [{ kind: 'host' as const, source: '/srv/uploads', path: '/uploads' }];
+  const schedules = [{ name: 'mail', cron: 'daily', command: ['send-invoices'] }];
+  const routes = [{ host: 'shop.test', targets: [{ guid: 'staging_api', port: 80 }] }];
+  const spec = { name: 'staging', services: [{ name: 'api', lrp: { ...lrp, mounts }, schedules }], routes };
+  const input = { params: { name: 'staging' } };
+  const { basis, warnings } = await world.call('planApplication', { ...input, body: { spec } });
+  expect(warnings.join('\n')).toMatch(/isolated copy of shop.*api runs without its schedules.*bind mount/s);
+  await world.call('applyApplication', { ...input, body: { spec, basis } });
+  await stagingDeployed(world);
+
+  const api = world.state.desired.get('staging_api' as ProcessGuid)?.value;
+  expect([api?.rehearsal?.of, api?.mounts, api?.service?.publish]).toEqual([
+    'shop_api',
+    undefined,
+    undefined,
+  ]);
+  expect([world.state.schedules.size, [...world.state.edge.routes.keys()]]).toEqual([0, ['staging.test']]);
+  expect(world.state.edge.routes.get('staging.test')?.value.users).toHaveLength(1);
+  expect((await world.call('planApplication', { ...input, body: { spec } })).hasChanges).toBe(false);
+});
+
+test('a staging copy never replaces another application, or takes a hostname that is in use', async () => {
+  const { world, backup } = await backedUpShop(published);
+  await world.call('desireLrp', {
+    body: { guid: 'blog_web', domain: 'blog', image: 'web:1.0', ports: [80] },
+  });
+  await world.call('addRoute', {
+    body: { name: 'blog.test/api', targets: [{ guid: 'blog_web', port: 80 }] },
+  });
+  const plan = (name: string, as: string, host = 'new.test') =>
+    world.call('planAppRestore', { params: { name }, body: { as, route: { host, hash: hashOf('a') } } });
+
+  for (const as of ['shop', 'blog']) await expect(plan('shop', as)).rejects.toThrow('already in use');
+  await expect(plan('shop', 'staging', 'blog.test')).rejects.toThrow('hostname blog.test is already in use');
+  await startStaging(world, backup);
+  await expect(plan('blog', 'staging')).rejects.toThrow('name staging is already in use');
+});
+
+test('the timeline lists backups only for admins, and a restore also requires the console role', async () => {
+  const { world, backup } = await backedUpShop();
+  const userWith = (role: 'viewer' | 'admin') => ({
+    name: 'ann',
+    actor: 'ann',
+    roles: [role],
+    how: 'certificate' as const,
+    address: undefined,
+  });
+  const input = { query: { application: 'shop' } };
+
+  expect((await world.call('listRestoreSources', input, userWith('admin'))).rows).toMatchObject([
+    { id: backup },
+  ]);
+  expect(await world.call('listRestoreSources', input, userWith('viewer'))).toEqual({
+    rows: [],
+    unlisted: ['cannot list backups: this requires the admin role'],
+  });
+  await expect(
+    world.call('planAppRestore', { params, body: { backup: 'undo' } }, userWith('admin')),
+  ).rejects.toMatchObject({
+    code: 'Unauthorized',
+  });
+});

@@ -77,7 +77,7 @@ export async function findSavedApplication(
   for (const { id } of candidates) {
     const records = await readRecords(context, target, id, signal);
     const application = savedRecord(records, 'application', applicationKey(name));
-    if (application === undefined || application.apply.kind === 'down') continue;
+    if (application === undefined || application.apply.kind === 'down' || application.staging) continue;
 
     const revision = decode('revision', records.get(revisionKey(name, application.history[0].number)) ?? '');
     if (!revision.ok)
@@ -93,7 +93,7 @@ export async function findSavedApplication(
     ? `backup ${backup}`
     : `any cluster backup${at === Infinity ? '' : ' from that time or earlier'}`;
   throw new SkepError('ResourceNotFound', `application "${name}" not found in ${where}`, {
-    hint: 'to list the backups: skep backup show',
+    hint: `to list its backups and restore points: skep backup ls ${name}`,
   });
 }
 
@@ -108,6 +108,8 @@ export interface RestoredDefinition {
   readonly pausedSchedules: Apply['pausedSchedules'];
   /** Secrets and files that keep their current values. */
   readonly shared: readonly string[];
+  /** Set if the definition is this stored revision, which is deployed as a rollback. */
+  readonly rollbackTo?: number;
 }
 
 export async function restoredDefinition(

@@ -23,7 +23,7 @@ import {
 } from '../../../store/core/keys.ts';
 import type { Kind, RecordOf } from '../../../store/core/kinds.ts';
 import type { Put } from '../../../store/core/records.ts';
-import { copyOf } from '../../rehearsals/core/copy-of.ts';
+import { copyOf } from '../../applications/core/copy-of.ts';
 
 /** The backup records needed to filter the others. */
 interface DrillSource {

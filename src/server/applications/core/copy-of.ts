@@ -1,5 +1,5 @@
 /**
- * Builds the LRP that stands in for a real one in a rehearsal. It gets only the fields that `serviceFields` marks for
+ * Builds the LRP that stands in for a real one in a rehearsal or staging copy. It gets only the fields that `serviceFields` marks for
  * copying, and those that are rewritten here.
  */
 
@@ -8,10 +8,11 @@ import { pickFields } from '../../../model/definition.ts';
 import type { DesiredLrpSpec } from '../../../model/desired-lrp.ts';
 import { isWithin, timeFiles } from '../../../model/host-mounts.ts';
 import type { Mount } from '../../../model/mount.ts';
-import { serviceNameSchema, serviceNames } from '../../../model/service.ts';
+import { applicationZone, fullName, serviceNameSchema, serviceNames } from '../../../model/service.ts';
 import { fieldsWith } from '../../../model/service-fields.ts';
 import type { Sidecar } from '../../../model/sidecar.ts';
 import { allLeaves, isLeaf, type Step } from '../../../model/step-tree.ts';
+import { volumeMounts } from '../../../model/volume-use.ts';
 
 /** Fields copied for both the main container and sidecars. */
 const containerFields = fieldsWith({ rehearsal: 'copy', scope: 'container' });
@@ -146,4 +147,18 @@ export function copyOf(real: DesiredLrpSpec, copying: Copying): DesiredLrpSpec {
     routes: {},
     annotation: '',
   };
+}
+
+/** One instance is enough to test a version, unless each has its own volume. */
+export function instancesOf(lrp: DesiredLrpSpec): number {
+  if (lrp.everyCell === true) return 1;
+  const wanted = lrp.autoscale ? Math.max(1, lrp.instances) : lrp.instances;
+  return volumeMounts(lrp).some(({ each }) => each) ? wanted : Math.min(1, wanted);
+}
+
+/** Returns DNS names that contain the real application's name or are aliases on a shared network. */
+export function otherNames(lrp: DesiredLrpSpec, application: string): string[] {
+  const [zone, [name = '']] = [applicationZone(application), serviceNames(lrp)];
+  const shared = lrp.networks?.flatMap(({ aliases = [] }) => aliases) ?? [];
+  return [fullName(name, zone), `${zone}-${name}-1`, `${name}.${zone}_default`, ...shared];
 }
