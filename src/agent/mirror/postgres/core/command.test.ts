@@ -61,10 +61,10 @@ test.each([
 });
 
 test('only known versions and extensions qualify', () => {
-  const versions = [12, 13, 18, 19].filter(
+  const versions = [12, 13, 19, 20].filter(
     (major) => !whyUnsupportedVersion({ major, isSuperuser: true, isReplica: false }),
   );
-  expect(versions).toEqual([13, 18]);
+  expect(versions).toEqual([13, 19]);
 
   const facts = {
     unsupportedSettings: [],

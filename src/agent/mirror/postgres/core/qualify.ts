@@ -5,16 +5,16 @@ import { isWithin } from '../../../../model/host-mounts.ts';
 import type { VolumeMount } from '../../../../model/volume-use.ts';
 import { configFiles, databasesMax, type PostgresFacts, type ServerVersion } from './queries.ts';
 
-export const supportedMajors = { from: 13, to: 18 } as const;
+export const supportedMajors = { from: 13, to: 19 } as const;
 
 /** PostgreSQL's own modules, and others that keep all of their data in relations with standard log records. */
 const supportedExtensions = new Set(
   `adminpack amcheck autoinc bloom btree_gin btree_gist citext cube dblink dict_int dict_xsyn earthdistance file_fdw
   fuzzystrmatch hstore insert_username intagg intarray isn lo ltree moddatetime pageinspect pg_buffercache
-  pg_freespacemap pg_prewarm pg_stat_statements pg_surgery pg_trgm pg_visibility pg_walinspect pgcrypto pgrowlocks
-  pgstattuple plperl plpgsql pltcl postgres_fdw refint seg sslinfo tablefunc tcn tsm_system_rows tsm_system_time
-  unaccent uuid-ossp xml2 vector postgis postgis_raster postgis_sfcgal postgis_tiger_geocoder postgis_topology
-  address_standardizer`.split(/\s+/),
+  pg_freespacemap pg_logicalinspect pg_prewarm pg_stash_advice pg_stat_statements pg_surgery pg_trgm pg_visibility
+  pg_walinspect pgcrypto pgrowlocks pgstattuple plperl plpgsql pltcl postgres_fdw refint seg sslinfo tablefunc tcn
+  tsm_system_rows tsm_system_time unaccent uuid-ossp xml2 vector postgis postgis_raster postgis_sfcgal
+  postgis_tiger_geocoder postgis_topology address_standardizer`.split(/\s+/),
 );
 
 const serverFiles = new Set([

@@ -3,7 +3,13 @@ import { z } from 'zod';
 import { walMarkSchema } from '../../../../model/volume-mirror.ts';
 import { followerPrefix, mirrorConfigFile } from './command.ts';
 
-export const configFiles = ['postgresql.conf', 'postgresql.auto.conf', 'pg_hba.conf', 'pg_ident.conf'];
+export const configFiles = [
+  'postgresql.conf',
+  'postgresql.auto.conf',
+  'pg_hba.conf',
+  'pg_ident.conf',
+  'pg_hosts.conf',
+];
 export const databasesMax = 200;
 
 const query = <T>(sql: string, schema: z.ZodType<T>) => ({
