@@ -40,7 +40,7 @@ import type { LogSettings } from './logs/archives.ts';
 import type { CellLogs } from './logs/cell-logs.ts';
 import type { MetricFiles } from './metrics/files.ts';
 import type { CellMirrors } from './mirror/cell-mirrors.ts';
-import type { MirrorPorts } from './mirror/ports.ts';
+import type { FindPostgresData, MirrorPorts } from './mirror/ports.ts';
 import type { Rebooter } from './reboots.ts';
 import type { Runtime } from './runtime.ts';
 import type { CellSecrets } from './secrets/cell-secrets.ts';
@@ -131,6 +131,8 @@ export interface CellOptions {
   readonly failoverPorts?: FailoverPorts | undefined;
   /** Mirrors also need `failoverPorts`. */
   readonly mirrorPorts?: MirrorPorts | undefined;
+  /** Required for checking and upgrading the version of PostgreSQL data. */
+  readonly findPostgresData?: FindPostgresData | undefined;
   /** If omitted, volume copies are relayed through the leader. */
   readonly directSockets?: DirectSockets | undefined;
   /** Required for containers with mounts. */

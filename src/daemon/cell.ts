@@ -13,6 +13,7 @@ import { foreignEngine } from '../agent/docker/foreign-engine.ts';
 import { imageEngine } from '../agent/docker/image-engine.ts';
 import type { CreateEmulator } from '../agent/emulator.ts';
 import { bindDirectories } from '../agent/host/bind-directories.ts';
+import { findPostgresData } from '../agent/host/database-files.ts';
 import { DiskScanner } from '../agent/host/disk-scanner.ts';
 import { hostDevices } from '../agent/host/host-devices.ts';
 import { hostFacts } from '../agent/host/host-facts.ts';
@@ -120,6 +121,7 @@ export async function runCell(
     spoolDirectory: join(config.dataDir, 'spool'),
     secretsDirectory: secretDirectory(config, () => cell.status().engine.remappedTo),
     ...mounts,
+    findPostgresData,
     backupTools: backupTools(context, images.imageCopies.engine),
     stepHost: stepsOf(config.dataDir, engine, engineOptions),
     ...measuringParts(context, mounts.volumeDirectories, usage, signal),

@@ -61,6 +61,8 @@ export const applySchema = z.object({
   forget: z.boolean().optional(),
   /** Whether updates skip volume snapshots. Cleared when the operation ends. */
   noSnapshot: z.boolean().optional(),
+  /** Whether updates may upgrade PostgreSQL data. Cleared when the operation ends. */
+  upgradePostgres: z.boolean().optional(),
   /** The host for new instances, if they can run there. Cleared when the operation ends. */
   preferredHost: cellIdSchema.optional(),
   /** One-shot services that had completed in the backup being restored, and must not run again. */

@@ -53,6 +53,8 @@ const updatePolicySchema = z.strictObject({
   onFailure: failureActionSchema.optional(),
   /** `atOnce`, `steadyMs`, `watchMs` and `noOverlap` for the rollback, when the update fails. */
   backPace: backPaceSchema.optional(),
+  /** The image upgrades its own PostgreSQL data, so Skep does not compare their major versions. */
+  imageUpgradesData: z.boolean().optional(),
 });
 
 const dependencySchema = z.strictObject({

@@ -6,6 +6,7 @@
 import { z } from 'zod';
 import { applyStepSchema } from './application-record.ts';
 import { cellIdSchema, domainNameSchema, processGuidSchema } from './ids.ts';
+import { postgresUpgradeSchema } from './postgres-upgrade.ts';
 import { secretKindSchema, secretNameSchema } from './secret.ts';
 import { drawnIdSchema, volumeNameSchema } from './volume.ts';
 import { copySourceSchema } from './volume-job.ts';
@@ -47,6 +48,8 @@ const copiedVolumeSchema = z.object({
   isFilled: z.boolean().optional(),
   /** How long the live containers were paused. */
   pauseMs: z.number().optional(),
+  /** The PostgreSQL upgrade that runs on the copy before `service` starts. `tookMs` is set once it has finished. */
+  upgrade: postgresUpgradeSchema.extend({ service: z.string(), tookMs: z.number().optional() }).optional(),
 });
 export type CopiedVolume = Readonly<z.infer<typeof copiedVolumeSchema>>;
 

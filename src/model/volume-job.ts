@@ -6,6 +6,7 @@
 import { z } from 'zod';
 import { hostnamesSchema } from './hostname.ts';
 import { cellIdSchema, processGuidSchema } from './ids.ts';
+import { postgresUpgradeSchema } from './postgres-upgrade.ts';
 import { backupSchema } from './volume-backup.ts';
 
 const jobShape = {
@@ -108,6 +109,31 @@ export const volumeJobSchema = z.discriminatedUnion('kind', [
     to: z.number().int(),
     snapshot: z.string().optional(),
   }),
+  /** Upgrades the PostgreSQL data, and changes its service from definition `from` to `to`. */
+  z.object({
+    kind: z.literal('upgrade'),
+    ...jobShape,
+    lrp: processGuidSchema,
+    lrpEpoch: z.string(),
+    from: z.number().int(),
+    to: z.number().int(),
+    postgres: postgresUpgradeSchema,
+    /** How long the new version may take to become healthy, in ms. */
+    timeoutMs: z.number(),
+    /** The copy that receives the upgraded data. */
+    set: z.string().optional(),
+    /** Set once that copy is active. `changedAt` is the time of its control file before the new version started. */
+    switched: z
+      .object({
+        at: z.number(),
+        awaySince: z.number(),
+        oldSet: z.string(),
+        changedAt: z.number(),
+        tables: z.number(),
+        rows: z.number(),
+      })
+      .optional(),
+  }),
   /** Activates a copy chosen by an operator. `leastEpoch` is later than any epoch that hosts have seen. */
   z.object({
     kind: z.literal('switch'),
@@ -141,6 +167,7 @@ export const jobLabels: Readonly<Record<VolumeJob['kind'], string>> = {
   backup: 'backup',
   restore: 'restore',
   import: 'data import',
+  upgrade: 'PostgreSQL upgrade',
 };
 
 export const jobEndSchema = z.object({

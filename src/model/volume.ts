@@ -53,7 +53,8 @@ export const dataSetSchema = z.object({
   at: z.number(),
   bytes: z.number().optional(),
   /**
-   * For a snapshot, the update it precedes: the data is as definition `from` left it, before definition `to` started.
+   * For a snapshot or the copy that a PostgreSQL upgrade replaced, the update it precedes: the data is as definition
+   * `from` left it, before definition `to` started.
    */
   before: z
     .object({

@@ -5,6 +5,7 @@ import { importJob } from './backups/volumes/restore-job.ts';
 import { restoreKind, switchOrUndoKind } from './recovery/app-restore/job.ts';
 import type { JobKinds } from './volumes/jobs.ts';
 import { moveKind } from './volumes/move.ts';
+import { upgradeKind } from './volumes/postgres-upgrade.ts';
 import { standbyKind } from './volumes/standby.ts';
 import { undoKind } from './volumes/undo.ts';
 
@@ -16,4 +17,5 @@ export const jobKinds: JobKinds = {
   import: importJob,
   undo: undoKind,
   switch: switchOrUndoKind,
+  upgrade: upgradeKind,
 };

@@ -30,6 +30,7 @@ export const slowFiles: readonly string[] = [
   'src/cli/volumes/volume',
   'src/scheduler/core/converge-properties',
   'src/scheduler/core/updates/rollout-properties',
+  'src/server/applications/postgres-upgrades',
   'src/server/autoscale/autoscale',
   'src/server/backups/backups',
   'src/server/gitops/follow',
@@ -68,6 +69,8 @@ export const nightlyFiles: readonly string[] = [
   'test/e2e/install/upgrade',
   'test/e2e/networking/services',
   'test/e2e/volumes/app-restore',
+  'test/e2e/volumes/postgres-upgrade',
+  'test/e2e/volumes/postgres-upgrade-mirror',
 ];
 
 export const isNightly = (path: string): boolean => nightlyFiles.some((name) => fits(name, path));

@@ -67,6 +67,8 @@ export const exceptions = [
   'server/volumes/handlers.ts -> backups/core/deleted-volumes.ts',
   'server/volumes/rename-handlers.ts -> backups/volumes/repository.ts',
   'server/volumes/move-parts.ts -> failover/mirror/switchover.ts',
+  // Every change to a service checks its PostgreSQL version with the volume's host.
+  'server/mounts/postgres-version.ts -> volumes/backup-asks.ts',
   // Each of these topics uses the other's results.
   'server/failover/loop.ts -> applications/verdict/spare-hosts.ts',
   'server/applications/handlers.ts -> gitops/core/view.ts',

@@ -6,6 +6,7 @@ import { reconnectMs, stalledMaxMs } from '../../../src/agent/mirror/core/primar
 import { inspectEveryMs } from '../../../src/agent/mirror/inspector.ts';
 import { databasesMax } from '../../../src/agent/mirror/postgres/core/queries.ts';
 import { followerTimeoutMs } from '../../../src/agent/mirror/postgres/core/scripts.ts';
+import { upgradeTimeoutMs } from '../../../src/agent/mirror/postgres/upgrade/upgrade.ts';
 import { lockedOutMs, outageAfterMs } from '../../../src/agent/mirror/primary.ts';
 import { streamsMax } from '../../../src/agent/streams/copy-forward.ts';
 import { deadlineMs as backupCommandMs } from '../../../src/agent/volumes/backups/command.ts';
@@ -28,12 +29,12 @@ import { retainedMax } from '../../../src/rules/retained-copies.ts';
 import { restFactor } from '../../../src/rules/standby.ts';
 import { pauseBytesPerSecond } from '../../../src/rules/standby-pause.ts';
 import { oldCopiesMax } from '../../../src/rules/volume-jobs.ts';
-import { earlyPullTimeoutMs } from '../../../src/server/applications/early-pulls.ts';
 import { directoriesDeadlineMs } from '../../../src/server/backups/bind-mounts/back-up.ts';
 import { repeatedForwardMs } from '../../../src/server/copy-forward.ts';
 import { fallbackAfterMs } from '../../../src/server/failover/mirror/fallback.ts';
 import { recoveredAfterMs } from '../../../src/server/failover/mirror/restarts.ts';
 import { markEveryMs } from '../../../src/server/failover/mirror/status.ts';
+import { earlyPullTimeoutMs } from '../../../src/server/images/early-pull.ts';
 import { snapshotsKept } from '../../../src/server/mounts/core/volume-snapshots.ts';
 import { reportMs } from '../../../src/server/rehearsals/clean.ts';
 import { patienceMs as drillWaitMs } from '../../../src/server/rehearsals/drills.ts';
@@ -90,6 +91,7 @@ export const dataTopics: readonly Topic[] = [
       ['Delay before a disqualified database switches to periodic copies', time(fallbackAfterMs.usual)],
       ['The same delay during a deployment', time(fallbackAfterMs.deploying)],
       ['Timeout for pulling an image before a plan', time(earlyPullTimeoutMs)],
+      ['Timeout for the dump and restore of a PostgreSQL upgrade', time(upgradeTimeoutMs)],
       ['Delay before blocked writes are reported', time(outageAfterMs)],
       ["Uptime that resets a mirrored database's crash count", time(recoveredAfterMs)],
       ['Databases in a mirrored server', count(databasesMax)],

@@ -5,6 +5,7 @@ import type { HeldImage } from '../../api/images/image-shapes.ts';
 import { ignoreNotFound, SkepError } from '../../base/core/errors.ts';
 import { platformOf } from '../../model/image-content.ts';
 import { imageIdOf, isExact, repositoryOf } from '../../model/image-name.ts';
+import { postgresImageOf } from '../../model/postgres-upgrade.ts';
 import type { ExposedPort } from '../../model/service.ts';
 import type { ImageHealthcheck } from '../core/healthcheck.ts';
 import { imagePorts } from '../core/image-ports.ts';
@@ -107,6 +108,7 @@ export async function heldImage(
   const found = await findImage(engine, image, signal);
   if (found === undefined) return undefined;
   const [checkKind] = (found.Config?.Healthcheck ?? found.Healthcheck)?.Test ?? [];
+  const postgres = postgresImageOf(found.Config?.Env ?? []);
   return {
     id: idOf(found.Id),
     fingerprint: fingerprintOf(found),
@@ -118,6 +120,7 @@ export async function heldImage(
     entrypoint: [...(found.Config?.Entrypoint ?? [])],
     ...(Object.keys(found.Config?.ExposedPorts ?? {}).length > 0 && { hasPorts: true }),
     ...(checkKind?.startsWith('CMD') && { hasHealthcheck: true }),
+    ...(postgres && { postgres }),
   };
 }
 

@@ -4,7 +4,7 @@ import { constants, type Stats } from 'node:fs';
 import { chmod, chown, lstat, mkdir, open, opendir, readlink, realpath } from 'node:fs/promises';
 import { join } from 'node:path';
 import { ignoreErrno } from '../../base/core/errno.ts';
-import type { DatabaseFiles } from '../mirror/ports.ts';
+import type { DatabaseFiles, FindPostgresData } from '../mirror/ports.ts';
 import { isServerFile } from '../mirror/postgres/core/qualify.ts';
 
 /** The search runs for every volume with failover, so it must stay cheap on a large one. */
@@ -68,18 +68,35 @@ async function firstEntries(path: string) {
   return entries;
 }
 
+/** Yields subpaths. A base backup has no postmaster.opts, so a volume of backups is not mistaken for a database. */
+async function* dataDirectories(root: string): AsyncGenerator<string> {
+  const queue = [{ subpath: '', depth: 0 }];
+  for (const { subpath, depth } of queue) {
+    if (await statOf(root, subpath, 'postmaster.opts')) yield subpath;
+    else if (depth < search.depth && queue.length < search.directories)
+      for (const entry of await firstEntries(join(root, subpath)).catch(() => []))
+        if (entry.isDirectory()) queue.push({ subpath: join(subpath, entry.name), depth: depth + 1 });
+  }
+}
+
+export const findPostgresData: FindPostgresData = async (root, subpaths) => {
+  const places = new Set(subpaths);
+  for await (const subpath of dataDirectories(root)) places.add(subpath);
+
+  const found = [];
+  for (const subpath of places) {
+    const version = await orMissing(readRange(root, join(subpath, 'PG_VERSION'), 0, 8));
+    const major = Number.parseFloat(version?.toString() ?? '');
+    const control = major > 0 ? await statOf(root, subpath, 'global/pg_control') : undefined;
+    if (control)
+      found.push({ subpath, major, changedAt: control.mtimeMs, uid: control.uid, gid: control.gid });
+  }
+  return found;
+};
+
 export const databaseFiles: DatabaseFiles = {
   async hasDatabase(root) {
-    const queue = [{ path: root, depth: 0 }];
-    for (const { path, depth } of queue) {
-      // A base backup has no postmaster.opts, so a volume of backups is not mistaken for a database.
-      if (await statOf(path, 'postmaster.opts')) return true;
-      if (depth >= search.depth || queue.length >= search.directories) continue;
-
-      for (const entry of await firstEntries(path).catch(() => []))
-        if (entry.isDirectory()) queue.push({ path: join(path, entry.name), depth: depth + 1 });
-    }
-    return false;
+    return (await dataDirectories(root).next()).done !== true;
   },
 
   async describe(root, subpath) {

@@ -1,6 +1,8 @@
 /** The host interfaces that mirrors use. */
+
 import { z } from 'zod';
 import { exclusionSchema } from '../../api/mirror/protocol.ts';
+import type { PostgresData } from '../../api/volumes/postgres-answers.ts';
 import type { Clock } from '../../base/clock.ts';
 import type { Log } from '../../base/log.ts';
 import { type WalMark, walMarkSchema } from '../../model/volume-mirror.ts';
@@ -93,6 +95,15 @@ export interface DatabaseFiles {
   setAutoConfigHidden(root: string, subpath: string, isHidden: boolean): Promise<void>;
   create(root: string, subpath: string, owner: Pick<DataDirectory, 'uid' | 'gid'>): Promise<void>;
 }
+
+/**
+ * Finds the data directories that a server has run on near the top of a volume, with their owners.
+ * @param subpaths further places to look
+ */
+export type FindPostgresData = (
+  root: string,
+  subpaths: readonly string[],
+) => Promise<(PostgresData & Pick<DataDirectory, 'uid' | 'gid'>)[]>;
 
 export interface MirrorPorts {
   /** Whether an earlier agent may have left containers, files or rules behind. */

@@ -8,6 +8,7 @@ import { ownersWarning } from '../core/isolation.ts';
 import { sendData } from '../links/send.ts';
 import type { StreamService } from '../links/stream-service.ts';
 import { mirrorAnswers } from '../mirror/answers.ts';
+import { postgresAnswers } from '../mirror/postgres/upgrade/upgrade.ts';
 import { BackupService } from '../volumes/backups/service.ts';
 import { CellCopies } from '../volumes/cell-copies.ts';
 import { checkCopy, requireComplete } from '../volumes/check-copy.ts';
@@ -21,10 +22,12 @@ export function volumeAsks(
   options: CellOptions,
   layers: WritableLayers,
 ): StreamService<VolumeAsk> {
-  const backups = new BackupService(cell, options.backupTools, options.imageFiles, async (path) => {
+  const doubtOwners = async (path: string) => {
     const owner = await options.hostPaths?.ownerOf(path);
     return owner && ownersWarning(owner, cell.engine.status.remappedTo);
-  });
+  };
+  const postgres = options.findPostgresData && postgresAnswers(cell, options.findPostgresData);
+  const backups = new BackupService(cell, options.backupTools, options.imageFiles, doubtOwners, postgres);
   const copies = new CellCopies(cell, options);
   const answerAboutMirror = mirrorAnswers(cell.mirrors);
   const scanning = (signal: AbortSignal) => ({ folders: cell.volumes.folders, clock: cell.clock, signal });

@@ -15,6 +15,7 @@ import type { SetLabel } from './core/set-label.ts';
 import { disagreement, stampFor, writersWith } from './core/set-state.ts';
 import { MountWait } from './mount-wait.ts';
 import { snapshotFailure } from './update-snapshots.ts';
+import { removeUpgradeContainers } from './upgrade-containers.ts';
 
 const reportTries = 30;
 
@@ -44,6 +45,7 @@ export async function openVolume(opening: Opening): Promise<void> {
     throw new MountWait(`volume ${volumeText(record)} is not stored on this host`);
 
   const label = await onDisk(() => checkDisk(opening));
+  if (label?.isUpgrading) await onDisk(() => removeUpgradeContainers(cell, label.id));
 
   const isNewWriter = label && writes && label.writtenBy && writersWith(label, writes);
   if (!opening.isAgreed || isNewWriter) await askServers(opening, label?.writtenBy);

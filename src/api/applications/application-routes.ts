@@ -47,6 +47,10 @@ const requestShape = {
   pendingImages: z.array(z.string().max(1_024)).max(1_000).optional(),
   /** Skips volume snapshots, so data cannot be rolled back. Not available to application users. */
   noSnapshot: z.boolean().optional(),
+  /** Allows upgrading PostgreSQL data to its image's major version, which stops the database. */
+  upgradePostgres: z.boolean().optional(),
+  /** Services whose data the client rolls back before deploying, so the plan does not check their current data. */
+  dataRollbacks: z.array(processGuidSchema).max(applicationLimits.services).optional(),
 };
 
 /** `id` identifies the deployment in `getApplication`. Omitted if there was nothing to do. */

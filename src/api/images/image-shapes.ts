@@ -2,6 +2,7 @@
 
 import { z } from 'zod';
 import { digestSchema } from '../../model/image-watch.ts';
+import { postgresImageSchema } from '../../model/postgres-upgrade.ts';
 import { sourceSchema } from '../../model/registry.ts';
 
 /** A platform in the form that hosts report, such as `linux` and `x64`. */
@@ -30,6 +31,8 @@ export const heldImageSchema = z.object({
   hasPorts: z.boolean().optional(),
   /** True if the image has a `HEALTHCHECK`. */
   hasHealthcheck: z.boolean().optional(),
+  /** Omitted unless the image contains PostgreSQL. */
+  postgres: postgresImageSchema.optional(),
 });
 export type HeldImage = Readonly<z.infer<typeof heldImageSchema>>;
 

@@ -13,7 +13,7 @@ const params = z.object({ name: applicationNameSchema });
 const oneParams = z.object({ name: domainNameSchema, id: domainNameSchema });
 const pauseLimitMs = backupSettingsSchema.shape.pauseLimitMs.optional();
 
-const body = applicationRoutes.planApplication.body.omit({ noSnapshot: true }).extend({
+const body = applicationRoutes.planApplication.body.omit({ noSnapshot: true, dataRollbacks: true }).extend({
   /** Maximum pause for live containers before the rehearsal fails. Default: 15 s. */
   pauseLimitMs,
   /** How long to keep the test copy, in ms. By default, it is removed immediately. */

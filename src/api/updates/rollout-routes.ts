@@ -76,6 +76,8 @@ export const rolloutRoutes = {
       fields: z.array(z.string()),
       /** ID of the started update. Omitted if there was nothing to replace. */
       id: z.string().optional(),
+      /** Replaces `id` for a PostgreSQL upgrade: the volume, and the ID of its job. */
+      upgrade: z.object({ domain: z.string(), name: z.string(), job: z.string() }).optional(),
       /** Notes for the user about the update. */
       notes: z.array(z.string()).optional(),
     }),

@@ -42,6 +42,10 @@ export const updateShape = {
   noOverlap: z.boolean().optional(),
   /** Skips volume snapshots for this update, so data cannot be rolled back. */
   noSnapshot: z.boolean().optional(),
+  /** Allows the update to upgrade PostgreSQL data to the image's major version, which stops the database. */
+  upgradePostgres: z.boolean().optional(),
+  /** The image upgrades its own PostgreSQL data, so Skep does not compare their major versions. */
+  imageUpgradesData: z.boolean().optional(),
   /** What a failure does. By default, the update rolls back unless the new version may have changed data. */
   onFailure: failureActionSchema.optional(),
   /** `atOnce`, `steadyMs`, `watchMs` and `noOverlap` for the rollback, when the update fails. */

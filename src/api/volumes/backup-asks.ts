@@ -7,6 +7,7 @@ import { z } from 'zod';
 import { isErrorCode, SkepError } from '../../base/core/errors.ts';
 import { hostnamesSchema } from '../../model/hostname.ts';
 import { dataDirectorySchema } from '../../model/mount.ts';
+import { postgresUpgradeSchema } from '../../model/postgres-upgrade.ts';
 import { drawnIdSchema } from '../../model/volume.ts';
 import {
   backupIdSchema,
@@ -161,6 +162,19 @@ export const backupAskSchema = z.discriminatedUnion('action', [
     action: z.literal('copyVolumes'),
     copies: z.array(z.object({ volume, set })),
     pauseLimitMs: z.number(),
+  }),
+  /** Responds with `foundPostgresSchema`. `subpaths` are checked in addition to the top of the volume. */
+  z.object({
+    action: z.literal('findPostgres'),
+    volume,
+    subpaths: z.array(postgresUpgradeSchema.shape.from.shape.subpath),
+  }),
+  /** Fills and completes the set, and responds with `upgradedPostgresSchema`. Without a set, only checks. */
+  z.object({
+    action: z.literal('upgradePostgres'),
+    volume,
+    upgrade: postgresUpgradeSchema,
+    set: set.optional(),
   }),
   /** Fills each set from an inactive copy, and leaves them incomplete. */
   z.object({ action: z.literal('cloneCopies'), copies: z.array(z.object({ source: copySource, set })) }),

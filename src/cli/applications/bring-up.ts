@@ -31,6 +31,7 @@ import { type HostedProject, type Move, warnOfOld } from './take-over-facts.ts';
 
 export interface UpFlags extends ApplyFlags, RehearseFlags, SnapshotFlag {
   readonly rehearse?: boolean;
+  readonly upgradePostgres?: boolean;
   readonly from?: string;
   readonly with?: readonly string[];
   readonly pull?: boolean;
@@ -86,8 +87,8 @@ export async function bringUp(
       });
   const empty = flags.empty?.map((name) => volumeNamed(name, reading, spec));
   const noDeps = (only !== undefined && flags.deps === false) || undefined;
-  const { pull, noSnapshot } = flags;
-  const request = { spec, only, noDeps, keep, pull, refill, adopt, empty, noSnapshot };
+  const { pull, noSnapshot, upgradePostgres } = flags;
+  const request = { spec, only, noDeps, keep, pull, refill, adopt, empty, noSnapshot, upgradePostgres };
 
   if (flags.rehearse === true) {
     for (const warning of warnings) cli.warn(`Warning: ${warning}`);

@@ -97,5 +97,6 @@ export async function rollBackApplication(
   );
   if (target.text !== undefined) cli.warn(`It failed previously: ${target.text}`);
   const hooks = flags.data === true ? await prepareDataRollback(cli, view, target) : undefined;
-  return await planAndApply(cli, name, { to: target.number, noSnapshot: flags.noSnapshot }, flags, hooks);
+  const request = { to: target.number, noSnapshot: flags.noSnapshot, dataRollbacks: hooks?.guids };
+  return await planAndApply(cli, name, request, flags, hooks);
 }

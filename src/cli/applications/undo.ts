@@ -22,7 +22,7 @@ export async function prepareDataRollback(
   cli: Cli,
   view: ApplicationView,
   target: RevisionFacts,
-): Promise<DeployHooks> {
+): Promise<DeployHooks & { readonly guids: ProcessGuid[] }> {
   const undos = await undosOf(cli, view, target);
   if (undos.length === 0) {
     throw new SkepError(
@@ -45,6 +45,7 @@ export async function prepareDataRollback(
       (action === 'update' || action === 'remove') && !undos.some((undo) => undo.guid === guid) ? [guid] : [],
     );
   return {
+    guids: undos.map(({ guid }) => guid),
     isReplanned: true,
     amend: (plan) => ({
       ...plan,

@@ -116,6 +116,7 @@ export function upCommand(host: CliProcess): Command {
       collect,
     )
     .option('--delete-data', 'discard data in anonymous volumes without prompting')
+    .option('--upgrade-postgres', "upgrade PostgreSQL data to its image's major version; stops the database")
     .addOption(noSnapshotOption());
   for (const flag of composeFlags) command.addOption(new Option(flag).hideHelp());
   withFollowFlags(command)

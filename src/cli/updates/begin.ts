@@ -16,6 +16,7 @@ import { type Cli, isMachineOutput, printData } from '../session/cli.ts';
 import { askPlan, confirm, confirmName, printPlan } from '../session/prompt.ts';
 import { taskMirrorWarnings } from '../volumes/mirror-warning.ts';
 import { inFlags } from '../workload-flags/spec-flags.ts';
+import { followUpgrade } from './follow-upgrade.ts';
 import { updatePlanLines } from './update-prose.ts';
 import { watchUpdate } from './watch.ts';
 
@@ -43,6 +44,11 @@ export async function carryOut(cli: Cli, guid: ProcessGuid, body: Body, flags: P
   const { id, ...begun } = await inFlags(client.call('startUpdate', request, { signal }));
   for (const note of begun.notes ?? []) if (plan.warnings?.includes(note) !== true) cli.warn(note);
   if (cli.format === 'name') cli.print(guid);
+  if (begun.upgrade !== undefined) {
+    await followUpgrade(cli, guid, begun.upgrade, flags.detach === true);
+    if (isMachineOutput(cli)) await printData(cli, { guid, ...begun });
+    return exitCodes.done;
+  }
   if (id !== undefined && flags.detach !== true)
     return await watchUpdate(cli, guid, { id, skipsWatch: skipsWatch(cli, flags) });
   if (isMachineOutput(cli)) await printData(cli, { guid, id, ...begun });

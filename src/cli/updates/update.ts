@@ -38,6 +38,8 @@ import { changeOf, unknownNames } from './update-change.ts';
 
 interface Flags extends AutoscaleFlags, LrpFlags, RouteOption, PolicyFlags, SteerFlags, WatchFlags {
   readonly image?: string;
+  readonly upgradePostgres?: boolean;
+  readonly imageUpgradesData?: boolean;
   readonly standby?: boolean;
   readonly instances?: number;
   readonly everyCell?: boolean;
@@ -121,6 +123,11 @@ export function updateCommand(host: CliProcess): Command {
     .option('--sidecar-rm <name>', 'remove this sidecar (repeatable)', collect)
     .option('--label-rm <name>', 'remove this label (repeatable)', collect);
   withPolicyFlags(command)
+    .option('--upgrade-postgres', "upgrade PostgreSQL data to the image's major version; stops the database")
+    .option(
+      '--image-upgrades-data',
+      'skip the PostgreSQL version check, because the image upgrades its own data',
+    )
     .option(
       '--canary <n>',
       "replace this many instances, then wait for 'skep resume' or 'skep cancel'",
@@ -247,6 +254,8 @@ function requestOf(
     ...(watchImage === undefined ? {} : { watchImage }),
     ...(sharedMounts === undefined ? {} : { sharedMounts }),
     ...policyOf(flags),
+    upgradePostgres: flags.upgradePostgres,
+    imageUpgradesData: flags.imageUpgradesData,
     ...(canary === undefined ? {} : { canary }),
     ...(before === undefined ? {} : { before: ['/bin/sh', '-c', before] }),
   };

@@ -235,7 +235,13 @@ async function finishDeployment(context: ApiContext, application: Application, c
 
   const key = applicationKey(name);
   // These apply only to the deployment that has just ended.
-  const { noSnapshot: _used, completed: _restored, preferredHost: _host, ...ended } = apply;
+  const {
+    noSnapshot: _used,
+    upgradePostgres: _allowed,
+    completed: _restored,
+    preferredHost: _host,
+    ...ended
+  } = apply;
   await write(context, call, [], () => ({
     puts: [
       ...(forgets ? [] : [put(key, { ...application, secrets, apply: ended })]),

@@ -109,13 +109,13 @@ async function changeService(
     { service, imageDigest, ownRoutes, noSnapshot: apply.noSnapshot },
     now,
   );
-  const { definition, id } = await beginUpdate(
+  const { definition, id, upgrade } = await beginUpdate(
     context,
     desired,
-    { ...request, message, nextRoutes: revision.routes },
+    { ...request, message, nextRoutes: revision.routes, upgradePostgres: apply.upgradePostgres },
     call,
   );
-  if (id !== undefined) return definition;
+  if ((id ?? upgrade) !== undefined) return definition;
 
   await repeat(context, desired, application.apply.at, call);
   await retryUpdate(context, guid, call);

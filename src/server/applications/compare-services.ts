@@ -58,6 +58,7 @@ export interface Comparing {
   readonly noSnapshot: boolean | undefined;
   /** See `PlanRequest`. */
   readonly pendingImages?: readonly string[] | undefined;
+  readonly dataRollbacks?: readonly string[] | undefined;
   readonly now: number;
 }
 

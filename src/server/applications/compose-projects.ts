@@ -7,11 +7,11 @@ import { outdatedMember, refuseOutdated } from '../../store/core/version-gate.ts
 import { admitProjectAccess } from '../access/compose-projects.ts';
 import { askCell } from '../ask-cell.ts';
 import type { ApiContext, Handler } from '../context.ts';
+import { earlyPullTimeoutMs } from '../images/early-pull.ts';
 import { pushFromCell } from '../images/push.ts';
 import { readPushed } from '../images/pushed.ts';
 import { sourcesOf } from '../images/registry-sources.ts';
 import { hostPathsOf } from '../updates/prepare-cell.ts';
-import { earlyPullTimeoutMs } from './early-pulls.ts';
 import { prepareFor } from './prepare-for.ts';
 
 const inspectDeadlineMs = 60_000;

@@ -169,6 +169,7 @@ export async function applyCommit(
   const author = {
     ...authorOf(context, call),
     ...(body.noSnapshot === true && { noSnapshot: true }),
+    ...(prepared.upgrades.size > 0 && { upgradePostgres: true }),
     completed: body.restored?.completed,
     pausedSchedules: body.restored?.pausedSchedules,
     preferredHost: body.preferredHost,

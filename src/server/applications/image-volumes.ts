@@ -3,12 +3,10 @@
  * treated as an anonymous volume in the file, unless the cell stores it in the enclosing volume.
  */
 
-import type { HeldImage } from '../../api/images/image-shapes.ts';
 import type { ApplicationService } from '../../model/application.ts';
 import { unnamedVolumeOf } from '../../model/application-names.ts';
 import type { Revision } from '../../model/application-record.ts';
 import type { DesiredLrpSpec } from '../../model/desired-lrp.ts';
-import type { CellId } from '../../model/ids.ts';
 import { pathIn, plainDirectory, volumeAbove, writesAlone } from '../../model/image-data.ts';
 import { imageToRun } from '../../model/image-name.ts';
 import { mountsSchema } from '../../model/mount.ts';
@@ -20,6 +18,7 @@ import { unmounted, volumeMounts } from '../../model/volume-use.ts';
 import { volumeOf } from '../../store/core/volumes.ts';
 import type { Adoption } from '../../wording/applications/adoption.ts';
 import type { ApiContext } from '../context.ts';
+import { findImage } from '../images/early-pull.ts';
 import { askable, runningImages } from '../images/images.ts';
 import type { MissedData } from '../mounts/moved-mounts.ts';
 import { ownLrp } from '../records/applications.ts';
@@ -29,9 +28,6 @@ import { hasJoined, missedData } from './joined.ts';
 type VolumeMount = ReturnType<typeof volumeMounts>[number];
 /** An image's `VOLUME`s, or undefined if no responding cell has the image. */
 type Declared = readonly string[] | undefined;
-
-/** Retry, because a cell has only a second to respond and data is at stake. */
-const triesMax = 3;
 
 interface Compared {
   /** Includes the mounts for the images' `VOLUME`s. */
@@ -158,6 +154,7 @@ function findMissedData(
   { service, declared = [] }: ServiceImage,
   adoptions: readonly Adoption[],
 ): MissedData[] {
+  if (comparing.dataRollbacks?.includes(service.lrp.guid)) return [];
   return missedData(service, declared.map(plainDirectory), lrpBefore(comparing, service), adoptions);
 }
 
@@ -211,27 +208,6 @@ export function findServiceImage(
   const image = imageToRun({ image: lrp.image, imageDigest: digests[lrp.guid] });
   const runner = runningImages(state, lrp).find(([, running]) => running === image)?.[0];
   return findImage(context, image, runner ? [runner] : askable(context, state), signal);
-}
-
-/** Queries `cells` for an image's `VOLUME`s. Retries unresponsive cells as long as no cell has reported the image. */
-export async function findImage(
-  context: ApiContext,
-  image: string,
-  cells: readonly CellId[],
-  signal: AbortSignal,
-): Promise<{
-  readonly volumes: Declared;
-  readonly found?: readonly HeldImage[];
-  readonly silent: readonly CellId[];
-}> {
-  let silent = cells;
-  for (let tries = 0; tries < triesMax && silent.length > 0; tries++) {
-    const held = await context.images.held(silent, image, signal);
-    const found = [...held.values()].filter((one) => one !== undefined);
-    silent = silent.filter((cellId) => !held.has(cellId));
-    if (found.length > 0) return { volumes: found.flatMap(({ volumes }) => volumes), found, silent };
-  }
-  return { volumes: undefined, silent };
 }
 
 /** Whether the directory has its own volume, either mounted or left over from an earlier mount. */

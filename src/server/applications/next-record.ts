@@ -81,7 +81,8 @@ function kept(history: readonly RevisionFacts[], named: readonly RevisionFacts[]
 
 export function afterApply(
   prepared: Prepared,
-  author: Author & Pick<Apply, 'noSnapshot' | 'completed' | 'pausedSchedules' | 'preferredHost'>,
+  author: Author &
+    Pick<Apply, 'noSnapshot' | 'upgradePostgres' | 'completed' | 'pausedSchedules' | 'preferredHost'>,
   { message, from, commit }: Pick<RevisionFacts, 'message' | 'from' | 'commit'>,
 ): Application {
   const { state, application, target, services, routes, secrets } = prepared;

@@ -12,7 +12,7 @@ import type { ApiContext, Call } from '../context.ts';
 import { imageWarnings } from '../images/images.ts';
 import { leftDataWarning } from '../mounts/data-places.ts';
 import { dataAtStake, leavingNotes } from '../mounts/image-data.ts';
-import { snapshotOutlook } from '../mounts/undo-plan.ts';
+import { updateDataOutlook } from '../mounts/postgres-version.ts';
 import { awayEdgeWarnings } from '../routes/host-state.ts';
 import { sortedRoutes } from '../routes/list.ts';
 import { endedJobWarnings } from '../schedules/inside.ts';
@@ -180,7 +180,8 @@ async function outlookOf(
     pendingImages,
     replacesData,
     uncheckedHosts,
-  }: Pick<Prepared, 'pendingImages' | 'uncheckedHosts'> & Partial<Restore>,
+    upgrades,
+  }: Pick<Prepared, 'pendingImages' | 'uncheckedHosts' | 'upgrades'> & Partial<Restore>,
 ): Promise<Outlook | undefined> {
   if (next === undefined || (action !== 'create' && update === undefined)) return undefined;
   const [ofImages, data] = await Promise.all([
@@ -195,7 +196,12 @@ async function outlookOf(
   const warnings = [...ofImages, ...(unchecked ? [uncheckedDataText(name, silent)] : [])];
   if (before === undefined) return { warnings, deletes: [], ...unchecked };
 
-  const { warnings: ofData, ...snapshots } = snapshotOutlook(context.replica.state, before, next);
+  const { warnings: ofData, ...snapshots } = updateDataOutlook(
+    context.replica.state,
+    before,
+    next,
+    upgrades.get(guid),
+  );
   return {
     ...snapshots,
     ...unchecked,

@@ -12,6 +12,7 @@ import { restorableWarnings } from '../backups/core/deleted-volumes.ts';
 import { type ApiContext, currentState } from '../context.ts';
 import { newVolumesOf } from '../mounts/known.ts';
 import { mountNotes } from '../mounts/notes.ts';
+import type { PlannedUpgrade } from '../mounts/postgres-version.ts';
 import { refuseSecondWriter } from '../mounts/writers.ts';
 import { admitService } from '../networking/admit-service.ts';
 import { ownLrp, readRevision } from '../records/applications.ts';
@@ -39,6 +40,7 @@ import { admitVolumesOf, adoptionsFor } from './known-data.ts';
 import { type MirrorSwitches, planSwitches, withSwitches } from './mirror-switches.ts';
 import { play } from './play.ts';
 import { restorePointDifferences } from './point-revision.ts';
+import { planUpgrades } from './postgres-upgrades.ts';
 import { rivalsOf } from './refusals.ts';
 import {
   type Deployed,
@@ -77,6 +79,8 @@ export interface Prepared {
   readonly secrets: readonly ComparedSecret[];
   readonly volumes: readonly VolumeChange[];
   readonly switches: MirrorSwitches;
+  /** PostgreSQL upgrades, by service GUID. */
+  readonly upgrades: ReadonlyMap<string, PlannedUpgrade>;
   readonly adoptions: readonly Adoption[];
   /** Volumes that start empty even though a host has data under the same name. */
   readonly emptied: readonly VolumeId[];
@@ -94,7 +98,7 @@ export interface Prepared {
 interface Changes
   extends Omit<
     Prepared,
-    'application' | 'current' | 'kept' | 'workers' | 'switches' | 'hasChanges' | 'basis'
+    'application' | 'current' | 'kept' | 'workers' | 'switches' | 'upgrades' | 'hasChanges' | 'basis'
   > {
   /** The cluster as the conflict checks should see it: see `stateAfter`. */
   readonly projected: ClusterState;
@@ -114,6 +118,7 @@ export async function prepare(
   const { projected, ...changes } = await computeChanges(context, deployed, resolved, request, signal);
   const { target, services, adoptions, schedules } = changes;
   refuseNewWriters(changes, deployed, request);
+  const upgrades = await planUpgrades(context, changes, request, signal);
   const portWarnings = await checkPorts(
     context,
     withoutCell(projected, request.releasesPortsOn),
@@ -157,6 +162,7 @@ export async function prepare(
     kept,
     volumes,
     switches,
+    upgrades,
     warnings,
     hasChanges,
     basis,
@@ -283,11 +289,11 @@ function changesAnything(changes: Omit<Changes, 'projected'>): boolean {
 async function compareWithoutReruns(
   context: ApiContext,
   inputs: Comparing,
-  { spec, pendingImages }: PlanRequest,
+  { spec, pendingImages, dataRollbacks }: PlanRequest,
   adoptions: readonly Adoption[],
   signal: AbortSignal,
 ) {
-  const comparing = { ...inputs, pendingImages };
+  const comparing = { ...inputs, pendingImages, dataRollbacks };
   const first = await compareKeepingData(context, comparing, adoptions, signal);
   const spared = sparingCompleted(comparing.state, comparing.target, first.services);
   const target =

@@ -26,6 +26,7 @@ import { pausedUpdateText } from '../../wording/updates/rollout-text.ts';
 import { type LrpSituation, lrpHealth, type RowHealth } from '../../wording/workloads/row-health.ts';
 import { type Applying, guidOf, ownLrp } from '../records/applications.ts';
 import { valuesOf } from '../views/source.ts';
+import { judgeUpgrade, upgradeEndedAt } from './postgres-upgrades.ts';
 import { timeoutOf } from './service-change.ts';
 
 export interface ServiceHealth extends Pick<RowHealth, 'health' | 'why'> {
@@ -109,8 +110,11 @@ export function hasStarted(state: ClusterState, desired: DesiredLrp, now: number
 /**
  * The rollout engine evaluates updates. This evaluates the rest: new instances, and those that are not being replaced.
  */
-export function judge(judged: Judged, { action, since = 0, definition }: Step): Verdict {
+export function judge(judged: Judged, step: Step): Verdict {
   const { state, desired } = judged;
+  const { action, since = 0, definition } = step;
+  const ofUpgrade = judgeUpgrade(judged, step);
+  if (ofUpgrade !== undefined) return ofUpgrade;
   const { at = 0, change, kind, ended } = state.rollouts.get(desired.guid)?.value ?? {};
   // A later update only uses this definition as its rollback target if it was healthy at the time.
   if (action === 'update' && change && at > since && change.from === definition && change.to !== definition)
@@ -136,6 +140,7 @@ export function judge(judged: Judged, { action, since = 0, definition }: Step): 
   const begunAt = Math.max(
     since,
     state.rollouts.get(desired.guid)?.value.ended?.at ?? 0,
+    upgradeEndedAt(state, desired),
     state.leader?.value.since ?? 0,
   );
   return judgeInstances(judged, begunAt);

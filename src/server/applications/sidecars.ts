@@ -12,10 +12,11 @@ import type { Sidecar } from '../../model/sidecar.ts';
 import { volumeMounts } from '../../model/volume-use.ts';
 import { endedSidecarsText } from '../../wording/workloads/sidecar-text.ts';
 import type { ApiContext } from '../context.ts';
+import { findImage } from '../images/early-pull.ts';
 import { askable } from '../images/images.ts';
 import { pinSidecars, sidecarNotes } from '../images/sidecars.ts';
 import type { ServiceChange } from './compare-services.ts';
-import { findImage, unkept } from './image-volumes.ts';
+import { unkept } from './image-volumes.ts';
 import type { Kept } from './kept.ts';
 
 /** @param last the running or last-run definition of each LRP */

@@ -20,6 +20,7 @@ import { isApplying, readRevision } from '../records/applications.ts';
 import { demandRehearsal } from '../rehearsals/demand.ts';
 import { newImageSubject } from '../rehearsals/subjects.ts';
 import { jobInside } from '../schedules/inside.ts';
+import { upgradeFor } from '../updates/begin-upgrade.ts';
 import { beginUpdate } from '../updates/updates.ts';
 import { changeWatch, type Watched, watchedIn } from './records.ts';
 
@@ -86,6 +87,13 @@ async function begin(context: ApiContext, { lrp, watch }: Watched, call: Call): 
   };
   const dataRisk = await whyDataNeedsPerson(context, lrp, call.signal);
   if (dataRisk !== undefined) return await refuse(dataRisk);
+  const request = { ...(await policyOf(context, lrp, call.signal)), change: { image: newer.image } };
+  try {
+    await upgradeFor(context, lrp, { ...request, imageDigest: newer.digest }, call.signal);
+  } catch (error) {
+    if (!(error instanceof SkepError) || error.retryable) throw error;
+    return await refuse([error.message, error.hint].filter(Boolean).join('; '));
+  }
   if (lrp.watchImage?.rehearse === true) {
     const { state, name, text } = await demandRehearsal(context, call, {
       application: lrp.domain,
@@ -97,7 +105,6 @@ async function begin(context: ApiContext, { lrp, watch }: Watched, call: Call): 
     if (state === 'failed')
       return await refuse(`its test deployment failed (skep rehearsal show ${name}): ${text}`);
   }
-  const request = { ...(await policyOf(context, lrp, call.signal)), change: { image: newer.image } };
   // A job may have started while the cells were being queried.
   if (whyNotNow(context.replica.state, lrp) !== undefined) return false;
   // Record the replaced image first, so `skep up` never sees the new image without this entry.

@@ -56,7 +56,7 @@ function waysToOldApplication({ applications, clusterBackup }: ClusterState, nam
 
 function waysToOldData({ guid }: Rollout, from: number, volumes: readonly Volume[]): Way[] {
   const hasSnapshot = ({ sets }: Volume) =>
-    sets.some(({ kind, before }) => kind === 'snapshot' && before?.lrp === guid && before.from === from);
+    sets.some(({ before }) => before?.lrp === guid && before.from === from);
   if (volumes.length > 0 && volumes.every(hasSnapshot)) {
     const loses = 'data written since the update started';
     const command = ['rollback', guid, `${from}`, '--data'];

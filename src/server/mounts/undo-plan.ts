@@ -49,10 +49,7 @@ function volumesUsedBy(state: ClusterState, lrp: DesiredLrp): Volume[] {
 }
 
 const snapshotsOf = ({ sets }: Volume, lrp: DesiredLrp): Snapshot[] =>
-  sets.filter(
-    (set): set is Snapshot =>
-      set.kind === 'snapshot' && set.before?.lrp === lrp.guid && set.before.lrpEpoch === lrp.epoch,
-  );
+  sets.filter((set): set is Snapshot => set.before?.lrp === lrp.guid && set.before.lrpEpoch === lrp.epoch);
 
 /** Returns why a volume cannot have snapshots, or undefined if it can or support is unknown. */
 function whyNoSnapshots(state: ClusterState, { driver, home }: Volume): string | undefined {

@@ -21,6 +21,7 @@ import { joinedDirectories } from '../mounts/image-data.ts';
 import { askAboutBackups } from '../volumes/backup-asks.ts';
 import { decodeRecord, put } from '../write.ts';
 import { namesOf } from './plan.ts';
+import { upgradeCopies } from './postgres-upgrade.ts';
 import { changeRehearsal } from './records.ts';
 import { CopyReplaced, cloneStandbyCopies, copyPrimary } from './standby-data.ts';
 
@@ -70,6 +71,7 @@ export async function fillVolumes(context: ApiContext, call: Call, seen: Rehears
   const live = open.filter(({ from }) => from.how === 'copy' || from.how === 'snapshot');
   for (const [cellId, some] of Map.groupBy(live, ({ from }) => from.cellId))
     await fill(work, cellId, some, copy);
+  await upgradeCopies(context, call, rehearsal);
   await changeRehearsal(context, call, rehearsal, (stored) => ({
     next: { ...stored, phase: 'starting', since: context.clock.now() },
   }));

@@ -96,7 +96,10 @@ export async function planFor(
       randomName(rng),
     );
     const record = { ...fresh, startsEmpty: true };
-    return { record, copied: { name, id: record.id, from } };
+    const [upgrade] = [...(subject.upgrades ?? [])].flatMap(([service, { volume, postgres }]) =>
+      volume.id === source?.id ? { ...postgres, service } : [],
+    );
+    return { record, copied: { name, id: record.id, from, upgrade } };
   });
   await refuseUnplaced(context, draft, volumes, call);
   const copied = real.filter(({ id }) =>

@@ -17,6 +17,7 @@ import { lastLinesOf } from '../incidents/last-lines.ts';
 import { createLrp } from '../workloads/lrps.ts';
 import { decodeRecord, put } from '../write.ts';
 import { drillPassedText } from './failover-drill.ts';
+import { downtimeTexts } from './postgres-upgrade.ts';
 import { changeRehearsal, conclude } from './records.ts';
 
 export const logLimits = { lines: 50, bytes: 8_000 };
@@ -167,6 +168,7 @@ function passedText(rehearsal: Rehearsal, services: RehearsedService[]): string 
   };
   return [
     ...(backup ? [`the restored files match backup ${backup.id}`] : []),
+    ...downtimeTexts(rehearsal, services),
     ...named('completed', 'completed'),
     ...named('healthy', 'became healthy'),
     ...named('running', `kept running for ${spanOf(rehearsalLimits.steadyMs)}`),

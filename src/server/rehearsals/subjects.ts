@@ -15,6 +15,7 @@ import { askedFor } from '../applications/kept.ts';
 import { prepareFor } from '../applications/prepare-for.ts';
 import type { ComparedSecret } from '../applications/secrets.ts';
 import type { ApiContext, Call, HandlerInput } from '../context.ts';
+import type { PlannedUpgrade } from '../mounts/postgres-version.ts';
 import { readRevision } from '../records/applications.ts';
 
 export type ApplyRequest = HandlerInput<'planApplication'>['body'];
@@ -39,6 +40,8 @@ export interface Subject {
     readonly backups: ReadonlyMap<string, Backup | undefined>;
     readonly points?: ReadonlyMap<string, NonNullable<DataSource['point']> & Pick<DataSource, 'bytes'>>;
   };
+  /** PostgreSQL upgrades, by service GUID. */
+  readonly upgrades?: ReadonlyMap<string, PlannedUpgrade>;
   readonly notes: readonly string[];
 }
 
@@ -54,7 +57,12 @@ export async function requestedSubject(
   request: ApplyRequest,
   call: Call,
 ): Promise<Subject> {
-  const { state, target, services, secrets, volumes } = await prepareFor(context, name, request, call);
+  const { state, target, services, secrets, volumes, upgrades } = await prepareFor(
+    context,
+    name,
+    request,
+    call,
+  );
   const adopted = volumes.find(({ action }) => action === 'adopt');
   if (adopted !== undefined)
     throw new SkepError(
@@ -70,6 +78,7 @@ export async function requestedSubject(
     completed: new Set(unchanged.map((one) => one.name)),
     secrets,
     state,
+    upgrades,
     notes: volumes.flatMap((one) =>
       one.action === 'fill' || one.action === 'refill'
         ? `volume ${one.name} is not populated from ${one.folder}`

@@ -31,7 +31,7 @@ import { dataAtStake, imageDirectories, leavingNotes } from '../mounts/image-dat
 import { admitNewVolumes } from '../mounts/known.ts';
 import { movedMounts } from '../mounts/moved-mounts.ts';
 import { mountNotes } from '../mounts/notes.ts';
-import { snapshotOutlook } from '../mounts/undo-plan.ts';
+import { updateDataOutlook } from '../mounts/postgres-version.ts';
 import { deployedWriter, refuseSecondWriter } from '../mounts/writers.ts';
 import { admitService } from '../networking/admit-service.ts';
 import { outageHeadline } from '../outages/outage.ts';
@@ -39,6 +39,7 @@ import { awayEdgeWarnings } from '../routes/host-state.ts';
 import { endedJobWarnings } from '../schedules/inside.ts';
 import { passwordWarnings } from '../secrets/database-password.ts';
 import { drainWarnings } from '../updates/at-risk.ts';
+import { upgradeFor } from '../updates/begin-upgrade.ts';
 import { requestedUpdate } from '../updates/update-request.ts';
 import { leftOutBefore, taskBefore, taskName } from '../updates/update-task.ts';
 import { rolloutView } from '../views/rollouts.ts';
@@ -152,6 +153,7 @@ async function planUpdate(
   if (isDone) return { ...emptyPlan(`nothing would change: ${guid} is already up to date`), ...known };
 
   unfinishedTask(state, running, request.before !== undefined);
+  const upgrade = await upgradeFor(context, desired, { ...pinned, imageDigest }, call.signal);
   const before =
     request.before && taskBefore(state, next, taskName(state, guid, next.generation), request.before, now);
   const { stopFirst, noOverlap, canary } = request;
@@ -161,8 +163,8 @@ async function planUpdate(
     imageWarnings(context, state, desired, next, call.signal),
     dataAtStake(context, desired, call.signal),
   ]);
-  const { warnings: ofData, ...snapshots } = snapshotOutlook(state, desired, next);
-  const missed = movedMounts(guid, desired, next, imageDirectories(context, desired));
+  const { warnings: ofData, ...snapshots } = updateDataOutlook(state, desired, next, upgrade);
+  const missed = upgrade ? [] : movedMounts(guid, desired, next, imageDirectories(context, desired));
   const warnings = [
     ...missed.map(({ warning }) => warning),
     ...notes,

@@ -3,6 +3,7 @@
  * The definition keeps its number, as it does when the name is not pinned. So the restart keeps the data in `VOLUME`s,
  * and an instance that crashes later does not return to the older image.
  */
+import { messageOf } from '../../base/core/errors.ts';
 import type { Defined } from '../../model/definition.ts';
 import { type DesiredLrp, redefineLrp } from '../../model/desired-lrp.ts';
 import type { Millis } from '../../model/ids.ts';
@@ -11,6 +12,7 @@ import { definitionKey, desiredKey } from '../../store/core/keys.ts';
 import type { ApiContext } from '../context.ts';
 import { pinImage } from '../images/images.ts';
 import { asPinnedByUp } from '../images/sidecars.ts';
+import { checkPostgresVersion } from '../mounts/postgres-version.ts';
 import { put } from '../write.ts';
 
 type Container = Pick<Defined, 'image' | 'imageDigest' | 'pull'>;
@@ -31,7 +33,8 @@ export async function newestImages(
   const notes: string[] = [];
   const found = new Map<string, { readonly asked: DesiredLrp; readonly pins: Pins }>();
 
-  async function renew<T extends Container>({ guid, domain }: DesiredLrp, container: T): Promise<T> {
+  async function renew<T extends Container>(lrp: DesiredLrp, container: T): Promise<T> {
+    const { guid, domain } = lrp;
     const { image, imageDigest: old, pull } = container;
     if (pull !== 'always' || old === undefined) return container;
     const imageDigest = await pinImage(
@@ -42,6 +45,11 @@ export async function newestImages(
       signal,
     );
     if (imageDigest !== undefined && imageDigest !== old) {
+      const refusal = Object.is(container, lrp) && (await whyIncompatible(context, lrp, imageDigest, signal));
+      if (refusal) {
+        notes.push(`${guid} keeps its current version of ${image}. ${refusal}`);
+        return container;
+      }
       notes.push(`${guid} has a newer version of ${image}. Instances started from now on will use it.`);
       return { ...container, imageDigest };
     }
@@ -77,3 +85,11 @@ export async function newestImages(
     },
   };
 }
+
+/** A tag such as `postgres:latest` eventually moves to a major version that cannot read the data. */
+const whyIncompatible = (context: ApiContext, before: DesiredLrp, imageDigest: string, signal: AbortSignal) =>
+  checkPostgresVersion(
+    context,
+    { before, next: { ...before, imageDigest }, command: 'skep up' },
+    signal,
+  ).then(() => undefined, messageOf);

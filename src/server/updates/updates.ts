@@ -31,6 +31,7 @@ import { uniquesOf } from '../networking/service-refusals.ts';
 import { pauseFollowing } from '../records/gitops.ts';
 import { decodeRecord, put, putEvent, write } from '../write.ts';
 import { findAwaitedPorts } from './awaited-ports.ts';
+import { beginUpgrade, upgradeFor } from './begin-upgrade.ts';
 import { firstDefinition, newDefinition } from './definitions.ts';
 import { type PinnedRequest, type RequestedUpdate, requestedUpdate } from './update-request.ts';
 import { taskBefore, taskName } from './update-task.ts';
@@ -67,8 +68,21 @@ function mountsAfter(state: ClusterState, shown: DesiredLrp, { change, to }: Upd
   return { mounts: change?.mounts ?? mounts, sidecars: change?.sidecars ?? sidecars };
 }
 
-/** Starts an update whose image digest is already resolved. */
+/** Starts an update whose image digest is already resolved, or the PostgreSQL upgrade that it needs. */
 export async function beginUpdate(
+  context: ApiContext,
+  shown: DesiredLrp,
+  body: PinnedRequest,
+  call: Call,
+): Promise<RouteOutput<'startUpdate'>> {
+  const upgrade = await upgradeFor(context, shown, body, call.signal);
+  if (upgrade === undefined) return await beginRollout(context, shown, body, call);
+
+  if (body.service) await admitService(context, { ...shown, service: body.service }, shown, call.signal);
+  return await beginUpgrade(context, shown, body, upgrade, call);
+}
+
+async function beginRollout(
   context: ApiContext,
   shown: DesiredLrp,
   body: PinnedRequest,

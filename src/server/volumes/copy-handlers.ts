@@ -171,6 +171,8 @@ function cancelJob(volume: Volume, actor: string): Volume {
       `volume ${text} has already been restored`,
       `to switch back to the previous data: skep volume use ${text}`,
     );
+  if (job.kind === 'upgrade' && job.switched !== undefined)
+    throw refusal(`volume ${text} has already been upgraded`, `to go back: skep rollback ${job.lrp} --data`);
   if (job.kind === 'move' && job.switched !== undefined)
     throw refusal(
       `volume ${text} is already on ${job.to}`,

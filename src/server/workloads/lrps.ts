@@ -35,6 +35,7 @@ import { admitMounts, storageUniques } from '../mounts/admit.ts';
 import { newImageNotes } from '../mounts/image-data.ts';
 import { admitNewVolumes } from '../mounts/known.ts';
 import { mountNotes } from '../mounts/notes.ts';
+import { checkPostgresVersion } from '../mounts/postgres-version.ts';
 import { deployedWriter, refuseSecondWriter, withFormerWriters } from '../mounts/writers.ts';
 import { admitService } from '../networking/admit-service.ts';
 import { refuseReached, uniquesOf } from '../networking/service-refusals.ts';
@@ -71,7 +72,12 @@ function knownView({ figures }: ApiContext, state: ClusterState, desired: Desire
 const desireLrp: Handler<'desireLrp'> = async (context, { body }, call) => {
   refuseSecondWriter(await currentState(context, call.signal), body);
   await admitNewVolumes(context, body, undefined, call.signal);
-  const pin = () => pinImage(context, context.replica.state, undefined, body, call.signal);
+  const pin = async () => {
+    const imageDigest = await pinImage(context, context.replica.state, undefined, body, call.signal);
+    const change = { before: undefined, next: { ...body, imageDigest }, command: 'skep update' };
+    await checkPostgresVersion(context, change, call.signal);
+    return imageDigest;
+  };
   const sidecars = await pinSidecars(context, undefined, body, call.signal);
   return await createLrp(context, { ...body, ...sidecars }, pin, call);
 };

@@ -4,6 +4,7 @@ import type { Defined } from '../../model/definition.ts';
 import type { DesiredLrp } from '../../model/desired-lrp.ts';
 import type { CellId } from '../../model/ids.ts';
 import { fullImageName, imagesToRun } from '../../model/image-name.ts';
+import { upgradeImages } from '../../model/postgres-upgrade.ts';
 import type { VolumeId } from '../../model/volume-use.ts';
 import { lrpOf } from './definitions.ts';
 import { nextStartsOn } from './next-starts.ts';
@@ -69,7 +70,16 @@ export function imagesOfCell(state: ClusterState, cellId: CellId): string[] {
   const named = [...lrps, ...tasks, ...spares, ...nextStartsOn(state, cellId)]
     .filter((work) => work !== undefined)
     .flatMap(imagesToRun);
-  return [...new Set([...named, ...imagesForMove(state, coming)])];
+  return [...new Set([...named, ...imagesForMove(state, coming), ...imagesForUpgrades(state, cellId)])];
+}
+
+/** A PostgreSQL upgrade runs both versions before any instance has the new one. */
+function imagesForUpgrades(state: ClusterState, cellId: CellId): string[] {
+  const real = volumesOn(state, cellId).flatMap(({ job }) => (job?.kind === 'upgrade' ? job.postgres : []));
+  const rehearsed = [...state.rehearsals.values()]
+    .flatMap(({ value }) => (value.phase === 'copying' ? value.volumes : []))
+    .flatMap(({ from, upgrade }) => (upgrade && from?.cellId === cellId ? upgrade : []));
+  return [...real, ...rehearsed].flatMap(upgradeImages);
 }
 
 /** Returns the latest two definitions, the desired one and all running ones. */

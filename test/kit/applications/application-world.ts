@@ -12,6 +12,7 @@ import { packFrame } from '../../../src/api/cells/stream-frames.ts';
 import { type RouteInput, type RouteName, type RouteOutput, routes } from '../../../src/api/endpoints.ts';
 import type { HeldImage, ImageNews } from '../../../src/api/images/image-shapes.ts';
 import type { MirrorAsk } from '../../../src/api/mirror/protocol.ts';
+import type { BackupAsk } from '../../../src/api/volumes/backup-asks.ts';
 import type { KeptData } from '../../../src/api/volumes/kept-data.ts';
 import type { VolumeFile } from '../../../src/api/volumes/restore-points.ts';
 import type { InstanceActivity } from '../../../src/api/workloads/instance-activity.ts';
@@ -35,6 +36,7 @@ import {
 } from '../../../src/server/dispatcher/cell-instances.ts';
 import { follower } from '../../../src/server/gitops/loop.ts';
 import { operations } from '../../../src/server/http/operations.ts';
+import type { LeaderLoop } from '../../../src/server/leader-loop.ts';
 import { rehearser } from '../../../src/server/rehearsals/loop.ts';
 import { scheduleRunner } from '../../../src/server/schedules/loop.ts';
 import { preparer } from '../../../src/server/updates/preparer.ts';
@@ -139,6 +141,12 @@ export class ApplicationWorld {
   measureVolume: (() => number | Promise<number>) | undefined;
   /** The files that hosts report as changed in every volume. */
   changedFiles: readonly VolumeFile[] = [];
+  /** What the hosts report about each image's PostgreSQL server. */
+  postgresOf: (image: string) => HeldImage['postgres'] = () => undefined;
+  /** How the hosts respond to backup requests. Undefined leaves the default response. */
+  answerAboutBackups: (ask: BackupAsk) => unknown = () => undefined;
+  /** Further loops that each new leader runs. */
+  readonly loops: LeaderLoop[] = [];
   readonly git = new FakeGit();
   readonly #seen = new Set<string>();
   readonly #context: ApiContext;
@@ -217,7 +225,8 @@ export class ApplicationWorld {
 
   async #measure(request: Parameters<Dispatcher['openStream']>[1]) {
     const ask = request.kind === 'volume' && request.ask.action === 'backup' ? request.ask.backup : undefined;
-    if (ask?.action !== 'measure' || this.measureVolume === undefined) return undefined;
+    if (ask?.action !== 'measure' || this.measureVolume === undefined)
+      return ask && (await this.answerAboutBackups(ask));
     const bytes = await this.measureVolume();
     return { sets: ask.volumes.map(() => ({ bytes, canSnapshot: false })), freeBytes: 0, totalBytes: 0 };
   }
@@ -239,6 +248,7 @@ export class ApplicationWorld {
         entrypoint: [],
         hasPorts: this.imagePorts.has(image),
         hasHealthcheck: this.checkedImages.has(image),
+        postgres: this.postgresOf(image),
         volumes,
         platform,
       }
@@ -324,6 +334,7 @@ export class ApplicationWorld {
     void imageWatcher.run(this.#context, signal);
     void rehearser.run(this.#context, signal);
     void follower.run(this.#context, signal);
+    for (const loop of this.loops) void loop.run(this.#context, signal);
   }
 
   /** Calls a handler as the HTTP server would. */

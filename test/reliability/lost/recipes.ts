@@ -42,9 +42,9 @@ const readGuide = (name: string): string =>
 const psql = (service: string, text: string): Promise<string> =>
   must(laptop, `skep exec ${service} -- psql -U postgres -Atc '${text}'`);
 
-/** Debian has one major version of PostgreSQL, so the upgrade goes to another tag of it. */
+/** Debian has one major version of PostgreSQL, so the upgrade goes to the same one, labelled as a later version. */
 async function followDatabaseGuide(notes: Notes): Promise<void> {
-  const [dump = '', staging = '', stop = '', load = ''] = blocksOf('sh', readGuide('databases'));
+  const [dump = '', staging = '', upgrade = '', back = ''] = blocksOf('sh', readGuide('databases'));
   const run = async (block: string): Promise<void> => {
     for (const command of block.trim().split('\n')) await type(notes, command);
   };
@@ -55,18 +55,18 @@ async function followDatabaseGuide(notes: Notes): Promise<void> {
   notes.holds('staging has the order', (await psql('staging_db', 'TABLE orders')) === '1\n');
   await type(notes, 'skep down staging --yes');
 
-  const image = 'skep-test/postgres:17';
-  await must('h1', `docker tag ${imageOf('postgres')} ${image} && skep image push ${image}`);
-  await run(stop);
-  await type(
-    notes,
-    `sed -i.old -e '/^  db:/,$s|${imageOf('postgres')}|${image}|' -e 's/data:/data17:/' compose.yaml`,
-  );
-  await run(load);
+  const image = 'skep-test/postgres:next';
+  const container = `$(docker create ${imageOf('postgres')})`;
+  await must('h1', `docker commit -c 'ENV PG_MAJOR=99' ${container} ${image} && skep image push ${image}`);
+  await type(notes, `sed -i.old '/^  db:/,$s|${imageOf('postgres')}|${image}|' compose.yaml`);
+  const { code, output } = await attempt(notes, 'skep up --yes');
+  notes.holds('changing only the image is refused', code === 4 && output.includes('--upgrade-postgres'));
+  await run(upgrade);
   await checkShop(notes, 'h1', 'after the upgrade', 1);
   await waitForProtection();
 
-  await type(notes, 'mv compose.yaml.old compose.yaml && skep up --yes && skep volume rm shop/data17 --yes');
+  await run(back);
+  await type(notes, 'mv compose.yaml.old compose.yaml');
   await checkShop(notes, 'h1', 'after going back', 1);
   await waitForProtection();
 }

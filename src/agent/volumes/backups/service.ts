@@ -39,11 +39,17 @@ type DoubtOwners = (path: string) => Promise<string | undefined>;
 /** These actions stream their data instead of returning JSON. */
 const streamingActions: readonly BackupAsk['action'][] = ['export', 'exportCopy', 'download'];
 
+export type PostgresAnswers = (
+  work: Work,
+  ask: AskOf<'findPostgres' | 'upgradePostgres'>,
+) => Promise<unknown>;
+
 export class BackupService implements StreamService<BackupAsk> {
   readonly #cell: BackupCell;
   readonly #tools: BackupTools | undefined;
   readonly #imageFiles: ImageFiles | undefined;
   readonly #doubtOwners: DoubtOwners | undefined;
+  readonly #postgres: PostgresAnswers | undefined;
   readonly #turns = new Map<string, Limit>();
   /**
    * Listings need no lock, but are limited because each restic process takes a second and 60 MB to check the password.
@@ -56,7 +62,9 @@ export class BackupService implements StreamService<BackupAsk> {
     tools: BackupTools | undefined,
     imageFiles: ImageFiles | undefined,
     doubtOwners?: DoubtOwners,
+    postgres?: PostgresAnswers,
   ) {
+    this.#postgres = postgres;
     this.#doubtOwners = doubtOwners;
     this.#cell = cell;
     this.#tools = tools;
@@ -134,6 +142,10 @@ export class BackupService implements StreamService<BackupAsk> {
         return measure(work, ask);
       case 'copyVolumes':
         return copyVolumes(work, ask);
+      case 'findPostgres':
+      case 'upgradePostgres':
+        if (this.#postgres !== undefined) return this.#postgres(work, ask);
+        throw new SkepError('InvalidConfig', 'this host cannot read PostgreSQL data');
       case 'cloneCopies':
         return cloneCopies(work, ask);
       case 'listFiles':

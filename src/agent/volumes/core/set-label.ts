@@ -47,6 +47,8 @@ export const setLabelSchema = z.object({
   directoryId: z.string().optional(),
   /** Marks a former follower whose files were modified externally. Only an operator can activate or remove it. */
   isAltered: z.boolean().optional(),
+  /** Containers of a PostgreSQL upgrade may be running on it. */
+  isUpgrading: z.boolean().optional(),
   writtenBy: z.array(diskWriterSchema).optional(),
   /** When this file was written, in ms since 1970. Renaming the volume does not change it. */
   at: z.number(),

@@ -31,13 +31,14 @@ export type Stamp = Partial<
     | 'directoryId'
     | 'isAltered'
     | 'isComposeOwned'
+    | 'isUpgrading'
   >
 >;
 
 /** Whether a label update preserves the timestamp, which users rely on to choose between copies. */
 export const keepsAge = (stamp: Stamp): boolean =>
   Object.keys(stamp).every((key) =>
-    ['domain', 'name', 'filling', 'writtenBy', 'isComposeOwned'].includes(key),
+    ['domain', 'name', 'filling', 'writtenBy', 'isComposeOwned', 'isUpgrading'].includes(key),
   );
 
 /** Whether the active copy's volume name differs from the one in the restored store. */

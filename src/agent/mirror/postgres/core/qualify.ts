@@ -17,7 +17,7 @@ const supportedExtensions = new Set(
   postgis_tiger_geocoder postgis_topology address_standardizer`.split(/\s+/),
 );
 
-const serverFiles = new Set([
+export const serverFiles: ReadonlySet<string> = new Set([
   ...configFiles,
   ...`PG_VERSION backup_label.old base current_logfiles global log pg_commit_ts pg_dynshmem pg_logical pg_multixact
   pg_notify pg_replslot pg_serial pg_snapshots pg_stat pg_stat_tmp pg_subtrans pg_tblspc pg_twophase pg_wal pg_xact
