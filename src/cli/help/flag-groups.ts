@@ -31,7 +31,8 @@ const routes: Groups = {
 
 const up: Groups = {
   'Previewing and testing': 'check plan rehearse keep pause-limit',
-  'Existing containers and data': 'refill take-over from with alone adopt empty delete-data snapshot upgrade-postgres',
+  'Existing containers and data':
+    'refill take-over from with alone adopt empty delete-data snapshot upgrade-postgres',
 };
 
 const volumeBackups: Groups = {

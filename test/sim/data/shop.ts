@@ -61,6 +61,7 @@ export class Shop {
     if (hasFailover) shop.file.failover = { maxLossMs };
     for (const host of hasCache ? cluster.hosts : []) host.imageVolumes = new SimImageVolumes(host.engine);
     for (const { disk } of hasPoints ? cluster.hosts : []) {
+      if (disk === undefined) throw new Error('restore points need hosts with disks');
       disk.points = fakePointDirectories(disk.folders);
       disk.folders.state.canSnapshot = true;
     }

@@ -219,6 +219,7 @@ export function needsOfSpec(spec: ApplicationSpec, volumes: ReadonlySet<string>)
     name: 'own',
     services: each(ofService),
     volumes: each(ofVolume),
+    restorePoints: 'own',
     failover: 'own',
     routes: each(ofRoute),
     secrets: each(({ kind, name }) => need(kind)(name)),
