@@ -121,7 +121,6 @@ export async function runCell(
     spoolDirectory: join(config.dataDir, 'spool'),
     secretsDirectory: secretDirectory(config, () => cell.status().engine.remappedTo),
     ...mounts,
-    findPostgresData,
     backupTools: backupTools(context, images.imageCopies.engine),
     stepHost: stepsOf(config.dataDir, engine, engineOptions),
     ...measuringParts(context, mounts.volumeDirectories, usage, signal),
@@ -187,6 +186,7 @@ function mountParts({ config, clock, log }: AgentContext, live: Reloadable) {
   return {
     volumeDirectories: folders,
     pointDirectories: pointDirectories(folders.root, clock),
+    findPostgresData,
     watchdog: hostWatchdog({
       notes: secretDirectory({ socket: config.socket, dataDir: join(dataDir, 'watchdog') }),
       async program() {

@@ -57,7 +57,7 @@ export const pointRow = (
   application,
   volumes: volumes.map(({ name }) => name),
   revision,
-  bytes: volumes.reduce((sum, { bytes = 0 }) => sum + bytes, 0),
+  bytes: volumes.reduce((sum, { bytes }) => sum + bytes, 0),
   host: cellId,
   problem: problem ?? (lacks.length === 0 ? undefined : `does not include ${lacks.join(', ')}`),
 });

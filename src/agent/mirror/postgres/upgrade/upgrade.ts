@@ -127,9 +127,13 @@ class Upgrade {
       owner: { uid: uid - root.uid, gid: gid - root.gid },
       old: { kind: 'folder', source, target: scripts.roots.old, isReadOnly: false },
     } as const;
-    return await volumes.using(volume.data, () =>
-      work(setup).finally(() => removeUpgradeContainers(this.#cell, volume.data)),
-    );
+    return await volumes.using(volume.data, async () => {
+      try {
+        return await work(setup);
+      } finally {
+        await removeUpgradeContainers(this.#cell, volume.data);
+      }
+    });
   }
 
   /** Returns `shared_preload_libraries`. */
