@@ -27,6 +27,7 @@ import { meshUpkeepRow } from './mesh/host-add.ts';
 import { meshRow } from './mesh/rows.ts';
 import { mirrorOperations } from './mirror/operations.ts';
 import { mirrorFaultRows } from './mirror/random-faults.ts';
+import { pointsInPools, pointsOnExt4 } from './points/rows.ts';
 import { loopFileCuts, loopFileKernels, loopFileLatency } from './pool/loop-file.ts';
 import { poolOperations } from './pool/operations.ts';
 import { wordpressInPool } from './pool/wordpress.ts';
@@ -196,7 +197,13 @@ export const rows: readonly ListedRow[] = [
   ),
   ...on(testbeds.ownHosts, [...mirrorFaultRows, manyHostsRow]),
   ...on({ ...testbeds.ownVm, quietHosts: [] }, [meshVmRow, ...loopFileKernels]),
-  ...on(testbeds.ownBareHosts, [...loopFileCuts, wordpressInPool, poolOperations]),
+  ...on(testbeds.ownBareHosts, [
+    ...loopFileCuts,
+    wordpressInPool,
+    poolOperations,
+    pointsOnExt4,
+    pointsInPools,
+  ]),
   ...on(testbeds.thisMachine, [loopFileLatency]),
   ...on(testbeds.thisMachine, [resticRow, podman4, podman5, containerdStore, longRunRow]),
 ];

@@ -48,7 +48,7 @@ export class Application {
 
   async startWriting(): Promise<void> {
     await must(laptop, `rm -f ${this.#directory}/stop`);
-    this.#writer = this.#runClient('write', 3 * 3_600_000);
+    this.#writer = this.#runClient('write', { timeoutMs: 3 * 3_600_000 });
     // stopWriting reports the error.
     this.#writer.catch(() => undefined);
   }
@@ -71,14 +71,24 @@ export class Application {
     });
   }
 
-  /** @param failures the times of all host failures since the deployment */
-  async check(failures: readonly number[] = []): Promise<Verdict> {
-    return judgeWrites(JSON.parse(await this.#runClient('inspect')) as Observed[], failures);
+  async deleteOldest(): Promise<void> {
+    await this.#runClient('delete');
   }
 
-  async #runClient(action: string, timeoutMs = 900_000): Promise<string> {
+  /**
+   * @param failures the times of all host failures and restores since the deployment
+   * @param origin the address of a copy to check instead
+   */
+  async check(failures: readonly number[] = [], origin?: string): Promise<Verdict> {
+    return judgeWrites(JSON.parse(await this.#runClient('inspect', { origin })) as Observed[], failures);
+  }
+
+  async #runClient(
+    action: string,
+    { timeoutMs = 900_000, origin }: { timeoutMs?: number; origin?: string | undefined } = {},
+  ): Promise<string> {
     const { site } = projects[this.name];
-    const origins = hosts.map((host) => `http://${addressOf(host)}:${this.#port}`);
+    const origins = origin ? [origin] : hosts.map((host) => `http://${addressOf(host)}:${this.#port}`);
     const words = [
       process.execPath,
       `${import.meta.dirname}/client.ts`,

@@ -1,5 +1,5 @@
 /**
- * `client.ts set-up|write|inspect wordpress|gitea DIRECTORY ORIGIN…` runs on the rig's laptop, and keeps its ledger
+ * `client.ts set-up|write|delete|inspect wordpress|gitea DIRECTORY ORIGIN…` runs on the rig's laptop, and keeps its ledger
  * and credentials in DIRECTORY. It moves on to the next origin after an error.
  */
 import { appendFileSync, existsSync, readFileSync, writeFileSync } from 'node:fs';
@@ -30,13 +30,15 @@ async function attempt<T>(request: (origin: string) => Promise<T>): Promise<T> {
   }
 }
 
+const readCredentials = () => JSON.parse(readFileSync(credentialsFile, 'utf8')) as Credentials;
+
 async function setUp(origin: string): Promise<void> {
   writeFileSync(credentialsFile, JSON.stringify(await site.setUp(origin)));
 }
 
 /** Sends one write at a time, so that the ledger has the order in which the application stored them. */
 async function writeUntilStopped(): Promise<void> {
-  const credentials = JSON.parse(readFileSync(credentialsFile, 'utf8')) as Credentials;
+  const credentials = readCredentials();
 
   for (;;)
     for (const kind of site.kinds) {
@@ -65,4 +67,5 @@ async function inspect(origin: string): Promise<void> {
 }
 
 if (action === 'write') await writeUntilStopped();
+else if (action === 'delete') await site.deleteOldest(origins[0] ?? '', readCredentials());
 else await eventually(`${siteName} responds`, () => attempt(action === 'set-up' ? setUp : inspect));

@@ -11,6 +11,7 @@ import {
   download,
   formWithFile,
   listAll,
+  remove,
   requestTimeoutMs,
   type Site,
   send,
@@ -85,6 +86,14 @@ export const gitea: Site = {
 
     const body = formWithFile('attachment', id);
     return callApi(`${repository(origin)}/issues/1/assets`, { method: 'POST', headers, body });
+  },
+
+  async deleteOldest(origin, headers) {
+    const issues = `${repository(origin)}/issues`;
+    for (const { id } of (await callApi<{ id: number }[]>(`${issues}/1/assets`)).slice(0, 3))
+      await remove(`${issues}/1/assets/${id}`, headers);
+    // The first issue holds the attachments.
+    for (const number of [2, 3]) await remove(`${issues}/${number}`, headers);
   },
 
   async inspect(origin) {

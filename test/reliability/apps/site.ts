@@ -6,6 +6,8 @@ export interface Site {
   /** Completes the installation, and returns the headers that authenticate writes. Safe to repeat. */
   setUp(origin: string): Promise<Credentials>;
   write(origin: string, credentials: Credentials, write: Write): Promise<unknown>;
+  /** Deletes the oldest rows and uploads, as a careless admin would. */
+  deleteOldest(origin: string, credentials: Credentials): Promise<void>;
   /** Reads the application's lists as a visitor, and returns a function that looks up one write. */
   inspect(origin: string): Promise<(write: Write) => Promise<State>>;
 }
@@ -25,6 +27,11 @@ export function formWithFile(field: string, id: string): FormData {
 
 export const send = (url: string, init: RequestInit = {}): Promise<Response> =>
   fetch(url, { redirect: 'manual', signal: AbortSignal.timeout(requestTimeoutMs), ...init });
+
+export async function remove(url: string, headers: Credentials): Promise<void> {
+  const response = await send(url, { method: 'DELETE', headers });
+  if (!response.ok) throw new Error(`${url}: ${response.status} ${(await response.text()).slice(0, 300)}`);
+}
 
 export async function callApi<T>(url: string, init?: RequestInit): Promise<T> {
   const response = await send(url, init);

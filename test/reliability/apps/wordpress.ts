@@ -6,6 +6,7 @@ import {
   download,
   formWithFile,
   listAll,
+  remove,
   type Site,
   send,
   stateOf,
@@ -61,6 +62,12 @@ export const wordpress: Site = {
 
     const body = new URLSearchParams({ slug: id, title: id, content: contentOf(id), status: 'publish' });
     return callApi(api(origin, 'posts'), { method: 'POST', headers, body });
+  },
+
+  async deleteOldest(origin, headers) {
+    for (const path of ['posts', 'media'])
+      for (const { id } of await callApi<{ id: number }[]>(api(origin, `${path}&order=asc&per_page=3`)))
+        await remove(api(origin, `${path}/${id}&force=true`), headers);
   },
 
   async inspect(origin) {

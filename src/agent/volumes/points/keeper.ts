@@ -16,8 +16,6 @@ import type { PointStore } from './store.ts';
 const tidyEveryMs = 5_000;
 /** How often the host asks the servers again for the same copies. */
 const askEveryMs = 25_000;
-/** A large first copy may be overtaken by syncs. It is resumed this often before the time limit applies. */
-const firstTries = 3;
 
 type Cell = Pick<CellContext, 'clock' | 'rng' | 'log' | 'signal'> & {
   readonly config: Pick<CellContext['config'], 'cellId'>;
@@ -28,14 +26,13 @@ type Cell = Pick<CellContext, 'clock' | 'rng' | 'log' | 'signal'> & {
 /** The last attempt to extend a series. */
 interface Attempt {
   readonly application: string;
-  readonly count: number;
   /** The instant that it tried to keep. */
   readonly at: number;
   /** In monotonic time. */
   readonly endedAt: number;
   readonly restMs: number;
   readonly failure?: PointSummary['limit'];
-  /** The files of an unfinished first point. */
+  /** The files of a first point that a sync interrupted, which the next attempt continues. */
   readonly draftId?: string | undefined;
 }
 
@@ -161,15 +158,14 @@ export class PointKeeper {
         log.warn('volume.point_not_made', { application, reason: messageOf(error) });
     }
 
-    const [endedAt, count] = [clock.monotonic(), (last?.count ?? 0) + 1];
+    const endedAt = clock.monotonic();
     const isFirstCopy = previous === undefined && plan.pauseLimitMs === undefined;
     const draftId = isFirstCopy && failure === 'failure' ? id : undefined;
     if (draftId === undefined) store.release(id);
     if (last?.draftId !== undefined) store.release(last.draftId);
 
-    const tookMs = isFirstCopy && count <= firstTries ? 0 : endedAt - startedAt;
-    const restMs = restAfterPoint({ tookMs, pausedMs }, seriesCount);
-    this.#attempts.set(series, { application, count, at, endedAt, restMs, failure, draftId });
+    const restMs = restAfterPoint({ tookMs: endedAt - startedAt, pausedMs }, seriesCount);
+    this.#attempts.set(series, { application, at, endedAt, restMs, failure, draftId });
   }
 
   async #summarize(): Promise<void> {
