@@ -39,6 +39,7 @@ rollback_skep() {
   commit_run
   drop_bindings
   drop_fence_filters
+  case $RELEASE in 0.5.*) find_volumes && delete_restore_points ;; esac
   forget_release "$now"
   # These releases cannot read the records that 0.6 has written, so a second rollback must not reach them.
   case $now in 0.6.*) drop_lines "$HISTORY" -E '^0\.[1-4]\.' ;; esac

@@ -72,6 +72,7 @@ announce_removal() {
   fi
   if [ -d "$(network_folder)" ]; then echo '  service DNS names, addresses and networks'; fi
   if [ -s "$(mesh_folder)/interface" ]; then echo '  the mesh interface'; fi
+  if has_restore_points; then echo '  the restore points on this host'; fi
   if keeps_firewall; then echo "  Skep's rules in ufw or firewalld"; fi
   if [ -n "$PURGE" ]; then
     echo "  all data in: $(data_folder), $(dirname "$CONFIG"), $(dirname "$LOG")"
@@ -169,6 +170,7 @@ remove_program() {
       write_file "$SELF" "$STATE/install.sh"
       AGAIN="sh $STATE/install.sh"
     fi
+    delete_restore_points
     remove_but_volumes "$OPT"
     rm -rf "$RELEASES" "$ROOT/var/cache/skep-host-add"
     rm -f "$STATE/started" "$STATE/undo" "$HISTORY"

@@ -56,6 +56,15 @@ return_to_docker() {
   if [ -d "$moved" ] && [ -L "$original" ] && [ ! -e "$original" ]; then rm -- "$original" && move_file "$moved" "$original"; fi
 }
 
+# Only a running agent of this release expires restore points, or deletes them when the disk fills up.
+delete_restore_points() {
+  printf '%s\n' "$VOLUME_ROOTS" | while IFS= read -r root; do rm -rf -- "${root:?}/.points"; done
+}
+
+has_restore_points() {
+  [ -n "$(printf '%s\n' "$VOLUME_ROOTS" | while IFS= read -r root; do ls "$root/.points" 2>/dev/null || true; done)" ]
+}
+
 has_volumes() { [ -n "$(volume_sets)" ] || has_pool; }
 
 list_volumes() {

@@ -23,6 +23,7 @@ const host: PoolFacts = {
   fileBytes: 0,
   reservedBytes: 0,
   usedBytes: 0,
+  pointBytes: 0,
   device: blank,
   hasXfsTools: true,
   volumes: [],
@@ -37,6 +38,7 @@ type Case = [string, Partial<PoolFacts>, PoolRequest, string];
 describe('planPool', () => {
   test.each<Case>([
     ['a file that leaves exactly 20% free', {}, size(50), 'ms longer'],
+    ['a file in the space of restore points', { pointBytes: 10 * gb }, size(60), 'delete the restore points'],
     ['growth, counting only the added space', inFile, size(60), 'from 10G to 60G'],
     ['the same size on a full disk', { ...inFile, ...fullDisk }, size(10), 'keep the pool'],
     ['an empty device', {}, sdb, 'format /dev/sdb'],

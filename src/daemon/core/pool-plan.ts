@@ -31,6 +31,8 @@ export interface PoolFacts {
   readonly fileBytes: number;
   readonly reservedBytes: number;
   readonly usedBytes: number;
+  /** The restore points outside the pool, which are deleted to make room for it. */
+  readonly pointBytes: number;
   /** Undefined unless the requested path is a block device. */
   readonly device: DeviceFacts | undefined;
   readonly hasXfsTools: boolean;
@@ -60,6 +62,7 @@ export function planPool(facts: PoolFacts, request: PoolRequest): string[] {
   const mirrors = users.filter(({ role }) => role === 'mirror').map(({ volume }) => volume);
   const steps = [
     !facts.hasXfsTools && 'install xfsprogs',
+    facts.pointBytes > 0 && `delete the restore points on this host (${formatBytes(facts.pointBytes)})`,
     storage,
     volumes.length > 0 && `copy ${someOf(volumes, 10)} into the pool (${formatBytes(volumeBytes)})`,
     services.length > 0 && `stop ${someOf(services, 10)} while the last changes are copied and verified`,
@@ -72,7 +75,8 @@ export function planPool(facts: PoolFacts, request: PoolRequest): string[] {
   return steps.filter((step) => step !== false);
 }
 
-function planFile({ host, file, record, disk, fileBytes, reservedBytes }: PoolFacts, bytes: number): string {
+function planFile(facts: PoolFacts, bytes: number): string {
+  const { host, file, record, disk, fileBytes, reservedBytes, pointBytes } = facts;
   if (record?.isActive && record.device !== undefined)
     throw invalidState(
       `the pool of ${host} is on a device`,
@@ -89,7 +93,7 @@ function planFile({ host, file, record, disk, fileBytes, reservedBytes }: PoolFa
       'use a spare disk with --device',
     );
 
-  const maxBytes = reservedBytes + disk.freeBytes - minFreeShare * disk.totalBytes;
+  const maxBytes = reservedBytes + pointBytes + disk.freeBytes - minFreeShare * disk.totalBytes;
   if (bytes > Math.max(maxBytes, reservedBytes))
     throw invalidState(
       `a pool of ${formatBytes(bytes)} would leave less than 20% of the disk free`,

@@ -18,6 +18,7 @@ export async function inspectHost(host: PoolHost, request: PoolRequest): Promise
   let volumeBytes = 0;
   for (const { path } of sources) volumeBytes += await host.volumes().sizeAt(path, { signal });
 
+  const hasPoints = !record?.isActive && existsSync(host.points);
   const { bavail, blocks, bsize } = statfsSync(dirname(root));
   const types = await run('findmnt', '--noheadings', '--output=FSTYPE', '--target', dirname(root));
   const pool = record?.isActive ? await host.volumes().disk() : undefined;
@@ -30,6 +31,7 @@ export async function inspectHost(host: PoolHost, request: PoolRequest): Promise
     fileBytes: stats?.size ?? 0,
     reservedBytes: (stats?.blocks ?? 0) * 512,
     usedBytes: pool === undefined ? 0 : pool.totalBytes - pool.freeBytes,
+    pointBytes: hasPoints ? await host.volumes().sizeAt(host.points, { signal }) : 0,
     device: 'device' in request ? await inspectDevice(request.device) : undefined,
     hasXfsTools: await succeeds(run('mkfs.xfs', '-V')),
     volumes: [...new Set(sources.map(({ volume }) => volume))].sort(),

@@ -2,6 +2,7 @@
 
 import { existsSync, readFileSync } from 'node:fs';
 import { join, resolve } from 'node:path';
+import { pointsName } from '../../agent/host/point-directories.ts';
 import { inferPoolRecord } from '../../agent/host/pool-status.ts';
 import { volumeDirectories } from '../../agent/host/volume-directories.ts';
 import type { VolumeDirectories } from '../../agent/volumes/directories.ts';
@@ -28,6 +29,7 @@ export class PoolHost {
   /** Where the pool is mounted while it is being filled. */
   readonly staging: string;
   readonly recordPath: string;
+  readonly points: string;
   #inferred: PoolRecord | undefined;
 
   constructor(config: AgentConfig, signal: AbortSignal, report: (line: string) => void) {
@@ -40,6 +42,7 @@ export class PoolHost {
     this.file = file;
     this.originals = originals;
     this.staging = join(this.directory, 'staging');
+    this.points = join(this.root, pointsName);
     this.recordPath = join(config.dataDir, poolRecordName);
   }
 

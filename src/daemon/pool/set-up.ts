@@ -27,6 +27,7 @@ export async function setUpPool(host: PoolHost, facts: PoolFacts, request: PoolR
     if (facts.volumes.length > 0) await moveIn(host, host.root);
   } else {
     host.report('creating the pool');
+    await rm(host.points, { recursive: true, force: true, maxRetries: 3 });
     await markVolumeDirectory(host);
     await installUnit(host, await stagePool(host, request));
     await moveIn(host, host.staging);

@@ -24,7 +24,7 @@ export async function listSources(host: PoolHost): Promise<Source[]> {
 
   const volumes = host.volumes();
   const sources: Source[] = [];
-  // Restore points would lengthen the downtime, so they stay with the originals.
+  // Restore points would lengthen the downtime, so they do not move.
   for (const { name: id } of entries.filter((entry) => entry.isDirectory() && entry.name !== pointsName)) {
     const label = drawnIdSchema.safeParse(id).success ? await volumes.read(id) : undefined;
     // A Docker volume stays where it is if Compose uses it, or may use it again because it is only an old copy.

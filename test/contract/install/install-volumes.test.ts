@@ -13,15 +13,17 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { expect, onTestFinished, test } from 'vitest';
+import { pointsName } from '../../../src/agent/host/point-directories.ts';
 import { volumeDirectories } from '../../../src/agent/host/volume-directories.ts';
 import { systemClock } from '../../../src/base/node/system-clock.ts';
 
 const parts = fileURLToPath(new URL('../../../packaging/install', import.meta.url));
-const script = `
+const definitions = `
 . "$PARTS/disk.sh"; . "$PARTS/volumes.sh"; . "$PARTS/storage.sh"; . "$PARTS/uninstall.sh"
 OPT=$DATA-opt
 data_folder() { printf '%s' "$DATA"; }
-step() { :; }; step_ok() { :; }; change() { :; }; reload_units() { :; }
+step() { :; }; step_ok() { :; }; change() { :; }; reload_units() { :; }`;
+const script = `${definitions}
 find_volumes; announce_volumes; ask_about_volumes; remove_data`;
 
 test.each([
@@ -186,4 +188,20 @@ test.each([
   const said = execFileSync('sh', ['-euc', script], { env, stdio: 'pipe' }).toString();
   expect(said).toContain(`shop/db  ${root}/docker/skep-volumes/s1`);
   expect(readdirSync(DELETE_VOLUMES ? path : folders.pathOf('s1'))).toEqual(['rows']);
+});
+
+test('deletes the restore points in a custom volume directory, and keeps its volumes', async () => {
+  const root = mkdtempSync(join(tmpdir(), 'skep-points-'));
+  onTestFinished(() => rmSync(root, { recursive: true }));
+  const [data, disk] = [join(root, 'data'), join(root, 'a disk')];
+  mkdirSync(data);
+  const folders = volumeDirectories({ dataDir: data, volumeDir: disk, clock: systemClock });
+  await folders.begin({ id: 's1', volumeId: 'v1', domain: 'shop', name: 'db', epoch: 1 });
+  mkdirSync(join(disk, pointsName, 'rp-12345678'), { recursive: true });
+
+  const steps = `${definitions}
+    find_volumes; has_restore_points; delete_restore_points; ! has_restore_points`;
+  const env = { PATH: process.env['PATH'], PARTS: parts, DATA: data, CONFIG: `${root}/etc/a` };
+  execFileSync('sh', ['-euc', steps], { env, stdio: 'pipe' });
+  expect([existsSync(join(disk, pointsName)), existsSync(folders.pathOf('s1'))]).toEqual([false, true]);
 });
