@@ -31,6 +31,7 @@ import { pointsInPools, pointsOnExt4 } from './points/rows.ts';
 import { loopFileCuts, loopFileKernels, loopFileLatency } from './pool/loop-file.ts';
 import { poolOperations } from './pool/operations.ts';
 import { wordpressInPool } from './pool/wordpress.ts';
+import { pointSpeed } from './points/speed.ts';
 import { drillRow } from './rehearsals/drill.ts';
 import { rehearsalRow } from './rehearsals/migration.ts';
 import { closedPortsRow, rentedHostsRow } from './rented/rows.ts';
@@ -203,6 +204,7 @@ export const rows: readonly ListedRow[] = [
     poolOperations,
     pointsOnExt4,
     pointsInPools,
+    pointSpeed,
   ]),
   ...on(testbeds.thisMachine, [loopFileLatency]),
   ...on(testbeds.thisMachine, [resticRow, podman4, podman5, containerdStore, longRunRow]),

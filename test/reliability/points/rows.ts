@@ -9,6 +9,7 @@ import type { Notes } from '../notes.ts';
 import { hosts, makeHosts } from '../upkeep/world.ts';
 import { cutPowerAtEachStep, fillStandbyDisk } from './faults.ts';
 import { type Mistake, makeMistake, restoreInPlace, undoMistake, volumesOf } from './mistakes.ts';
+import { useStagingCopy } from './staging.ts';
 
 const noticedAfterMs = 10 * 60_000;
 
@@ -50,6 +51,7 @@ async function goBack(notes: Notes, blog: Application, gitea: Application): Prom
   const mistakes = await makeMistakes(notes, [blog, gitea]);
   await noticeLater(mistakes);
   for (const mistake of mistakes) await undoMistake(notes, mistake);
+  await useStagingCopy(notes);
 
   await fillStandbyDisk(notes, blog);
   await blog.stopWriting();

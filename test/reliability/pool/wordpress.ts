@@ -33,6 +33,8 @@ export const wordpressInPool: Playable = {
   outcome: 'Sync and backup pauses shrink to a tenth or less, and only the failover loses writes',
   headline: /pause in the pool/,
   async play(notes) {
+    await makeHosts(hosts.length, poolRig);
+    await addHosts(notes, hosts);
     const blog = await deployLargeBlog(notes);
     await blog.startWriting();
     const onExt4 = await measurePauses(
@@ -68,10 +70,7 @@ export const wordpressInPool: Playable = {
   },
 };
 
-async function deployLargeBlog(notes: Notes): Promise<Application> {
-  await makeHosts(hosts.length, poolRig);
-  await addHosts(notes, hosts);
-
+export async function deployLargeBlog(notes: Notes): Promise<Application> {
   const blog = new Application('wordpress');
   await blog.prepare();
   await must(laptop, `sed -i 's/^FAILOVER=.*/FAILOVER=${maxLossMs / 60_000}m/' wordpress/.env`);
@@ -92,14 +91,17 @@ async function deployLargeBlog(notes: Notes): Promise<Application> {
   return blog;
 }
 
-async function runWhenIdle(notes: Notes, command: string): Promise<void> {
+/** Returns how long the command took. */
+export async function runWhenIdle(notes: Notes, command: string): Promise<number> {
   await poll('no job is running', async () => {
     if ((await listVolumes(laptop)).some(({ job }) => job !== undefined)) throw new Error('a volume is busy');
   });
 
   const startedAt = Date.now();
   await type(notes, command);
-  notes.say(`took ${Math.round((Date.now() - startedAt) / 1_000)} s`);
+  const tookMs = Date.now() - startedAt;
+  notes.say(`took ${Math.round(tookMs / 1_000)} s`);
+  return tookMs;
 }
 
 async function measurePauses(
