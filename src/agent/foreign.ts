@@ -26,6 +26,8 @@ export interface EngineContainer {
   readonly composeProject?: string | undefined;
   readonly composeService?: string | undefined;
   readonly composeDirectory?: string | undefined;
+  /** Set only for a Swarm task: its stack, or its service if it belongs to none. */
+  readonly swarmStack?: string | undefined;
   /** The container's writable mounts. */
   readonly mounts: readonly WritableMount[];
   readonly readOnlyMounts: readonly WritableMount[];

@@ -48,6 +48,7 @@ function containerOf({ Names, Id, State, Labels, Mounts }: Docker.ContainerInfo)
     composeProject: isService ? label('project') : undefined,
     composeService: isManaged || hasInheritedComposeLabels(Labels) ? undefined : label('service'),
     composeDirectory: label('project.working_dir'),
+    swarmStack: Labels?.['com.docker.stack.namespace'] ?? Labels?.['com.docker.swarm.service.name'],
     mounts: mountsWith(true),
     readOnlyMounts: mountsWith(false),
   };

@@ -1,5 +1,5 @@
 import { expect, test, vi } from 'vitest';
-import { composeAskSchema } from '../../api/applications/compose-projects.ts';
+import { composeAskSchema, type InspectedProject } from '../../api/applications/compose-projects.ts';
 import type { Foreign } from '../foreign.ts';
 import { answerAboutCompose } from './compose-projects.ts';
 
@@ -18,9 +18,13 @@ function startHost(allowAdopting?: string[]) {
       { id: shopId, composeProject: 'shop', isRunning: false },
       { id: blogId, composeProject: 'blog', isRunning: true },
       { id: 'c', isManaged: true, isRunning: true },
+      { id: 'd', swarmStack: 'Shop', isRunning: true },
+      { id: 'e', swarmStack: 'blog', isRunning: true },
+      { id: 'f', swarmStack: 'Shop', isRunning: false },
     ],
     inspect: async (Id: string) => ({ Id, Config: { Env: [`TOKEN=${Id[0]}`] } }),
     inspectImage: async () => undefined,
+    layer: () => ({ changes: async () => [] }),
     setState,
   } as unknown as Foreign;
   const ask = (request: object) =>
@@ -55,4 +59,9 @@ test('access to one project does not extend to another', async () => {
   await expect(ask(stop(blogId))).rejects.toThrow('has no container');
   await ask(stop(shopId));
   expect(setState).toHaveBeenCalledOnce();
+});
+
+test('checks the running tasks of the Swarm stack with that name for data', async () => {
+  const { data } = (await startHost().ask({ ...inspect, findsData: true })) as InspectedProject;
+  expect(data).toEqual({ [shopId]: { directories: [] }, d: { directories: [] } });
 });

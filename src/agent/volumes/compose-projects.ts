@@ -8,7 +8,8 @@ import type {
   InspectedContainer,
   InspectedProject,
 } from '../../api/applications/compose-projects.ts';
-import { findContainerData } from '../../api/applications/container-data.ts';
+import { applicationOf } from '../../api/applications/compose-projects.ts';
+import { findContainerData, findTaskData } from '../../api/applications/container-data.ts';
 import { allEnded } from '../../base/all-ended.ts';
 import { SkepError } from '../../base/core/errors.ts';
 import type { CellParts } from '../cell-parts.ts';
@@ -97,12 +98,23 @@ async function inspectProject(
     if (['bind', 'volume'].includes(Type) && Source && host.hostPaths)
       sources[Source] ??= await host.hostPaths.describe(Source);
 
+  const findData = async () => {
+    const layerOf = (id: string) => foreign.layer(id, signal);
+    const tasks = others.filter(
+      ({ isRunning, swarmStack }) => isRunning && swarmStack && applicationOf(swarmStack) === project,
+    );
+    return {
+      ...(await findContainerData(containers, layerOf)),
+      ...(await findTaskData(await inspectAll(foreign, tasks, signal), layerOf)),
+    };
+  };
+
   return {
     containers,
     images,
     sources,
     hasIpv6: hasIpv6(),
-    data: findsData ? await findContainerData(containers, (id) => foreign.layer(id, signal)) : undefined,
+    data: findsData ? await findData() : undefined,
     neighbours,
   };
 }

@@ -113,7 +113,10 @@ export const inspectedProjectSchema = z.object({
   sources: z.record(z.string(), mountSourceSchema),
   /** Whether the host has an IPv6 address that other machines could connect to. */
   hasIpv6: z.boolean().optional(),
-  /** Each container's data outside its mounts, or the reason it could not be checked, by container ID. */
+  /**
+   * Each container's data outside its mounts, or the reason it could not be checked, by container ID. Includes the
+   * running tasks of a Swarm stack with the project's name.
+   */
   data: z
     .record(
       z.string(),
@@ -159,3 +162,11 @@ export const hasInheritedComposeLabels = (
   labels: Readonly<Record<string, string | undefined>> | null | undefined,
 ): boolean =>
   labels?.['com.docker.compose.version'] !== undefined && labels['com.docker.compose.oneoff'] === undefined;
+
+/** Converts the name of a project or stack to a valid application name. */
+export const applicationOf = (name: string): string =>
+  name
+    .toLowerCase()
+    .replace(/[^a-z\d_-]/g, '-')
+    .replace(/^[_-]+/, '')
+    .slice(0, 63) || 'app';

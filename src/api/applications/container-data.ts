@@ -2,7 +2,7 @@
 
 import { messageOf } from '../../base/core/errors.ts';
 import { isWithin } from '../../model/host-mounts.ts';
-import type { ContainerData, InspectedProject } from './compose-projects.ts';
+import { type ContainerData, type InspectedProject, isAnonymousVolume } from './compose-projects.ts';
 
 /** A container's writable layer. */
 export interface Layer {
@@ -24,7 +24,10 @@ interface Container {
     Entrypoint?: Words;
     Cmd?: Words;
   };
-  readonly Mounts?: readonly { readonly Destination: string }[] | null | undefined;
+  readonly Mounts?:
+    | readonly { readonly Destination: string; readonly Name?: string | undefined }[]
+    | null
+    | undefined;
 }
 
 const substantialBytes = 2 ** 20;
@@ -154,12 +157,23 @@ export async function findDirectories(container: Container, layer: Layer): Promi
 export async function findContainerData(
   containers: readonly Container[],
   layerOf: (id: string) => Layer,
+  find = findDirectories,
 ): Promise<NonNullable<InspectedProject['data']>> {
   const data: InspectedProject['data'] = {};
   for (const container of containers)
-    data[container.Id] = await findDirectories(container, layerOf(container.Id)).then(
+    data[container.Id] = await find(container, layerOf(container.Id)).then(
       (directories) => ({ directories }),
       (error: unknown) => ({ directories: [], failure: messageOf(error) }),
     );
   return data;
 }
+
+/** Includes anonymous volumes that have files, because Swarm deletes them with the task's container. */
+export const findTaskData = (tasks: readonly Container[], layerOf: (id: string) => Layer) =>
+  findContainerData(tasks, layerOf, async (task, layer) => {
+    const found = await findDirectories(task, layer);
+    for (const { Name = '', Destination: path } of task.Mounts ?? [])
+      if (isAnonymousVolume(Name) && !isTemporary(path) && (await layer.hasOtherFiles(path, new Set())))
+        found.push({ path, bytes: 0, isPartial: true, isSeparate: true });
+    return found;
+  });

@@ -1,8 +1,9 @@
 /** Inspects, stops and starts the services of an application that Swarm or Compose still runs. */
 
 import { resolveBoundVolumes } from '../../api/applications/bound-volumes.ts';
+import { applicationOf } from '../../api/applications/compose-projects.ts';
 import { SkepError } from '../../base/core/errors.ts';
-import { applicationOf, stackLabel } from '../../compose/import/engine.ts';
+import { stackLabel } from '../../compose/import/engine.ts';
 import type { Project } from '../../compose/read/project.ts';
 import {
   containersBack,

@@ -2,11 +2,15 @@
 
 import { hash } from 'node:crypto';
 import type { ApplicationPlan } from '../../api/applications/application-shapes.ts';
-import { type ContainerState, containerStopMs } from '../../api/applications/compose-projects.ts';
+import {
+  applicationOf,
+  type ContainerState,
+  containerStopMs,
+} from '../../api/applications/compose-projects.ts';
 import { messageOf } from '../../base/core/errors.ts';
 import { originalProject } from '../../compose/hand-back/record.ts';
 import { requireWayBack } from '../../compose/hand-back/way-back.ts';
-import { applicationOf, type Container, projectOf } from '../../compose/import/engine.ts';
+import { type Container, projectOf } from '../../compose/import/engine.ts';
 import { carryContainerData } from '../../compose/take-over/container-data.ts';
 import {
   type DataCopy,

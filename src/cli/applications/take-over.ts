@@ -4,10 +4,8 @@
  */
 
 import type { ApplicationPlan } from '../../api/applications/application-shapes.ts';
-import { findContainerData } from '../../api/applications/container-data.ts';
 import { pause } from '../../base/clock.ts';
 import { messageOf, SkepError } from '../../base/core/errors.ts';
-import { refuseContainerData } from '../../compose/take-over/container-data.ts';
 import { adoptedNetworks, refuseCutOff } from '../../compose/take-over/links.ts';
 import { hasRunSince, type Old } from '../../compose/take-over/old.ts';
 import {
@@ -45,6 +43,7 @@ import { applicationInForce } from './in-force.ts';
 import { declareNetworks } from './networks.ts';
 import { OldServices } from './old-services.ts';
 import { returnToCompose } from './release-volumes.ts';
+import { checkContainerData } from './take-over-data.ts';
 import { gatherTakeOverFacts, type Move, surveyDeadlineMs, surveyOf } from './take-over-facts.ts';
 import { HostMigration, hashOf, planOnHost } from './take-over-host.ts';
 import { keepRunningImages } from './take-over-images.ts';
@@ -137,10 +136,8 @@ async function planLocally(cli: Cli, move: Move) {
   if (found.elsewhere !== undefined) throw found.elsewhere;
 
   const facts = await gatherTakeOverFacts(cli, move, found);
-  const engine = await cli.io.localEngine(cli.signal);
-  const containers = found.own.flatMap((old) => (old.isUp ? old.containers : []));
-  refuseContainerData(facts.scene, await findContainerData(containers, engine.layer));
-  return { ...facts, move, olds };
+  const lines = [...(await checkContainerData(cli, facts.scene)), ...(move.hooks.lines ?? [])];
+  return { ...facts, move: { ...move, hooks: { ...move.hooks, lines } }, olds };
 }
 
 const notFound = (name: string, ending = ' or on this machine'): SkepError =>

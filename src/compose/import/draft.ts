@@ -1,8 +1,9 @@
 /** Builds a Compose file from engine data. Shared by the Swarm and container importers. */
+
 import { stringify } from 'yaml';
+import { applicationOf } from '../../api/applications/compose-projects.ts';
 import { cut, isObject } from '../translate/location.ts';
 import {
-  applicationOf,
   type EngineMount,
   type EngineVolume,
   type Healthcheck,

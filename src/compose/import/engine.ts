@@ -239,14 +239,6 @@ export const keyIn = (stack: string, name: string): string =>
     ? name.slice(stack.length + 1)
     : name;
 
-/** Converts a name to a valid application name. */
-export const applicationOf = (name: string): string =>
-  name
-    .toLowerCase()
-    .replace(/[^a-z\d_-]/g, '-')
-    .replace(/^[_-]+/, '')
-    .slice(0, 63) || 'app';
-
 /** A service that belongs to no stack becomes its own application. */
 export const stackOf = ({ Name, Labels }: ServiceSpec): string => Labels?.[stackLabel] ?? Name;
 

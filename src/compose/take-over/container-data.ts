@@ -1,7 +1,7 @@
-/** Moves the data that exists only inside the original containers into volumes. */
+/** Moves the data that exists only inside the original containers into volumes, or refuses to leave it behind. */
 
 import type { ContainerData, InspectedProject } from '../../api/applications/compose-projects.ts';
-import { SkepError } from '../../base/core/errors.ts';
+import { invalidState } from '../../base/core/errors.ts';
 import type { ApplicationSpec } from '../../model/application.ts';
 import { isWithin } from '../../model/host-mounts.ts';
 import { containerPathSchema } from '../../model/mount.ts';
@@ -10,14 +10,11 @@ import { type Container, nameOf } from '../import/engine.ts';
 import { type DataCopy, instancesOf, withAnonymousVolumes } from './copies.ts';
 import type { Old } from './old.ts';
 import { entryOf, memberFor } from './order.ts';
-import { pendingServices, type TakeOverFacts } from './review.ts';
+import { hostAt, pendingServices, type TakeOverFacts, titleOf } from './review.ts';
 
-type Findings = NonNullable<InspectedProject['data']>;
+export type Findings = NonNullable<InspectedProject['data']>;
 
-interface Found extends ContainerData {
-  readonly old: Old;
-  readonly container: Container;
-}
+const tryAgain = 'fix the cause and try again';
 
 const amountOf = ({ bytes, isPartial, largest }: ContainerData): string =>
   largest === undefined ? '' : ` (${isPartial ? 'over ' : ''}${sizeText(bytes)}, including ${largest})`;
@@ -30,40 +27,80 @@ function coverOf(spec: ApplicationSpec, old: Old, path: string) {
     .sort((a, b) => b.path.length - a.path.length)[0];
 }
 
-/** Skips one-shot services, whose files nothing reads, and paths where the file has a tmpfs. */
-function dataToKeep(facts: TakeOverFacts, findings: Findings): Found[] {
-  const { spec, deletesData } = facts;
-  return pendingServices(facts)
-    .filter((old) => memberFor(spec, old)?.completes !== 'must')
-    .flatMap((old) =>
-      old.containers.flatMap((container) => {
-        const { directories = [], failure } = findings[container.Id] ?? {};
-        if (failure !== undefined && !deletesData)
-          throw new SkepError(
-            'InvalidStateTransition',
-            `could not check whether container ${nameOf(container)} has data outside its mounts: ${failure}`,
-            { hint: 'try again. To continue without any such data, add --delete-data' },
-          );
-        return directories
-          .filter(({ path }) => coverOf(spec, old, path)?.kind !== 'tmpfs')
-          .map((data) => ({ ...data, old, container }));
-      }),
-    );
+/** A container whose files would not survive the migration. */
+interface Holder {
+  readonly old: Old;
+  readonly id: string;
+  /** Describes the container in messages. */
+  readonly title: string;
 }
 
-function refuseLeftBehind({ deletesData }: TakeOverFacts, data: Found, fix: string): void {
-  if (deletesData) return;
-  throw new SkepError(
-    'InvalidStateTransition',
-    `${data.path}${amountOf(data)} exists only in container ${nameOf(data.container)}, so the new ${data.old.key} would start without that data`,
-    { hint: `${fix}. To continue without the data, add --delete-data` },
+interface ContainerHolder extends Holder {
+  readonly container: Container;
+}
+
+/** Skips one-shot services, whose files nothing reads. */
+const servicesToCheck = (facts: TakeOverFacts): Old[] =>
+  pendingServices(facts).filter((old) => memberFor(facts.spec, old)?.completes !== 'must');
+
+export const containersToCheck = (facts: TakeOverFacts): ContainerHolder[] =>
+  servicesToCheck(facts).flatMap((old) =>
+    old.containers.map((container) => ({
+      old,
+      id: container.Id,
+      title: `container ${nameOf(container)}`,
+      container,
+    })),
   );
+
+/** The containers of the running Swarm tasks, each with the ID of its node. */
+export const tasksToCheck = (facts: TakeOverFacts): (Holder & { readonly node: string })[] =>
+  servicesToCheck(facts).flatMap((old) =>
+    facts.engine.tasks.flatMap(({ ServiceID, NodeID: node = '', Status }) => {
+      const id = Status.ContainerStatus?.ContainerID;
+      if (ServiceID !== old.service?.ID || Status.State !== 'running' || id === undefined) return [];
+      const title = `container ${id.slice(0, 12)} of ${titleOf(old)} on ${hostAt(facts, node)}`;
+      return { old, id, title, node };
+    }),
+  );
+
+/** Throws without `--delete-data`, and otherwise returns the message as a warning. */
+function refuseLoss({ deletesData }: TakeOverFacts, message: string, fix: string): string {
+  if (deletesData) return `Warning: ${message}.`;
+  throw invalidState(message, `${fix}. To continue without the data, add --delete-data`);
 }
 
-/** Only a host's agent can copy from a container. */
-export function refuseContainerData(facts: TakeOverFacts, findings: Findings): void {
-  for (const data of dataToKeep(facts, findings))
-    refuseLeftBehind(facts, data, "copy it out with 'docker cp', and mount it in the container first");
+const uncheckedText = ({ title }: Holder, failure: string): string =>
+  `could not check whether ${title} has data outside its mounts: ${failure}`;
+
+const leftBehindText = (data: Holder & ContainerData): string =>
+  `${data.path}${amountOf(data)} exists only in ${data.title}, so the new ${data.old.key} would start without that data`;
+
+/** Skips paths where the file has a tmpfs. */
+const dataIn = <T extends Holder>(spec: ApplicationSpec, holder: T, findings: Findings) =>
+  (findings[holder.id]?.directories ?? [])
+    .filter(({ path }) => coverOf(spec, holder.old, path)?.kind !== 'tmpfs')
+    .map((data) => ({ ...data, ...holder }));
+
+const fixFor = ({ old }: Holder): string =>
+  old.service === undefined
+    ? "copy it out with 'docker cp', and mount it in the container first"
+    : "Swarm deletes the container when the service stops. Copy the data into a named volume with 'docker cp' on that node, and mount the volume in the stack first";
+
+/**
+ * Refuses data that a migration with the user's own Docker access would leave behind. Only a host's agent can copy from
+ * a container, and only from one that outlives its service. Returns the warnings for the plan.
+ */
+export function refuseContainerData(facts: TakeOverFacts, findings: Findings): string[] {
+  const holders = [...containersToCheck(facts), ...tasksToCheck(facts)];
+  const lost = holders
+    .flatMap((holder) => dataIn(facts.spec, holder, findings))
+    .map((data) => refuseLoss(facts, leftBehindText(data), fixFor(data)));
+  const unchecked = holders.flatMap((holder) => {
+    const { failure } = findings[holder.id] ?? { failure: 'it is no longer running' };
+    return failure === undefined ? [] : refuseLoss(facts, uncheckedText(holder, failure), tryAgain);
+  });
+  return [...lost, ...unchecked];
 }
 
 /**
@@ -74,7 +111,11 @@ export function carryContainerData(
   facts: TakeOverFacts & Required<Pick<TakeOverFacts, 'hosted'>>,
   findings: Findings,
 ): { spec: ApplicationSpec; copies: DataCopy[] } {
-  const all = dataToKeep(facts, findings);
+  const all = containersToCheck(facts).flatMap((holder) => {
+    const failure = findings[holder.id]?.failure;
+    if (failure !== undefined) refuseLoss(facts, uncheckedText(holder, failure), tryAgain);
+    return dataIn(facts.spec, holder, findings);
+  });
   const spec = withAnonymousVolumes(facts.spec, ({ name }) =>
     all
       .filter(({ old, isSeparate }) => old.key === name && isSeparate)
@@ -98,9 +139,9 @@ export function carryContainerData(
     const other = copy && copies.get(copy.volume);
     if (copy && !inUse.includes(copy.entry) && other === undefined) copies.set(copy.volume, copy);
     else if (other?.container !== container.Id || other.source !== copy?.source)
-      refuseLeftBehind(
+      refuseLoss(
         facts,
-        data,
+        leftBehindText(data),
         path === '/'
           ? 'move the files into a mounted directory first'
           : `mount a new volume at ${path} in the Compose file, and Skep copies the whole directory into it. The volume then hides that directory in later images`,
@@ -109,7 +150,11 @@ export function carryContainerData(
   return { spec, copies: [...copies.values()] };
 }
 
-function copyInto(spec: ApplicationSpec, data: Found, host: string): DataCopy | undefined {
+function copyInto(
+  spec: ApplicationSpec,
+  data: ContainerData & ContainerHolder,
+  host: string,
+): DataCopy | undefined {
   const { old, container } = data;
   const mount = coverOf(spec, old, data.path);
   if (mount?.kind !== 'volume' || mount.subpath !== undefined) return undefined;
@@ -120,7 +165,7 @@ function copyInto(spec: ApplicationSpec, data: Found, host: string): DataCopy | 
     volume: mount.each ? `${mount.volume}.${instance}` : mount.volume,
     source: mount.path,
     container: container.Id,
-    title: `${mount.path}${amountOf(data)} in container ${nameOf(container)}`,
+    title: `${mount.path}${amountOf(data)} in ${data.title}`,
     uses: [{ key: old.key, container, target: mount.path }],
   };
 }

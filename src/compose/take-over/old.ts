@@ -1,6 +1,6 @@
 /** Finds an application's existing Swarm or Compose services, and how to stop and restart each. */
+import { applicationOf } from '../../api/applications/compose-projects.ts';
 import {
-  applicationOf,
   attachmentsOf,
   type Container,
   keyIn,

@@ -51,11 +51,11 @@ export interface TakeOverFacts {
 
 export const titleOf = ({ names }: Old): string => names.join(', ');
 
-const cellAt = ({ survey: { cells } }: TakeOverFacts, place: string) =>
+export const cellAt = ({ survey: { cells } }: TakeOverFacts, place: string) =>
   cells.find(({ cellId }) => cellId === place) ??
   cells.find(({ nodeId, hostname }) => nodeId === place || hostname === place);
 
-const hostAt = ({ engine }: TakeOverFacts, place: string): string =>
+export const hostAt = ({ engine }: TakeOverFacts, place: string): string =>
   engine.nodes.find(({ ID }) => ID === place)?.Description?.Hostname ?? place;
 
 /** Rejects data on a host that Skep cannot see, since it would treat that volume as new. */

@@ -53,6 +53,18 @@ async function moveShop(clients: Clients): Promise<void> {
   await clients.report('the move, interrupted once', 'orders');
 }
 
+/** Tasks on the manager and on a worker have data that Swarm would delete with their containers. */
+async function refuseTaskData(): Promise<void> {
+  for (const host of ['h1', 'h3']) {
+    const exec = 'docker exec $(docker ps -q --filter name=extra_port) sh -c';
+    await rig.must(host, `${exec} 'mkdir /uploads && echo photo >/uploads/a.jpg'`);
+    const output = await type('! skep up -f extra.yml --take-over --yes');
+    assert.match(output, new RegExp(`/uploads .* exists only in container \\w+ of extra_port on ${host}`));
+    await runs('extra', 8);
+    await rig.must(host, `${exec} 'rm -r /uploads'`);
+  }
+}
+
 async function moveExtra(clients: Clients): Promise<void> {
   await type(
     `sed 's/exec sleep 99999/echo broken; exit 3/' extra.yml >bad.yml; skep up -f bad.yml --take-over --yes`,
@@ -109,6 +121,7 @@ if (process.argv.includes('--inside')) {
   try {
     await clients.report('before', 'orders', 'web', 'probe', 'stays', 'port');
     await moveShop(clients);
+    await refuseTaskData();
     await moveExtra(clients);
     await moveContainer();
     await finish(clients);
