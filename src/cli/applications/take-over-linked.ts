@@ -4,7 +4,6 @@ import { existsSync } from 'node:fs';
 import { posix, resolve } from 'node:path';
 import { applicationOf } from '../../api/applications/compose-projects.ts';
 import { SkepError } from '../../base/core/errors.ts';
-import { applicationOf } from '../../compose/import/engine.ts';
 import {
   adoptedNetworks,
   aloneHint,
