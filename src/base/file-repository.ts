@@ -19,8 +19,8 @@ export interface FileRepository {
   writeStream(file: string, input: AsyncIterable<Uint8Array>, tags: readonly string[]): Promise<void>;
 
   forget(ids: readonly string[]): Promise<void>;
-  /** Deletes data that no snapshot needs. */
-  prune(): Promise<void>;
+  /** Deletes data that no snapshot needs. Without repacking, it frees less but needs almost no space itself. */
+  prune(options?: { readonly repack: boolean }): Promise<void>;
   /** Throws unless all data that the snapshots need exists. Reads `percent` of that data. */
   check(percent: number): Promise<void>;
   /** A secret that any of the repository's passwords unlocks, and that is the same for all of them. */

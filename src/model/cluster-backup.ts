@@ -83,6 +83,15 @@ export const clusterBackupSchema = clusterBackupSettingsSchema.extend({
     .optional(),
   /** Known damage and missing data, as recorded in the target. */
   faults: z.array(backupFaultSchema).optional(),
+  /** Set once backups of bind mounts have been deleted because the target was full. */
+  full: z
+    .object({
+      at: z.number(),
+      bindMounts: z.array(z.string()),
+      /** The backups that did not fit even so, each as a list of its repositories. */
+      tooLarge: z.array(z.string()),
+    })
+    .optional(),
   /** The most recently deleted volumes that have backups. */
   deletedVolumes: z.array(z.string()).optional(),
   /** The last check of the newest backup. It has passed if it has no faults. */

@@ -71,6 +71,7 @@ export const droppableFields: readonly Field[] = [
   ['clusterBackup', 'run.application'],
   ['clusterBackup', 'ended.application'],
   ['clusterBackup', 'last.bindMounts'],
+  ['clusterBackup', 'full'],
   ['clusterBackup', 'hasExplicitKeep'],
   ['clusterBackup', 'hasExplicitPauseLimit'],
   ['volume', 'backup.hasExplicitKeep'],

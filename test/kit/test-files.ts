@@ -68,6 +68,7 @@ export const nightlyFiles: readonly string[] = [
   'test/e2e/install/release',
   'test/e2e/install/upgrade',
   'test/e2e/networking/services',
+  'test/e2e/store/full-target',
   'test/e2e/volumes/app-restore',
   'test/e2e/volumes/postgres-upgrade',
   'test/e2e/volumes/postgres-upgrade-mirror',

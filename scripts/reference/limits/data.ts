@@ -30,6 +30,7 @@ import { restFactor } from '../../../src/rules/standby.ts';
 import { pauseBytesPerSecond } from '../../../src/rules/standby-pause.ts';
 import { oldCopiesMax } from '../../../src/rules/volume-jobs.ts';
 import { directoriesDeadlineMs } from '../../../src/server/backups/bind-mounts/back-up.ts';
+import { fullTargetReportedMs } from '../../../src/server/backups/core/full-target.ts';
 import { repeatedForwardMs } from '../../../src/server/copy-forward.ts';
 import { fallbackAfterMs } from '../../../src/server/failover/mirror/fallback.ts';
 import { recoveredAfterMs } from '../../../src/server/failover/mirror/restarts.ts';
@@ -105,6 +106,7 @@ export const dataTopics: readonly Topic[] = [
       ['Period of relaying after a direct connection fails', time(avoidMs)],
       ['Longest backup pause, unless you set a limit', time(lastResortPauseMs)],
       ["Timeout for backing up a host's bind mounts", time(directoriesDeadlineMs)],
+      ['Reporting period after a full backup target', time(fullTargetReportedMs)],
       ['Timeout for each backup hook', time(backupCommandMs)],
       ['Timeout for measuring, copying or deleting a volume', time(treeDeadlineMs)],
       ['Retention of orphaned anonymous volumes', `${keptDays} days, up to ${keptMax} per host`],

@@ -33,7 +33,7 @@ function fileRepository(restic: Restic, options: ResticOptions): FileRepository 
       await restic.run(['tag', `--set=${tags.join(',')}`, id]);
     },
     forget: async (ids) => (ids.length === 0 ? undefined : await restic.run(['forget', ...ids])),
-    prune: () => restic.run(['prune']),
+    prune: (options) => restic.run(['prune', ...(options?.repack === false ? ['--max-repack-size=0'] : [])]),
     check: (percent) =>
       restic.run(['check', '--no-lock', ...(percent > 0 ? [`--read-data-subset=${percent}%`] : [])]),
     async seed() {

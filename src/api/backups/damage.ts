@@ -1,4 +1,4 @@
-/** Distinguishes a damaged repository from one that is only busy or slow. */
+/** Distinguishes a damaged repository from one that is only busy, slow or full. */
 import { messageOf, SkepError } from '../../base/core/errors.ts';
 import { storePath } from '../../model/backup-manifest.ts';
 import { parseTarget } from '../../model/backup-target.ts';
@@ -11,6 +11,13 @@ export const damageError = (message: string): SkepError =>
 
 export const reportsDamage = (error: unknown): boolean =>
   error instanceof SkepError && error.code === 'Unavailable' && error.field === 'repository';
+
+/** `field` tells a full target from a full disk on the host. */
+export const fullTargetError = (message: string): SkepError =>
+  new SkepError('InsufficientResources', message, { field: 'target' });
+
+export const reportsFullTarget = (error: unknown): boolean =>
+  error instanceof SkepError && error.code === 'InsufficientResources' && error.field === 'target';
 
 /** Treats a failed check as damage. Use only for a repository that was just listed successfully. */
 export function asDamage(error: unknown): unknown {

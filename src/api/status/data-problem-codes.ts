@@ -174,6 +174,10 @@ export const backupKinds = {
     warning: '',
     means: 'a volume or image is missing or out of date in the latest cluster backup',
   },
+  'backup.full': {
+    warning: '',
+    means: 'the backup target was full in the last week, so backups of bind mounts were deleted to make room',
+  },
   'backup.late': {
     warning: '',
     means: 'the cluster backup is an hour overdue, or six hours overdue if a backup is in progress',

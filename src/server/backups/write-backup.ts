@@ -21,7 +21,8 @@ import type { Volume } from '../../model/volume.ts';
 import { volumeText } from '../../model/volume-use.ts';
 import type { ApiContext, Call } from '../context.ts';
 import { latestState } from '../write.ts';
-import { backUpDirectories } from './bind-mounts/back-up.ts';
+import { backUpDirectories, withoutDeleted } from './bind-mounts/back-up.ts';
+import { withRoom } from './bind-mounts/make-room.ts';
 import { coveredVolumes, lastingGaps } from './core/coverage.ts';
 import { type Contents, hostsOf, summaryOf, tagsOf, volumePart } from './core/manifest.ts';
 import { knownFaults } from './faults.ts';
@@ -58,27 +59,32 @@ export async function writeBackup(context: ApiContext, call: Call, target: Targe
   if (isDamaged(knownFaults(context, snapshots), imagesPath))
     await ensureRepository(context, repositoryIn(target, imagesPath), signal);
   const images = await backUpImages(context, target, own, needed, signal);
-  const contents: Contents = {
-    release: context.version,
-    clusterId: context.clusterId,
-    at,
-    hasMesh: state.meshHosts.size > 0,
-    hosts,
-    volumes: volumes.entries,
-    directories: directories.entries,
-    imagesPassword: repositoryIn(target, imagesPath).keys.password,
-    images: images.images,
-    gaps: [...volumes.gaps, ...directories.gaps, ...images.gaps, ...gaps],
-  };
   // Check again, because the uploads may have taken a while.
   if (own.length > 0 || directories.entries?.length) await checkOwner(context, call, target);
-  const files = { [storeFile]: store, [manifestFile]: Buffer.from(manifestText(contents)) };
-  const id = await withRepository(context, repositoryIn(target, storePath), signal, (open) =>
-    open.write(files, [...tagsOf(contents), `order=${nextOrder(at, newest && orderOf(newest))}`]),
-  );
+
+  const last = await withRoom(context, call, [storePath, imagesPath], async () => {
+    const stored = await withoutDeleted(context, target, directories, signal);
+    const contents: Contents = {
+      release: context.version,
+      clusterId: context.clusterId,
+      at,
+      hasMesh: state.meshHosts.size > 0,
+      hosts,
+      volumes: volumes.entries,
+      directories: stored.entries,
+      imagesPassword: repositoryIn(target, imagesPath).keys.password,
+      images: images.images,
+      gaps: [...volumes.gaps, ...stored.gaps, ...images.gaps, ...gaps],
+    };
+    const files = { [storeFile]: store, [manifestFile]: Buffer.from(manifestText(contents)) };
+    const id = await withRepository(context, repositoryIn(target, storePath), signal, (open) =>
+      open.write(files, [...tagsOf(contents), `order=${nextOrder(at, newest && orderOf(newest))}`]),
+    );
+    return summaryOf(id, contents);
+  });
   // A fault makes the check due, which then reports it and keeps the old backups.
   return {
-    last: summaryOf(id, contents),
+    last,
     ...(!isLockConfirmed && { checked: { at, faults: [unconfirmedLock] } }),
   };
 }

@@ -79,6 +79,7 @@ const laterStart = {
 export const volumeScenarios = {
   'backup.foreign': { records: clusterBackup({ foreignSince: now }) },
   'backup.local': { records: clusterBackup({ localTo: 'a' }) },
+  'backup.full': { records: clusterBackup({ full: { at: now, bindMounts: ['/srv on a'], tooLarge: [] } }) },
   'backup.late': { records: clusterBackup({ since: 0 }), advises: ['backup show'] },
   'backup.failed': {
     records: clusterBackup({ ended: { id: 'r', since: now, at: now, failure: 'full' } }),

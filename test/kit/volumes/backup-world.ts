@@ -214,6 +214,7 @@ export class BackupWorld {
     return ask.paths.map((realPath) => ({
       kind: this.directories.get(`${cellId} ${realPath}`) ?? 'missing',
       realPath,
+      hasFiles: this.directories.get(`${cellId} ${realPath}`) === 'directory',
     }));
   }
 

@@ -34,7 +34,7 @@ function listing(objects: Map<string, Buffer>, prefix: string): string {
   return `<ListBucketResult>${entries.join('')}</ListBucketResult>`;
 }
 
-export async function fakeS3(keyId: string) {
+export async function fakeS3(keyId: string, quotaBytes = Infinity) {
   const objects = new Map<string, Buffer>();
   let hasBucket = false;
   const answer = ({ method, url = '', headers }: IncomingMessage, body: Buffer): Answer => {
@@ -47,6 +47,11 @@ export async function fakeS3(keyId: string) {
     if (searchParams.has('location')) return [200, '<LocationConstraint></LocationConstraint>'];
     if (key === '') return [200, listing(objects, searchParams.get('prefix') ?? '')];
     if (method === 'DELETE') return [objects.delete(key) ? 204 : 404, ''];
+    if (
+      method === 'PUT' &&
+      [...objects.values(), body].reduce((sum, { length }) => sum + length, 0) > quotaBytes
+    )
+      return refusal(400, 'XMinioAdminBucketQuotaExceeded', 'Bucket quota exceeded');
     if (method === 'PUT') objects.set(key, headers['x-amz-decoded-content-length'] ? unchunked(body) : body);
     const object = objects.get(key);
     if (object === undefined) return refusal(404, 'NoSuchKey', 'The specified key does not exist.');

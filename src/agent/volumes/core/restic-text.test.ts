@@ -1,4 +1,5 @@
 import { expect, test } from 'vitest';
+import { reportsFullTarget } from '../../../api/backups/damage.ts';
 import { isOnNetworkDisk, lastingFailure, resticFailure, resticVariables } from './restic-text.ts';
 
 test.each([
@@ -40,10 +41,28 @@ test.each([
   ['Stat(<config/0000000000>)', 'Stat: dial tcp: connection refused', 'connection refused'],
   ['Save(<data/12>)', 'The request signature we calculated does not match', 'T rejected the access key'],
   ['Save(<data/12>)', 'write /x: no space left on device', 'no space left'],
+  ['Save(<data/12>)', 'client.PutObject: Bucket quota exceeded', 'no space left'],
+  // An interrupted upload would leave a temporary file that nothing deletes.
+  ['Save(<data/12>)', 'Write: sftp: "Failure" (SSH_FX_FAILURE)', 'it continues'],
   ['Save(<data/12>)', 'dial tcp: connection refused', 'it continues'],
 ])('decides whether to abort when restic retries %s after: %s', (request, reason, meaning) => {
   const line = `${request} returned error, retrying after 1.2s: ${reason}`;
   expect(lastingFailure('T', line, () => '')?.message ?? 'it continues').toContain(meaning);
+});
+
+test.each([
+  ['Write: sftp: "Failure" (SSH_FX_FAILURE)', true],
+  ['sftp: no space left on device', true],
+  ['server response unexpected: 507 Insufficient Storage (507)', true],
+  ['client.PutObject: Bucket quota exceeded', true],
+  ['client.PutObject: Storage backend has reached its minimum free drive threshold.', true],
+  ['client.PutObject: Cannot upload files, storage cap exceeded.', true],
+  ['write /mnt/all/store/data/12/12-tmp-3: no space left on device', true],
+  ['write /tmp/restic-temp-pack-1: no space left on device', false],
+  ['write /var/lib/skep/cache/ab/data/12: disk quota exceeded', false],
+])("tells a full target from the host's own full disk: %s", (reason, isTarget) => {
+  const error = resticFailure('/mnt/all/store', `Fatal: unable to save snapshot: ${reason}`);
+  expect([error.code, reportsFullTarget(error)]).toEqual(['InsufficientResources', isTarget]);
 });
 
 test('aborts a restore at the first damaged file and reports it', () => {

@@ -1,7 +1,7 @@
 /** Builds restic's configuration and parses its output. */
 
 import { z } from 'zod';
-import { damageError, describesDamage } from '../../../api/backups/damage.ts';
+import { damageError, describesDamage, fullTargetError } from '../../../api/backups/damage.ts';
 import { SkepError } from '../../../base/core/errors.ts';
 import { readJson } from '../../../base/core/read-json.ts';
 import type { Tagged } from '../../../model/backup-manifest.ts';
@@ -196,6 +196,17 @@ ConnectTimeout 20
 ServerAliveInterval 30
 `;
 
+const diskFull = /no space left|quota exceeded/i;
+/** How S3 and REST servers refuse an upload for lack of space. */
+const serverFull =
+  /bucket quota exceeded|minimum free (disk|drive) threshold|storage cap exceeded|507 Insufficient Storage/i;
+/** SFTP has no status for a full disk, so an older restic reports only that a write failed. */
+const sftpFull = /sftp: no space left|Write: sftp: "Failure"/;
+
+/** restic also writes temporary files and a cache on the host, so a full disk counts only with the target's path. */
+const showsFullTarget = (target: string, line: string): boolean =>
+  serverFull.test(line) || sftpFull.test(line) || (diskFull.test(line) && line.includes(`${target}/`));
+
 const failures = [
   [/wrong password or no key found/, 'ResourceExists', 'rejected the password'],
   [
@@ -215,7 +226,7 @@ const failures = [
     'ResourceNotFound',
     'does not contain a repository. Is the disk mounted?',
   ],
-  [/no space left|quota exceeded/i, 'InsufficientResources', 'has no space left'],
+  [diskFull, 'InsufficientResources', "has no space left, or the host's disk is full"],
   [/read-only file system/, 'InvalidRequest', `is read-only. ${readOnlyPlaces}`],
 ] as const;
 
@@ -242,12 +253,14 @@ export function lastingFailure(target: string, line: string, sshSaid: () => stri
   if (request?.startsWith('Stat(<config'))
     return resticFailure(target, `unable to open config file: ${reason}`, sshSaid());
   const lasts = /signature we calculated|Access Key Id|read-only file system|no space left/i.test(reason);
-  return lasts ? resticFailure(target, reason) : undefined;
+  return lasts || serverFull.test(reason) ? resticFailure(target, reason) : undefined;
 }
 
 /** Builds an error from the end of restic's stderr and the ssh log. */
 export function resticFailure(target: string, raw: string, sshSaid = ''): SkepError {
   const output = raw.split('\n').map(plain).join('\n');
+  if (output.split('\n').some((line) => showsFullTarget(target, line)))
+    return fullTargetError(`${target} has no space left`);
   const [, code, text] = failures.find(([pattern]) => pattern.test(sshSaid + output)) ?? [];
   if (code !== undefined) return new SkepError(code, `${target} ${text}`);
   if (output.includes('unsupported repository version'))

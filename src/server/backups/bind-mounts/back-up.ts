@@ -14,7 +14,14 @@ import type { ApiContext } from '../../context.ts';
 import { askAboutBackups } from '../../volumes/backup-asks.ts';
 import { wantedBindMounts, writersOfPaths } from '../core/bind-mounts.ts';
 import { pauseLimitsOf } from '../core/coverage.ts';
-import { ensureRepository, hasCode, repositoryIn, type Target, withRepository } from '../target.ts';
+import {
+  ensureRepository,
+  hasCode,
+  repositoryIn,
+  snapshotsAt,
+  type Target,
+  withRepository,
+} from '../target.ts';
 import { holdingChecks } from '../volumes/check-holds.ts';
 import { type FoundDirectory, findDirectories } from './find.ts';
 
@@ -25,7 +32,7 @@ type Place = Pick<ManifestDirectory, 'host' | 'path'>;
 
 const idOf = ({ host, path }: Place): string =>
   createHash('sha256').update(`${host}\0${path}`).digest('hex').slice(0, 24);
-const partOf = (place: Place): string => `directories/${idOf(place)}`;
+export const partOf = (place: Place): string => `directories/${idOf(place)}`;
 
 interface Session {
   readonly context: ApiContext;
@@ -36,13 +43,18 @@ interface Session {
   readonly results: Map<string, ManifestDirectory | string>;
 }
 
+interface Directories {
+  readonly entries?: ManifestDirectory[];
+  readonly gaps: Gap[];
+}
+
 export async function backUpDirectories(
   context: ApiContext,
   target: Target,
   run: BackupRun,
   earlier: readonly ManifestDirectory[],
   signal: AbortSignal,
-): Promise<{ entries?: ManifestDirectory[]; gaps: Gap[] }> {
+): Promise<Directories> {
   const { state } = context.replica;
   const settings = state.clusterBackup?.value;
   if (settings?.bindMounts === undefined) return { gaps: [] };
@@ -79,10 +91,40 @@ export async function backUpDirectories(
     const entry = typeof result === 'object' ? result : earlierOf(place);
     if (entry !== undefined) entries.push(entry);
     if (typeof result !== 'string') continue;
-    const [name, lack] = [directoryText(place), entry ? 'has only an earlier backup' : 'has no backup'];
-    gaps.push({ kind: 'volume', name, text: `bind mount ${name} ${lack}: ${result}`, users: place.users });
+    gaps.push(gapOf(place, `${entry ? 'has only an earlier backup' : 'has no backup'}: ${result}`));
   }
   return { entries, gaps };
+}
+
+function gapOf(place: Place & Pick<ManifestDirectory, 'users'>, lack: string): Gap {
+  const name = directoryText(place);
+  return { kind: 'volume', name, text: `bind mount ${name} ${lack}`, users: place.users };
+}
+
+/** Turns the entries whose backups were deleted to make room into gaps, so that a manifest never refers to them. */
+export async function withoutDeleted(
+  context: ApiContext,
+  target: Target,
+  directories: Directories,
+  signal: AbortSignal,
+): Promise<Directories> {
+  const { entries } = directories;
+  if (entries === undefined || context.replica.state.clusterBackup?.value.full === undefined)
+    return directories;
+
+  const deleted: ManifestDirectory[] = [];
+  for (const entry of entries) {
+    const repository = repositoryIn(target, entry.repository.path);
+    const stored = await snapshotsAt(context, repository, signal).catch(() => undefined);
+    if (stored?.every(({ id }) => id !== entry.backup.id)) deleted.push(entry);
+  }
+  const gaps = deleted.map((entry) =>
+    gapOf(entry, 'has no backup: it was deleted to make room for the volumes'),
+  );
+  return {
+    entries: entries.filter((entry) => !deleted.includes(entry)),
+    gaps: [...directories.gaps.filter(({ name }) => !gaps.some((gap) => gap.name === name)), ...gaps],
+  };
 }
 
 /** Directories with a common writer share a pause. */
@@ -110,7 +152,7 @@ async function backUpOrSplit(session: Session, group: readonly FoundDirectory[])
       // A partial upload must not use up the space that the volumes and the manifest need.
       if (hasCode(error, 'InsufficientResources'))
         await withRepository(context, repositoryIn(target, partOf(directory)), signal, (open) =>
-          open.prune(),
+          open.prune({ repack: false }),
         ).catch(() => undefined);
       if (group.length > 1) await backUpOrSplit(session, [directory]);
       else results.set(partOf(directory), messageOf(error));

@@ -47,7 +47,7 @@ export async function inspectOn(
 interface Place extends BindMount {
   readonly host: CellId;
 }
-export type FoundDirectory = Place & Pick<DirectoryFacts, 'realPath' | 'bytes'>;
+export type FoundDirectory = Place & Pick<DirectoryFacts, 'realPath' | 'bytes' | 'hasFiles'>;
 
 export interface Findings {
   readonly found: FoundDirectory[];
@@ -95,7 +95,12 @@ export async function findDirectories(
       const facts = typeof answers === 'string' ? undefined : answers[index];
       const skipReason = facts && skipReasons[facts.kind];
       if (facts?.kind === 'directory')
-        findings.found.push({ ...place, realPath: facts.realPath, bytes: facts.bytes });
+        findings.found.push({
+          ...place,
+          realPath: facts.realPath,
+          bytes: facts.bytes,
+          hasFiles: facts.hasFiles,
+        });
       else if (skipReason !== undefined) findings.gaps.push(bindMountGap(place, skipReason));
       else if (typeof answers === 'string' && (isInUse || hadData))
         findings.failed.push({ ...place, reason: answers });

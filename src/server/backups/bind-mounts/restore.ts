@@ -17,7 +17,7 @@ import { sizeText } from '../../../wording/volumes/volume-text.ts';
 import { type ApiContext, type Call, currentState, type Handler } from '../../context.ts';
 import { askAboutBackups } from '../../volumes/backup-asks.ts';
 import { putEvent, write } from '../../write.ts';
-import { manifestsOf, openTarget, type Target } from '../target.ts';
+import { manifestsOf, openTarget, snapshotsAt, storedTarget, type Target } from '../target.ts';
 import { inspectOn } from './find.ts';
 
 export interface DirectoryRestore {
@@ -89,6 +89,17 @@ export const restoreDirectory: Handler<'restoreDirectory'> = async (context, { b
   });
 };
 
+/** A backup that was deleted to make room must not prevent the restore of the volumes beside it. */
+async function isDeleted(
+  context: ApiContext,
+  entry: ManifestDirectory,
+  signal: AbortSignal,
+): Promise<boolean> {
+  const { target, login } = await storedTarget(context, signal);
+  const stored = await snapshotsAt(context, repositoryOfVolume(target, login, entry), signal);
+  return stored.every(({ id }) => id !== entry.backup.id);
+}
+
 /** Plans the bind mounts of an application restore: those without files are restored, and the others are kept. */
 export async function planDirectories(
   context: ApiContext,
@@ -124,6 +135,12 @@ export async function planDirectories(
     if (facts?.kind !== 'missing' && facts?.hasFiles !== false) {
       notes.push(
         `${name} keeps its current files. To get its backup: skep backup restore-dir ${shellWord(path)} --to PATH`,
+      );
+      continue;
+    }
+    if (await isDeleted(context, entry, signal)) {
+      notes.push(
+        `${name} is no longer in this backup. To get the latest files that were backed up: skep backup restore-dir ${shellWord(path)}`,
       );
       continue;
     }

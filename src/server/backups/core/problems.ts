@@ -16,6 +16,7 @@ import { volumeText } from '../../../model/volume-use.ts';
 import type { ClusterState } from '../../../store/core/state.ts';
 import { lostBindMounts } from './bind-mounts.ts';
 import { gapOfVolume, isEmpty, realVolumes } from './coverage.ts';
+import { recentlyFull } from './full-target.ts';
 import { dueRun } from './run.ts';
 
 const hour = 3_600_000;
@@ -27,7 +28,7 @@ export function clusterBackupProblems(state: ClusterState, now: number): FoundPr
   const backup = state.clusterBackup?.value;
   if (backup === undefined) return [];
   if (backup.foreignSince !== undefined) return [foreignProblem(backup)];
-  return [failedProblem, damagedProblem, incompleteProblem, lateProblem, localProblem].flatMap(
+  return [failedProblem, damagedProblem, incompleteProblem, fullProblem, lateProblem, localProblem].flatMap(
     (find) => find(backup, now) ?? [],
   );
 }
@@ -73,6 +74,19 @@ function incompleteProblem({ last }: ClusterBackup): FoundProblem | undefined {
   if (texts.length === 0) return undefined;
   const text = `the latest cluster backup is incomplete: ${someOf(texts, 3, ';')}`;
   return problem('backup.incomplete', { short: 'cluster backup is incomplete', text, ...again });
+}
+
+function fullProblem(backup: ClusterBackup, now: number): FoundProblem | undefined {
+  const full = recentlyFull(backup, now);
+  if (full === undefined) return undefined;
+  return problem('backup.full', {
+    since: full.at,
+    short: 'the backup target was full',
+    text: `${backup.target} was full, so Skep deleted backups of ${someOf(full.bindMounts, 3)} to make room for the volumes`,
+    ...advice({
+      text: "give the target more space, or leave out a directory with 'skep backup to TARGET --exclude PATH'",
+    }),
+  });
 }
 
 /** Cached, because the status is polled every second and a time zone calculation takes a millisecond. */

@@ -7,6 +7,7 @@ import { messageOf, SkepError } from '../../../base/core/errors.ts';
 import { randomName } from '../../../base/core/rng.ts';
 import { someOf } from '../../../base/core/text.ts';
 import { splitExclusions } from '../../../model/backup-exclusions.ts';
+import { volumePath } from '../../../model/backup-manifest.ts';
 import type { ClusterBackup } from '../../../model/cluster-backup.ts';
 import type { CellId, ProcessGuid } from '../../../model/ids.ts';
 import { isEarlierRelease, previousRelease } from '../../../model/release.ts';
@@ -29,6 +30,7 @@ import { askAboutBackups } from '../../volumes/backup-asks.ts';
 import type { JobKind } from '../../volumes/jobs.ts';
 import type { RunningJob } from '../../volumes/running-job.ts';
 import { togetherWith } from '../../volumes/targets.ts';
+import { withRoom } from '../bind-mounts/make-room.ts';
 import { recordMissing } from '../check.ts';
 import { hasDefaultRetention, pauseLimitsOf, withClusterTarget } from '../core/coverage.ts';
 import { dueGroup } from '../core/run.ts';
@@ -275,7 +277,11 @@ async function backUpOrSplit(
   ends: Map<string, End>,
 ): Promise<(Part & Made)[]> {
   try {
-    return await backUpInOnePause(job, home, volumes);
+    const parts = volumes.flatMap(({ id, backup }) =>
+      backup?.ofCluster === undefined ? [] : volumePath(id),
+    );
+    const call = { ...job.call, signal: job.signal };
+    return await withRoom(job.context, call, parts, () => backUpInOnePause(job, home, volumes));
   } catch (error) {
     const fallbacks = fallbacksOf(job, volumes);
     if (fallbacks.length === 0 || job.signal.aborted) throw error;
