@@ -1,10 +1,12 @@
 /** Tests the store and image backup repositories, using restic from the PATH. */
 import { execFileSync } from 'node:child_process';
 import { randomBytes } from 'node:crypto';
+import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { beforeEach, expect, onTestFinished, test } from 'vitest';
 import { resticFileRepositories } from '../../../src/agent/host/restic-files.ts';
 import { secretDirectory } from '../../../src/agent/host/secret-directory.ts';
+import { reportsFullTarget } from '../../../src/api/backups/damage.ts';
 import { claimTarget, type FileRepository, readText } from '../../../src/base/file-repository.ts';
 import { systemClock as clock } from '../../../src/base/node/system-clock.ts';
 import { systemRng as rng } from '../../../src/base/node/system-rng.ts';
@@ -13,6 +15,7 @@ import type { BackupKeys } from '../../../src/model/volume-backup.ts';
 import { beginCell, cell, signal } from '../../kit/volumes/backup-cell.ts';
 import { fakeS3 } from '../../kit/volumes/fake-s3.ts';
 import { cheapPassword, cheapRepository } from '../../kit/volumes/restic.ts';
+import { sftpServer } from '../../kit/volumes/sftp-server.ts';
 import { smallDisk } from '../../kit/volumes/small-disk.ts';
 
 beforeEach(beginCell);
@@ -102,4 +105,29 @@ test('reports a full target and keeps the existing snapshots', async () => {
     expect((await store.snapshots()).map((one) => one.id)).toEqual([id]);
     expect(await readText(store, id, 'a')).toBe('kept');
   }, disk.path);
+}, 300_000);
+
+test('recognises a full SFTP target, and frees space in it', async () => {
+  const disk = smallDisk(16);
+  onTestFinished(() => disk.close());
+  const nas = await sftpServer();
+  const keyFile = join(nas.folder, 'key');
+  execFileSync('ssh-keygen', ['-q', '-t', 'ed25519', '-N', '', '-f', keyFile]);
+  nas.authorise(readFileSync(`${keyFile}.pub`, 'utf8'));
+  const ssh = {
+    key: readFileSync(keyFile, 'utf8'),
+    hostKeys: [readFileSync(nas.hostKeyFile, 'utf8').trim()],
+  };
+  const target = nas.target.replace(nas.directory, cheapRepository(join(disk.path, 'store')));
+
+  await open(target, { password: cheapPassword, ssh }, async (store) => {
+    const write = () => store.write({ a: randomBytes(7 * 2 ** 20) }, ['x']);
+    const first = await write();
+    await expect(write()).rejects.toSatisfy(reportsFullTarget);
+
+    await store.forget([first]);
+    await store.prune({ repack: false });
+    await write();
+    await store.check(100);
+  });
 }, 300_000);

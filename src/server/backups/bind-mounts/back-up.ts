@@ -109,8 +109,7 @@ export async function withoutDeleted(
   signal: AbortSignal,
 ): Promise<Directories> {
   const { entries } = directories;
-  if (entries === undefined || context.replica.state.clusterBackup?.value.full === undefined)
-    return directories;
+  if (entries === undefined) return directories;
 
   const deleted: ManifestDirectory[] = [];
   for (const entry of entries) {
@@ -118,9 +117,7 @@ export async function withoutDeleted(
     const stored = await snapshotsAt(context, repository, signal).catch(() => undefined);
     if (stored?.every(({ id }) => id !== entry.backup.id)) deleted.push(entry);
   }
-  const gaps = deleted.map((entry) =>
-    gapOf(entry, 'has no backup: it was deleted to make room for the volumes'),
-  );
+  const gaps = deleted.map((entry) => gapOf(entry, 'has no backup: it was deleted from the target'));
   return {
     entries: entries.filter((entry) => !deleted.includes(entry)),
     gaps: [...directories.gaps.filter(({ name }) => !gaps.some((gap) => gap.name === name)), ...gaps],
