@@ -28,6 +28,8 @@ import { type FoundDirectory, findDirectories } from './find.ts';
 /** The manifest waits for the directories, so a huge one must not hold up the rest of the backup for days. */
 export const directoriesDeadlineMs = 4 * 3_600_000;
 
+const onlyEarlier = 'has only an earlier backup';
+
 type Place = Pick<ManifestDirectory, 'host' | 'path'>;
 
 const idOf = ({ host, path }: Place): string =>
@@ -91,7 +93,7 @@ export async function backUpDirectories(
     const entry = typeof result === 'object' ? result : earlierOf(place);
     if (entry !== undefined) entries.push(entry);
     if (typeof result !== 'string') continue;
-    gaps.push(gapOf(place, `${entry ? 'has only an earlier backup' : 'has no backup'}: ${result}`));
+    gaps.push(gapOf(place, `${entry ? onlyEarlier : 'has no backup'}: ${result}`));
   }
   return { entries, gaps };
 }
@@ -117,11 +119,14 @@ export async function withoutDeleted(
     const stored = await snapshotsAt(context, repository, signal).catch(() => undefined);
     if (stored?.every(({ id }) => id !== entry.backup.id)) deleted.push(entry);
   }
-  const gaps = deleted.map((entry) => gapOf(entry, 'has no backup: it was deleted from the target'));
-  return {
-    entries: entries.filter((entry) => !deleted.includes(entry)),
-    gaps: [...directories.gaps.filter(({ name }) => !gaps.some((gap) => gap.name === name)), ...gaps],
-  };
+  const gaps = new Map(directories.gaps.map((gap) => [gap.name, gap]));
+  for (const entry of deleted) {
+    const name = directoryText(entry);
+    const [, reason = 'it was deleted from the target'] =
+      gaps.get(name)?.text.split(`${onlyEarlier}: `) ?? [];
+    gaps.set(name, gapOf(entry, `has no backup: ${reason}`));
+  }
+  return { entries: entries.filter((entry) => !deleted.includes(entry)), gaps: [...gaps.values()] };
 }
 
 /** Directories with a common writer share a pause. */
