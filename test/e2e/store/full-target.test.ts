@@ -39,6 +39,6 @@ test('a volume is backed up to a bucket that a bind mount has filled', async () 
   const output = await skep('backup now', 9);
   expect(output).toMatch(/bind mount \S+ on cell-1 has no backup: .* has no space left/);
   expect(output).not.toContain('volume site/data has');
-  expect(await skep('volume backups site/data')).toMatch(/\b5(\.0)? ?M/);
-  expect((await cluster.skep(['status'])).stdout).toMatch(/deleted backups of \S+films on cell-1/);
+  expect(output).toContain('contains the cluster state, 1 volume');
+  expect((await cluster.skep(['status'])).stdout).toContain('was full');
 }, 1_500_000);
