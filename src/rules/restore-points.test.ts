@@ -8,6 +8,7 @@ import {
   restAfterPoint,
   spacingOf,
   surplusPoints,
+  volumesMissingFrom,
 } from './restore-points.ts';
 
 const [minute, hour] = [60_000, 3_600_000];
@@ -108,4 +109,18 @@ test('among too many versions, those that ran the longest are kept', () => {
   const burst = Array.from({ length: 200 }, (_, place) => ({ at: 10 * hour - place }));
   const kept = keptForPoints([...burst, { at: 0 }], 10 * hour);
   expect([kept.length, kept[0]]).toEqual([pointsMax, { at: 0 }]);
+});
+
+test.each([
+  ['a volume with failover and no point', {}, ['db']],
+  ['a volume in an earlier point', { id: 'earlier' }, []],
+  ['a volume without failover', { failover: undefined }, []],
+  ['a volume that was added later', { createdAt: 21 }, []],
+])('the volumes missing from a restore, with %s', (_name, change, missing) => {
+  const points = [
+    { at: 20, volumes: [{ id: 'uploads' }] },
+    { at: 10, volumes: [{ id: 'earlier' }] },
+  ];
+  const volume = { id: 'db', name: 'db', failover: { maxLossMs: 60_000 }, createdAt: 5, ...change };
+  expect(volumesMissingFrom(points, [volume])).toEqual(missing);
 });

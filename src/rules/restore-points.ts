@@ -1,5 +1,6 @@
 /** When a host makes a restore point, how long it keeps it, and what the cluster keeps for it. */
 import { type PointSummary, pointLimits } from '../model/restore-point.ts';
+import type { Volume } from '../model/volume.ts';
 import { restFactor } from './standby.ts';
 
 const { everyMs, recentMs, thinnedEveryMs, keptMs, timePercent } = pointLimits;
@@ -86,6 +87,22 @@ export function spacingOf(
   );
   const longestMs = Math.max(everyMs, restMs, ...gaps);
   return { count: intact.length, oldestAt, newestAt, gapMs: Math.ceil(longestMs / 60_000) * 60_000 };
+}
+
+/**
+ * The volumes with failover that a restore of the newest point would leave as they are, such as a mirrored database on
+ * ext4. The application would then have data from two different times.
+ * @param points newest first
+ */
+export function volumesMissingFrom(
+  points: readonly Dated[],
+  volumes: readonly Pick<Volume, 'id' | 'name' | 'failover' | 'isNew' | 'createdAt'>[],
+): string[] {
+  const covered = new Set(points.flatMap((point) => point.volumes.map(({ id }) => id)));
+  const at = points[0]?.at ?? 0;
+  return volumes.flatMap(({ id, name, failover, isNew, createdAt }) =>
+    failover && !isNew && createdAt <= at && !covered.has(id) ? name : [],
+  );
 }
 
 /** The most points that one series has. */

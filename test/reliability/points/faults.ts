@@ -1,22 +1,13 @@
 /** Power cuts during a restore, and a standby disk that fills up. */
 
-import { standbyHostOf } from '../../../src/model/volume.ts';
 import { eventually } from '../../kit/wait.ts';
 import { waitForProtection } from '../app-failover/cluster.ts';
 import type { Application } from '../apps/application.ts';
 import { poll } from '../failover/shop.ts';
-import { attempt, laptop, type } from '../hosts/laptop.ts';
+import { attempt, type } from '../hosts/laptop.ts';
 import { must, rig } from '../hosts/rig.ts';
 import type { Notes } from '../notes.ts';
-import {
-  type Mistake,
-  pointsOf,
-  restoreCommand,
-  restoredAt,
-  restoreInPlace,
-  volumesOf,
-  waitForPoint,
-} from './mistakes.ts';
+import { type Mistake, pointsOf, restoreCommand, restoredAt, restoreInPlace, volumesOf } from './mistakes.ts';
 
 const steps = ['copying', 'stopping', 'deploying'] as const;
 
@@ -70,25 +61,27 @@ export async function cutPowerAtEachStep(notes: Notes, mistake: Mistake): Promis
   await restoreInPlace(notes, mistake);
 }
 
-export async function fillStandbyDisk(notes: Notes, application: Application): Promise<void> {
-  await application.startWriting();
+/** Fills the disk of the host that has the mistake's restore point. */
+export async function fillDisk(notes: Notes, mistake: Mistake): Promise<void> {
+  const { application } = mistake;
+  const { host = '' } = (await pointsOf(application)).find(({ at }) => at <= mistake.at) ?? {};
+  const directory = '/var/lib/skep/volumes';
+  const leaveFree = (percent: number) => {
+    const bytes = `df -B1 --output=size,avail ${directory} | awk 'END { printf "%.0f", $2 - $1 * ${percent / 100} }'`;
+    return type(notes, `fallocate -l $(${bytes}) ${directory}/filler-${percent} && df -h ${directory}`, host);
+  };
+
+  await leaveFree(35);
   await waitForProtection();
-  await waitForPoint(application, Date.now());
+  await restoreInPlace(notes, mistake);
 
-  const [volume] = await volumesOf(application);
-  const host = volume && standbyHostOf(volume);
-  if (volume === undefined || host === undefined) throw new Error('there is no standby host');
-
-  const filler = '/var/lib/skep/volumes/filler';
-  const toFill = `$(df -B1 --output=size,avail /var/lib/skep/volumes | awk 'END { printf "%.0f", $2 - $1 / 5 }')`;
-  await type(notes, `fallocate -l ${toFill} ${filler} && df -h /var/lib/skep/volumes`, host);
+  await leaveFree(20);
   await poll(`${host} has deleted its restore points`, async () => {
     const left = (await pointsOf(application)).filter((point) => point.host === host);
     if (left.length > 0) throw new Error(`${left.length} are left`);
   });
-
-  await poll('a sync succeeds', () => must(laptop, `skep volume standby ${volume.text} --now`));
-  const verdict = (await type(notes, `skep apps ${application.name}`)).replace(/\s+/g, ' ');
-  notes.holds('the verdict says why points are missing', verdict.includes('fewer restore points'), verdict);
-  await must(host, `rm ${filler}`);
+  await waitForProtection();
+  const { code, output } = await attempt(notes, restoreCommand(mistake));
+  notes.holds('a restore without a point fails', code !== 0 && output.includes('no restore point'), output);
+  await must(host, `rm ${directory}/filler-*`);
 }

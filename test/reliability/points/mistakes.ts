@@ -20,19 +20,19 @@ export const volumesOf = async ({ name }: Application, host = laptop) =>
   (await listVolumes(host)).filter(({ domain }) => domain === name);
 
 export async function pointsOf({ name }: Application): Promise<TimelineRow[]> {
-  const rows = JSON.parse(await must(laptop, `skep backup ls ${name} -o json`)) as TimelineRow[];
+  const rows = JSON.parse(await must('h1', `skep backup ls ${name} -o json`)) as TimelineRow[];
   return rows.filter(({ kind }) => kind === 'point');
 }
 
 /** Waits until a point has new writes of every kind, and `skep apps` states a spacing, which it returns. */
-export async function waitForPoint({ name }: Application, since: number): Promise<number> {
+export async function waitForPoint(application: Application, since: number): Promise<number> {
+  const { name } = application;
   return await within(20 * 60_000, `${name} has a new restore point`, async () => {
     await must(laptop, 'sleep 15');
-    const rows = JSON.parse(await must(laptop, `skep backup ls ${name} -o json`)) as TimelineRow[];
-    const verdict = (await must(laptop, `skep apps ${name}`)).replace(/\s+/g, ' ');
+    const points = await pointsOf(application);
+    const verdict = (await must('h1', `skep apps ${name}`)).replace(/\s+/g, ' ');
     const minutes = /at most (\d+) ?m\w* apart/.exec(verdict)?.[1];
-    if (minutes === undefined || !rows.some(({ kind, at }) => kind === 'point' && at > since))
-      throw new Error(verdict);
+    if (minutes === undefined || !points.some(({ at }) => at > since)) throw new Error(verdict);
     return Number(minutes) * 60_000;
   });
 }
@@ -79,6 +79,10 @@ export async function undoMistake(notes: Notes, mistake: Mistake): Promise<void>
   }
   await type(notes, 'skep down rescue --yes');
 
+  await restoreInPlace(notes, mistake);
+  await type(notes, `skep restore ${name} --undo --yes`);
+  const undone = await application.check([mistake.at]);
+  notes.holds(`undoing the restore of ${name} returns its data`, undone.kept.length === before.kept.length);
   await restoreInPlace(notes, mistake);
 }
 

@@ -7,14 +7,14 @@ import { addHosts, laptop, type } from '../hosts/laptop.ts';
 import { must, poolRig, rig } from '../hosts/rig.ts';
 import type { Notes } from '../notes.ts';
 import { hosts, makeHosts } from '../upkeep/world.ts';
-import { cutPowerAtEachStep, fillStandbyDisk } from './faults.ts';
-import { type Mistake, makeMistake, restoreInPlace, undoMistake, volumesOf } from './mistakes.ts';
+import { cutPowerAtEachStep, fillDisk } from './faults.ts';
+import { makeMistake, restoreInPlace, undoMistake, volumesOf } from './mistakes.ts';
 import { useStagingCopy } from './staging.ts';
 
 const noticedAfterMs = 10 * 60_000;
 
 const faults =
-  'are deleted, and restored ten minutes later. This is repeated after a full standby disk and a failover, and with a power cut at each step';
+  'are deleted, and restored ten minutes later. This is repeated after a failover, with a power cut at each step, and with a filling disk';
 const outcome =
   'In place and as a copy, the data is from a single instant, at most one stated interval before the mistake';
 
@@ -28,7 +28,8 @@ export const pointsOnExt4: Playable = {
   async play(notes) {
     await makeHosts(hosts.length);
     await addHosts(notes, hosts);
-    await goBack(notes, await deploy(notes, 'wordpress'), await deploy(notes, 'gitea-sqlite'));
+    const blog = await deploy(notes, 'wordpress');
+    await goBack(notes, blog, await deploy(notes, 'gitea-sqlite'), blog);
   },
 };
 
@@ -43,39 +44,39 @@ export const pointsInPools: Playable = {
     await makeHosts(hosts.length, poolRig);
     await addHosts(notes, hosts);
     for (const host of hosts) await type(notes, `skep host storage ${host} --size 4G --yes`);
-    await goBack(notes, await deploy(notes, 'wordpress'), await deploy(notes, 'gitea-postgres', withMirror));
+    const gitea = await deploy(notes, 'gitea-postgres', withMirror);
+    await goBack(notes, await deploy(notes, 'wordpress'), gitea, gitea);
   },
 };
 
-async function goBack(notes: Notes, blog: Application, gitea: Application): Promise<void> {
-  const mistakes = await makeMistakes(notes, [blog, gitea]);
-  await noticeLater(mistakes);
-  for (const mistake of mistakes) await undoMistake(notes, mistake);
-  await useStagingCopy(notes);
-
-  await fillStandbyDisk(notes, blog);
-  await blog.stopWriting();
-
-  const later = await makeMistakes(notes, [blog, gitea]);
-  await failOver(notes, [blog, gitea]);
-  await noticeLater(later);
-  for (const mistake of later) await restoreInPlace(notes, mistake);
-
-  for (const mistake of later) await cutPowerAtEachStep(notes, mistake);
-  await waitForProtection();
-}
-
-async function makeMistakes(notes: Notes, applications: readonly Application[]): Promise<Mistake[]> {
+/** @param toCut the application whose restores lose power */
+async function goBack(
+  notes: Notes,
+  blog: Application,
+  gitea: Application,
+  toCut: Application,
+): Promise<void> {
+  const applications = [blog, gitea];
   for (const application of applications) await application.startWriting();
   await waitForProtection();
-  return await Promise.all(applications.map((application) => makeMistake(notes, application)));
-}
+  const mistakes = await Promise.all(applications.map((application) => makeMistake(notes, application)));
 
-/** The clients keep writing until then, so that syncs overwrite the standby copies. */
-async function noticeLater(mistakes: readonly Mistake[]): Promise<void> {
-  const until = Math.max(...mistakes.map(({ at }) => at)) + noticedAfterMs;
-  while (Date.now() < until) await must(laptop, 'sleep 10');
-  for (const { application } of mistakes) await application.stopWriting();
+  // The clients keep writing, so that syncs overwrite the standby copies.
+  const noticedAt = Math.max(...mistakes.map(({ at }) => at)) + noticedAfterMs;
+  await useStagingCopy(notes);
+  while (Date.now() < noticedAt) await must(laptop, 'sleep 10');
+  for (const application of applications) await application.stopWriting();
+  for (const mistake of mistakes) await undoMistake(notes, mistake);
+
+  for (const application of applications) await application.startWriting();
+  await waitForProtection();
+  await failOver(notes, applications);
+  for (const application of applications) await application.stopWriting();
+  for (const mistake of mistakes) await restoreInPlace(notes, mistake);
+
+  for (const mistake of mistakes) if (mistake.application === toCut) await cutPowerAtEachStep(notes, mistake);
+  for (const mistake of mistakes) if (mistake.application === blog) await fillDisk(notes, mistake);
+  await waitForProtection();
 }
 
 async function failOver(notes: Notes, applications: readonly Application[]): Promise<void> {

@@ -11,7 +11,7 @@ import { volumeText } from '../../../model/volume-use.ts';
 import type { ClusterState } from '../../../store/core/state.ts';
 import { poolFixFor } from '../../mounts/pool-fix.ts';
 import { pointSummariesOf } from '../../records/applications.ts';
-import { volumesCopiedLive } from '../../volumes/points/plans.ts';
+import { isSyncedApart, volumesCopiedLive } from '../../volumes/points/plans.ts';
 import type { Parts } from './parts.ts';
 
 const limitTexts: Record<NonNullable<PointSummary['limit']>, string> = {
@@ -30,11 +30,13 @@ export function restorePointLines(state: ClusterState, { name, application, volu
     home !== undefined && volumesCopiedLive(state, application, home).some((one) => one.id === id);
   // Other hosts only keep the points that they made before a failover or move.
   const makers = new Set(own.map((volume) => (isLive(volume) ? volume.home : standbyHostOf(volume))));
+  const isSplit = own.some((volume) => !isLive(volume) && isSyncedApart(state, volume));
   const summaries = pointSummariesOf(state, name);
   const current = summaries.filter(({ host }) => makers.has(host));
 
   return [
-    ...reachLines(summaries, current),
+    ...reachLines(summaries, isSplit ? [] : current),
+    ...(isSplit ? ['It gets no new restore points until its volumes sync together'] : []),
     ...current.flatMap(({ host, limit }) =>
       limit ? `${host} ${limitTexts[limit]}${limit === 'failure' ? '' : poolAdvice(state, host)}` : [],
     ),

@@ -2,8 +2,10 @@
 
 import { isUndoId, type RestoreKind } from '../../../api/backups/app-restore-routes.ts';
 import { messageOf, SkepError } from '../../../base/core/errors.ts';
+import { someOf } from '../../../base/core/text.ts';
 import { backupsIn } from '../../../model/backup-manifest.ts';
 import { isPointId } from '../../../model/restore-point.ts';
+import { volumesMissingFrom } from '../../../rules/restore-points.ts';
 import { volumesIn } from '../../../store/core/volumes.ts';
 import { hasCode, openTarget, readManifest } from '../../backups/target.ts';
 import type { ApiContext, Call, HandlerInput } from '../../context.ts';
@@ -91,10 +93,16 @@ async function readLatest(
   const { points, silent } = state.applications.has(name)
     ? await listPoints(context, name, call.signal)
     : { points: [], silent: [] };
-  const point = points.find(({ at, problem }) => at <= request.at && problem === undefined);
+  const earlier = points.filter(({ at, problem }) => at <= request.at && problem === undefined);
+  const missing = volumesMissingFrom(earlier, volumesIn(state, name));
+  const point = missing.length === 0 ? earlier[0] : undefined;
   const warnings = silent.map(
     ({ cellId, why }) => `could not check ${cellId} for a closer restore point: ${why}`,
   );
+  if (earlier[0] && missing.length > 0)
+    warnings.push(
+      `restore point ${earlier[0].id} does not include ${someOf(missing, 3)}, so it is used only if you specify its ID`,
+    );
 
   const mayBeNewer =
     !point || volumesIn(state, name).some(({ backup }) => (backup?.last?.at ?? 0) > point.at);

@@ -63,7 +63,13 @@ function sceneOf({ volumes, canSnapshot = false, restorePoints, points }: Scene)
 
 test.each<[string, Scene, string[]]>([
   ['one sync', { volumes: [synced('db'), synced('up')] }, ['b: db up']],
-  ['separate syncs', { volumes: [synced('db'), synced('up', { at: at + 1 })] }, ['b: db', 'b: up']],
+  ['separate syncs', { volumes: [synced('db'), synced('up', { at: at + 1 })] }, []],
+  ['a volume that has not synced yet', { volumes: [synced('db'), { ...synced('up'), sets: [] }] }, []],
+  [
+    'volumes on two hosts',
+    { volumes: [synced('db'), { ...synced('up', { at: at + 1 }), home: 'c' as CellId }] },
+    ['b: db', 'b: up'],
+  ],
   ['a damaged copy', { volumes: [synced('db'), synced('up', { damage: 'emptied' })] }, []],
   ['a copy from before a restore', { volumes: [{ ...synced('db'), epoch: 2 }] }, []],
   ['a copy from before the deployment', { volumes: [synced('db', { at: builtAt - 1 })] }, []],
@@ -90,6 +96,7 @@ test.each<[string, Scene, string[]]>([
 const summary = { application: 'shop', count: 9, oldestAt: 0, newestAt: 7_200_000, gapMs: 900_000 };
 
 test.each<[string, Scene, RegExp]>([
+  ['separate syncs', { volumes: [synced('db'), synced('up', { at: at + 1 })] }, /no new restore points/],
   ['no point yet', { volumes: [synced('db')] }, /^$/],
   [
     'some points',

@@ -9,6 +9,7 @@ import { isMirrored, periodicSyncOf } from '../../../model/volume-protection.ts'
 import { standbyCopyOf } from '../../../rules/standby.ts';
 import { historyOf } from '../../../store/core/definitions.ts';
 import { leaderKey, parseKey } from '../../../store/core/keys.ts';
+import { groupCandidates, pinnedHostOf } from '../../../store/core/recovery-groups.ts';
 import { keepsStrays } from '../../../store/core/restore-plan.ts';
 import type { ClusterState } from '../../../store/core/state.ts';
 import { volumesOn } from '../../../store/core/volumes.ts';
@@ -69,11 +70,24 @@ function livePlans(state: ClusterState, application: Application, host: CellId, 
   return [{ ...writer, volumes: sources, pauseLimitMs: Math.min(pauseLimitMaxMs, ...limits) }];
 }
 
+/** Whether its recovery group last synced in parts. Points of those would restore the volumes to different instants. */
+export function isSyncedApart(state: ClusterState, volume: Volume): boolean {
+  const own = standbyCopyOf(volume);
+  return groupCandidates(state, volume)
+    .flat()
+    .some((other) => {
+      const copy = standbyCopyOf(other);
+      return copy?.cellId === own?.cellId
+        ? copy?.at !== own?.at
+        : pinnedHostOf([volume, other]) === undefined;
+    });
+}
+
 /** The copies from one sync have the same time, and form one point. */
 function standbyPlans(state: ClusterState, application: Application, volumes: Volume[], host: CellId) {
   const synced = volumes.flatMap((volume) => {
     const copy = periodicSyncOf(volume) && standbyCopyOf(volume);
-    if (copy?.cellId !== host || volume.home === undefined) return [];
+    if (copy?.cellId !== host || volume.home === undefined || isSyncedApart(state, volume)) return [];
     const isCopiedLive = volumesCopiedLive(state, application, volume.home).some(
       ({ id }) => id === volume.id,
     );
