@@ -6,7 +6,7 @@ import type { CellSpec } from './cell-spec.ts';
 import { isPreparingDrain } from './pending-drain.ts';
 import type { Task } from './task.ts';
 
-export type HostState = 'ready' | 'cordoned' | 'draining' | 'drained' | 'engine down' | 'lost';
+export type HostState = 'ready' | 'cordoned' | 'draining' | 'drained' | 'engine down' | 'lost' | 'too old';
 
 export interface HostRecords {
   /** Undefined while the host is offline. */
@@ -14,6 +14,8 @@ export interface HostRecords {
   readonly spec?: CellSpec | undefined;
   readonly instances: number;
   readonly tasks: number;
+  /** The version of a host that is running, but that the cluster refuses. */
+  readonly refusedVersion?: string | undefined;
 }
 
 /**
@@ -23,10 +25,19 @@ export interface HostRecords {
 export const isHostDrained = ({ spec, instances, tasks }: HostRecords): boolean =>
   spec?.drain !== undefined && instances + tasks === 0;
 
+/** The state of a host without a presence. A refused host is running, so `lost` would send the user to check its power. */
+export function offlineState(refusedVersion: string | undefined, isDrained: boolean): HostState {
+  if (refusedVersion !== undefined) return 'too old';
+  return isDrained ? 'drained' : 'lost';
+}
+
+/** Whether a host in this state cannot be queried, although it should be. */
+export const isHostMissing = (state: unknown): boolean => state === 'lost' || state === 'too old';
+
 export function hostState(host: HostRecords): HostState {
   const { presence, spec } = host;
   const isDrained = isHostDrained(host);
-  if (presence === undefined) return isDrained ? 'drained' : 'lost';
+  if (presence === undefined) return offlineState(host.refusedVersion, isDrained);
   if (!presence.engine.ok) return 'engine down';
   if (isPreparingDrain(spec)) return 'draining';
   if (spec?.drain !== undefined) return isDrained ? 'drained' : 'draining';

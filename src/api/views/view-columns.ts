@@ -65,7 +65,7 @@ export const metricColumns: ReadonlySet<string> = new Set([
 
 /**
  * `health` determines the status icon and sort order. `why` is a short reason, cause first, or empty. A normal start is
- * `ok` but still has a reason. `timedWhy` in row-health.ts adds the times.
+ * `ok` but still has a reason. `reasonWithTimes` in row-health.ts adds the times.
  */
 const verdict = [
   column('health', 'HEALTH', 'health', 9, 6),
@@ -321,6 +321,7 @@ export const stateSeverity: Readonly<Record<ViewKind, Readonly<Record<string, Se
     drained: 'idle',
     'engine down': 'bad',
     lost: 'bad',
+    'too old': 'bad',
   },
   lrps: lrpStates,
   instances: {

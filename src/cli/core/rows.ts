@@ -7,7 +7,7 @@ import { formatMb } from '../../base/core/text.ts';
 import { pullingWords } from '../../base/core/words.ts';
 import type { ActualLrp } from '../../model/actual-lrp.ts';
 import { outerOf, withPort } from '../../model/address.ts';
-import { hostState } from '../../model/display-state.ts';
+import { hostState, offlineState } from '../../model/display-state.ts';
 import { instanceName } from '../../model/instance-name.ts';
 import { isBound } from '../../model/instance-problem.ts';
 import { noNewContainers } from '../../model/new-containers.ts';
@@ -16,7 +16,8 @@ import { reservedDiskMb, reservedMb } from '../../model/resources.ts';
 import { nextStartOf } from '../../model/restart-policy.ts';
 import { rootlessText } from '../../model/rootless.ts';
 import type { Task } from '../../model/task.ts';
-import { instanceState } from '../../wording/descriptions/instance-status.ts';
+import { hostReason, refusedReason, requestedBy } from '../../wording/descriptions/host-status.ts';
+import { instanceReason, instanceState } from '../../wording/descriptions/instance-status.ts';
 import { taskReason, taskState } from '../../wording/descriptions/task-status.ts';
 import { wantedPorts } from '../../wording/networking/service-text.ts';
 import { unsupportedText } from '../../wording/release-text.ts';
@@ -107,6 +108,8 @@ const definitionOf = ({ definition = 1 }: InstanceView): string => String(defini
  * @param rows all rows; DEFINITION is shown by default only if it differs between them
  */
 export function instanceColumns(now: number, rows: readonly InstanceView[]): Column<InstanceView>[] {
+  const restartText = (at: number): string =>
+    at <= now ? 'about to restart' : `restart in ${formatDuration(at - now)}`;
   const isMixed = new Set(rows.map(definitionOf)).size > 1;
   return [
     { title: 'INSTANCE', cell: (lrp) => instanceName(lrp.guid, lrp.index) },
@@ -122,7 +125,7 @@ export function instanceColumns(now: number, rows: readonly InstanceView[]): Col
     { title: 'CRASHES', align: 'right', cell: (lrp) => String(lrp.crashCount) },
     { title: 'INSTANCE GUID', wideOnly: true, cell: (lrp) => lrp.instanceGuid ?? '' },
     { title: 'CONTAINER', wideOnly: true, cell: (lrp) => lrp.containerId?.slice(0, 12) ?? '' },
-    { title: 'WHY', cell: (lrp) => instanceReason(lrp, now) },
+    { title: 'WHY', cell: (lrp) => instanceReason(lrp, restartText) },
   ];
 }
 
@@ -131,35 +134,6 @@ function instanceAddress(lrp: ActualLrp): string {
   return netInfo === undefined
     ? ''
     : netInfo.ports.map((port) => withPort(outerOf(netInfo), port.hostPort)).join(',');
-}
-
-/** Explains why the instance is not in its desired state, or what last happened to it. */
-export function instanceReason(lrp: InstanceView, now: number): string {
-  if (lrp.retire !== undefined) return lrp.retire.reason;
-  if (lrp.step !== undefined) return lrp.step;
-  if (lrp.pulling !== undefined) return pullingWords(lrp.pulling);
-  if (lrp.presence === 'SUSPECT' && isBound(lrp)) return 'its host is down';
-  if (lrp.presence === 'SUSPECT') return 'its host is lost; will stop once its replacement is running';
-  if (lrp.presence === 'EVACUATING') return 'will stop once its replacement is ready';
-  if (lrp.state === 'UNCLAIMED' && lrp.placementError !== undefined) {
-    const { nearest, message } = lrp.placementError;
-    return nearest === undefined
-      ? message
-      : `${message} (closest match: ${nearest.cellId}, missing ${nearest.lacks})`;
-  }
-  if (lrp.state === 'RUNNING' && !lrp.routable)
-    return lrp.checkOutput ?? 'its readiness check has not passed yet';
-  if (lrp.endedSidecars !== undefined) return endedSidecarsText(lrp);
-  if (lrp.state !== 'CRASHED') return lrp.crashCount === 0 ? '' : `last crash: ${lastCrashText(lrp)}`;
-  if (lrp.isFinal === true) return `${lastCrashText(lrp)}; will not be retried automatically`;
-  const due = nextStartOf(lrp);
-  const next =
-    due === undefined
-      ? 'will not be restarted again'
-      : due <= now
-        ? 'about to restart'
-        : `restart in ${formatDuration(due - now)}`;
-  return `${lastCrashText(lrp)}; ${next}`;
 }
 
 /** `cells`: each row is a cell. */
@@ -192,10 +166,7 @@ export function cellColumns(now: number): Column<CellView>[] {
     { title: 'VERSION', wideOnly: true, cell: (v) => v.presence.version },
     { title: 'ENGINE', wideOnly: true, cell: (v) => v.presence.engine.name },
     { title: 'UP', align: 'right', cell: (v) => formatAge(v.presence.registeredAt, now) },
-    {
-      title: 'WHY',
-      cell: cellReason,
-    },
+    { title: 'WHY', cell: hostReason },
   ];
 }
 
@@ -212,10 +183,11 @@ function awayCellText(cell: AwayCell, title: string, now: number): string {
   switch (title) {
     case 'CELL':
       return cellId;
-    case 'STATE':
-      if (refusedVersion !== undefined) return 'too old';
-      if (drained !== undefined) return 'drained, off';
-      return isUnheard === true ? 'not seen' : 'lost';
+    case 'STATE': {
+      const state = offlineState(refusedVersion, drained !== undefined);
+      if (state === 'drained') return 'drained, off';
+      return state === 'lost' && isUnheard === true ? 'not seen' : state;
+    }
     case 'ZONE':
       return zone;
     case 'VERSION':
@@ -228,22 +200,11 @@ function awayCellText(cell: AwayCell, title: string, now: number): string {
 }
 
 function awayReason({ lostAt, drained, isUnheard, refusedVersion }: AwayCell, now: number): string {
-  if (refusedVersion !== undefined) return unsupportedText('it', refusedVersion);
-  if (drained !== undefined) return byWhom(drained);
+  if (refusedVersion !== undefined) return refusedReason(refusedVersion);
+  if (drained !== undefined) return requestedBy(drained);
   const age = formatAge(lostAt, now);
   return isUnheard === true ? `since the restore, ${age} ago` : `not seen for ${age}`;
 }
-
-/** Explains why placement on the cell is blocked or restricted. */
-function cellReason({ presence, spec }: CellView): string {
-  if (!presence.engine.ok) return presence.engine.reason ?? 'the container engine is not responding';
-  const set = spec?.drain ?? spec?.cordon ?? (isPreparingDrain(spec) ? spec?.pendingDrain : undefined);
-  if (set !== undefined) return byWhom(set);
-  return noNewContainers(presence.troubles) ?? (presence.rootless ? rootlessText(presence.rootless) : '');
-}
-
-const byWhom = ({ by, reason }: { readonly by: string; readonly reason: string }): string =>
-  reason === '' ? `by ${by}` : `by ${by}: ${reason}`;
 
 /** `task ls`: each row is a task. */
 export function taskColumns(now: number): Column<Task>[] {

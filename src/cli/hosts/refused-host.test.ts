@@ -33,5 +33,7 @@ test('skep why starts with the cause, and gives the fix', async () => {
 });
 
 test('skep host show gives the cause', async () => {
-  expect(await outputOf('host', 'show', 'b')).toMatch(new RegExp(`^Why: +it ${cause}$`, 'm'));
+  const output = await outputOf('host', 'show', 'b');
+  expect(output).toMatch(/^State: +too old$/m);
+  expect(output).toMatch(new RegExp(`^Why: +it ${cause}$`, 'm'));
 });

@@ -38,7 +38,7 @@ test('`skep ps` does not mention a drain for an instance replaced by an update',
   await fixture.seed({ desired: [buildDesired({ generation: 2 })], actual: [old] });
   const run = fixture.start(['ps', 'web']);
   await run.code;
-  expect(run.out.text).toContain('will stop once its replacement is ready');
+  expect(run.out.text).toContain('kept until its replacement is ready');
   expect(run.out.text).not.toContain('drain');
 });
 

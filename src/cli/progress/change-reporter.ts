@@ -6,6 +6,7 @@ import { pullingWords } from '../../base/core/words.ts';
 import type { ActualLrp } from '../../model/actual-lrp.ts';
 import { outerOf, withPort } from '../../model/address.ts';
 import { instanceName } from '../../model/instance-name.ts';
+import { refusalText } from '../../model/refusal-text.ts';
 import { lastCrashText } from '../../wording/workloads/crash-text.ts';
 
 /** How long an instance must be unschedulable before the command reports it. */
@@ -107,11 +108,7 @@ export function pullProgressLine(before: LrpView | undefined, now: LrpView | und
 function describeUnclaimed(lrp: ActualLrp, name: string): string {
   const refusal = lrp.placementError;
   if (refusal === undefined) return `${name} is waiting to be scheduled${afterCrash(lrp)}`;
-  const nearest =
-    refusal.nearest === undefined
-      ? ''
-      : `; the closest match is ${refusal.nearest.cellId}, which lacks ${refusal.nearest.lacks}`;
-  return `${name} cannot be scheduled: ${refusal.message}${nearest}`;
+  return `${name} cannot be scheduled: ${refusalText(refusal)}`;
 }
 
 function afterCrash(lrp: ActualLrp): string {

@@ -8,6 +8,7 @@ import type { EventFacts } from '../../model/event-facts.ts';
 import { type CellId, instanceName, type Millis } from '../../model/ids.ts';
 import { isBound } from '../../model/instance-problem.ts';
 import { moveText } from '../../model/move-cause.ts';
+import { closestMatch } from '../../model/refusal-text.ts';
 import type { Rollout } from '../../model/rollout.ts';
 import type { Versioned } from '../../store/core/versioned.ts';
 import type { CellDecision, Decision, DecisionOf, TaskDecision } from './decision.ts';
@@ -251,10 +252,7 @@ function unheardText(cells: ReadonlyMap<string, number>, unheard: ReadonlySet<Ce
 export function unplacedEvents(unplaced: readonly Unplaced[], now: Millis): ClusterEvent[] {
   const lines = unplaced.flatMap(({ work, refusal }): Line[] => {
     if (work.kind !== 'lrp') return [];
-    const nearest =
-      refusal.nearest === undefined
-        ? ''
-        : `; the closest match is ${refusal.nearest.cellId}, which lacks ${refusal.nearest.lacks}`;
+    const nearest = closestMatch(refusal);
 
     // Only an operator can end the wait for a volume's host, so the event explains how.
     const ways = refusal.cause?.code === 'volume-home' && nearest === '' ? `; ${refusal.change}` : '';

@@ -10,10 +10,11 @@ import { noNewContainers } from '../../model/new-containers.ts';
 import { rootlessText } from '../../model/rootless.ts';
 import { memberOf, zoneOf } from '../../store/core/lookups.ts';
 import type { ClusterState } from '../../store/core/state.ts';
+import { hostReason, refusedReason, requestedBy } from '../../wording/descriptions/host-status.ts';
 import type { RowHealth } from '../../wording/workloads/row-health.ts';
 import type { LiveMetrics } from '../live-metrics.ts';
 import { cellHealth } from './core/cell-health.ts';
-import { healthValues, type SourceContext } from './health.ts';
+import { healthValues, type RefusedHosts, type SourceContext } from './health.ts';
 import { cellView } from './rows.ts';
 import { clipText, labelText, RosterChanges, rounded, type Values, type ViewSource } from './source.ts';
 
@@ -23,7 +24,7 @@ interface Known extends HostRecords {
 }
 
 /** Returns what is known about a cell, or undefined if it has left the cluster. */
-function known(state: ClusterState, cellId: CellId): Known | undefined {
+function known(state: ClusterState, cellId: CellId, refused: RefusedHosts): Known | undefined {
   const presence = state.cells.get(cellId)?.value;
   const spec = state.cellSpecs.get(cellId)?.value;
   const instances = state.claimsByCell.get(cellId)?.size ?? 0;
@@ -31,17 +32,18 @@ function known(state: ClusterState, cellId: CellId): Known | undefined {
   const member = memberOf(state, cellId);
   const isTold = spec?.cordon !== undefined || spec?.drain !== undefined;
   if (presence === undefined && instances + tasks === 0 && member === undefined && !isTold) return undefined;
-  return { presence, spec, instances, tasks, lostAt: member?.lostAt };
+  const refusedVersion = presence === undefined ? refused.get(cellId) : undefined;
+  return { presence, spec, instances, tasks, refusedVersion, lostAt: member?.lostAt };
 }
 
 /** Maximum number of workloads named in a reason. */
 const namedMax = 3;
 
 function healthOf(state: ClusterState, cellId: CellId, cell: Known, metrics: LiveMetrics): RowHealth {
-  const { presence, spec, instances, tasks } = cell;
+  const { presence, instances, tasks } = cell;
   const ran = presence === undefined ? workNames(state, cellId) : [];
   const diskPercent = presence && metrics.ofHost(cellId)?.diskPercent;
-  return cellHealth({ state: hostState(cell), presence, spec, work: instances + tasks, ran, diskPercent });
+  return cellHealth({ ...cell, state: hostState(cell), work: instances + tasks, ran, diskPercent });
 }
 
 function workNames(state: ClusterState, cellId: CellId): string[] {
@@ -53,22 +55,13 @@ function workNames(state: ClusterState, cellId: CellId): string[] {
   return names;
 }
 
-function reasonOf({ presence, spec, instances, tasks }: Known): string {
-  const reasons: string[] = [];
-  if (presence === undefined) {
-    const holds = instances + tasks === 0 ? '' : `, with ${instances} instances and ${tasks} tasks`;
-    reasons.push(`its agent is down${holds}`);
-  } else if (!presence.engine.ok)
-    reasons.push(presence.engine.reason ?? 'the container engine is not responding');
-  const fullDisk = noNewContainers(presence?.troubles);
-  if (fullDisk !== undefined) reasons.push(fullDisk);
-  const told = spec?.drain ?? spec?.cordon;
-  if (told !== undefined) {
-    const word = spec?.drain === undefined ? 'cordoned' : 'drained';
-    reasons.push(`${word} by ${told.by}${told.reason === '' ? '' : `: ${told.reason}`}`);
-  }
-  if (presence?.rootless !== undefined) reasons.push(rootlessText(presence.rootless));
-  return clipText(reasons.join('; '));
+function reasonOf({ presence, ...cell }: Known): string {
+  if (presence !== undefined) return hostReason({ presence, ...cell });
+  const { spec, instances, tasks, refusedVersion } = cell;
+  if (refusedVersion !== undefined) return refusedReason(refusedVersion);
+  const holds = instances + tasks === 0 ? '' : `, with ${instances} instances and ${tasks} tasks`;
+  const request = spec?.drain ?? spec?.cordon;
+  return `its agent is down${holds}${request ? `; ${spec?.drain ? 'drained' : 'cordoned'} ${requestedBy(request)}` : ''}`;
 }
 
 const percent = (used: number, capacity: number): number | null =>
@@ -112,7 +105,8 @@ function hostValues(host: HostMetrics | undefined): Values {
   };
 }
 
-export function cellsSource({ figures }: SourceContext): ViewSource {
+export function cellsSource({ figures, refusedHosts }: SourceContext): ViewSource {
+  let refused = refusedHosts();
   const roster = new RosterChanges();
 
   return {
@@ -132,19 +126,24 @@ export function cellsSource({ figures }: SourceContext): ViewSource {
       yield* touched.assignments.keys();
       yield* roster.after(state);
     },
+    poll() {
+      const before = refused;
+      refused = refusedHosts();
+      return [...before.keys(), ...refused.keys()].filter((host) => before.get(host) !== refused.get(host));
+    },
     estimate: (state, { cell }) => (cell === undefined ? state.cells.size : 1),
     stateOf(state, id, { cell }) {
       if (cell !== undefined && cell !== id) return undefined;
-      const found = known(state, id as CellId);
+      const found = known(state, id as CellId, refused);
       return found && hostState(found);
     },
     healthOf(state, id) {
-      const found = known(state, id as CellId);
+      const found = known(state, id as CellId, refused);
       return found && healthOf(state, id as CellId, found, figures).health;
     },
     values(state, id) {
       const cellId = id as CellId;
-      const found = known(state, cellId);
+      const found = known(state, cellId, refused);
       if (found === undefined) return undefined;
       return {
         ...away,
@@ -154,7 +153,7 @@ export function cellsSource({ figures }: SourceContext): ViewSource {
         zone: zoneOf(state, cellId),
         instances: found.instances,
         tasks: found.tasks,
-        reason: reasonOf(found),
+        reason: clipText(reasonOf(found)),
         since: found.presence?.registeredAt ?? found.lostAt ?? null,
         ...hostValues(found.presence && figures.ofHost(cellId)),
         ...healthValues(healthOf(state, cellId, found, figures)),

@@ -9,11 +9,15 @@ import type { LiveMetrics } from '../live-metrics.ts';
 import type { LrpCounter } from './lrp-counts.ts';
 import { clipText, type Values } from './source.ts';
 
+/** The version of each host that is refused as too old. */
+export type RefusedHosts = ReadonlyMap<CellId, string>;
+
 /** Dependencies shared by all row sources. */
 export interface SourceContext {
   readonly counter: LrpCounter;
   readonly figures: LiveMetrics;
   now(): Millis;
+  refusedHosts(): RefusedHosts;
 }
 
 export const healthValues = ({ health, why }: RowHealth): Values => ({ health, why: clipText(why) });

@@ -5,6 +5,7 @@ import { type VirtualClock, virtualClock } from '../../../test/kit/virtual-clock
 import { type ViewQuery, viewQuerySchema } from '../../api/views/view-shapes.ts';
 import { silentLog } from '../../base/log.ts';
 import { applicationSchema } from '../../model/application-record.ts';
+import type { CellId } from '../../model/ids.ts';
 import { applicationKey, eventKey, eventPrefix } from '../../store/core/keys.ts';
 import { ViewHub } from './hub.ts';
 import type { Lease } from './window.ts';
@@ -37,6 +38,26 @@ const keys = ({ order }: Lease): string[] => order.keys(0, 100);
 const fill = (count: number): void => {
   replica.put({ actual: Array.from({ length: count }, (_, index) => buildActual({ index })) });
 };
+
+test('a host is listed as too old while it is refused, although no record changes', async () => {
+  const refused = new Map<CellId, string>();
+  hub = new ViewHub({ replica, clock, log: silentLog, dispatcher: { refusedHosts: () => new Map(refused) } });
+  replica.put({ actual: [buildActual({ state: 'RUNNING', cellId: 'b' as CellId })] });
+  const { population } = acquire({ kind: 'cells' });
+  expect(population.counts).toEqual({ lost: 1 });
+
+  refused.set('b' as CellId, '0.4.0');
+  await clock.advance(3_000);
+  expect(population.counts).toEqual({ 'too old': 1 });
+  expect(population.source.values(replica.state, 'b')).toMatchObject({
+    state: 'too old',
+    why: 'too old: it runs Skep 0.4.0, but this cluster requires 0.5 or later',
+  });
+
+  refused.clear();
+  await clock.advance(3_000);
+  expect(population.counts).toEqual({ lost: 1 });
+});
 
 describe('shared lists', () => {
   test('identical queries share a list, and a different sort shares only the population', () => {

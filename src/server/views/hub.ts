@@ -123,6 +123,7 @@ interface ViewHubOptions {
   readonly replica: Replica;
   /** If omitted, views have no metrics. */
   readonly figures?: LiveMetrics | undefined;
+  readonly dispatcher?: Pick<SourceContext, 'refusedHosts'>;
   readonly clock: Clock;
   readonly log: Log;
 }
@@ -141,10 +142,15 @@ export class ViewHub {
   #working = false;
   #views = 0;
 
-  constructor({ replica, figures, clock, log }: ViewHubOptions) {
+  constructor({ replica, figures, dispatcher, clock, log }: ViewHubOptions) {
     this.#replica = replica;
     this.#figures = figures ?? new LiveMetrics(clock);
-    this.#sources = { counter: this.#counter, figures: this.#figures, now: () => clock.now() };
+    this.#sources = {
+      counter: this.#counter,
+      figures: this.#figures,
+      now: () => clock.now(),
+      refusedHosts: () => dispatcher?.refusedHosts() ?? new Map(),
+    };
     this.#clock = clock;
     this.#log = log;
   }
@@ -282,6 +288,7 @@ export class ViewHub {
 
   #refresh({ population, order, listeners, sorted }: Held): void {
     const now = this.#clock.monotonic();
+    if (population.poll()) this.#work();
     const allMs = order.spec.filter.usesTime ? agePassMs : Math.max(agePassMs, order.size / sortedRowsPerMs);
     const isLive = order.spec.filter.usesTime || order.usedFigures !== undefined;
     if (isLive && now >= sorted.allAt + allMs) {

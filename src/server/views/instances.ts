@@ -13,6 +13,7 @@ import type { ActualSlot } from '../../store/core/keys.ts';
 import { zoneOf } from '../../store/core/lookups.ts';
 import type { ClusterState } from '../../store/core/state.ts';
 import type { ActualSlots } from '../../store/core/versioned.ts';
+import { instanceReason } from '../../wording/descriptions/instance-status.ts';
 import { explainRefusal } from '../../wording/status/why-instance.ts';
 import { instanceHealth, type RowHealth } from '../../wording/workloads/row-health.ts';
 import { healthValues, rowFacts, type SourceContext } from './health.ts';
@@ -41,24 +42,6 @@ function healthOf(state: ClusterState, key: string, context: SourceContext): Row
   if (actual === undefined) return undefined;
   const desired = lrpOf(state, actual);
   return instanceHealth(actual, valuesOf(slots), desired, rowFacts(state, context));
-}
-
-function reasonOf(actual: ActualLrp): string {
-  if (actual.retire !== undefined) {
-    const overdue =
-      actual.retire.overdueAt === undefined ? '' : '; the host did not stop the container in time';
-    return actual.retire.reason + overdue;
-  }
-  if (actual.presence === 'SUSPECT' && isBound(actual)) return `its host ${actual.cellId} is down`;
-  if (actual.presence === 'SUSPECT')
-    return `host ${actual.cellId} is down; the replacement is not running yet`;
-  if (actual.presence === 'EVACUATING') return 'running until its replacement is ready';
-  if (actual.state === 'UNCLAIMED' && actual.placementError !== undefined) {
-    return explainRefusal(actual.placementError).summary;
-  }
-  if (actual.state === 'CRASHED') return actual.crashReason ?? '';
-  if (actual.checkOutput !== undefined && !actual.routable) return actual.checkOutput;
-  return actual.crashCount > 0 ? (actual.crashReason ?? '') : '';
 }
 
 function portsOf({ netInfo }: ActualLrp): string {
@@ -100,7 +83,7 @@ export function instancesSource(context: SourceContext): ViewSource {
         cell: actual.cellId ?? '',
         crashes: actual.crashCount,
         ports: portsOf(actual),
-        reason: clipText(reasonOf(actual)),
+        reason: clipText(instanceReason(actual)),
         zone: zoneOf(state, actual.cellId),
         domain: actual.domain,
         instanceGuid: actual.instanceGuid ?? '',

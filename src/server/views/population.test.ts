@@ -36,7 +36,7 @@ import type { Scope } from './source.ts';
 const now = builtAt + 60_000;
 const figures = new LiveMetrics({ monotonic: () => now });
 const sourceOf = (kind: ViewKind, counter: LrpCounter) =>
-  createSource(kind, { counter, figures, now: () => now });
+  createSource(kind, { counter, figures, now: () => now, refusedHosts: () => new Map() });
 
 function specOf(
   kind: ViewKind,

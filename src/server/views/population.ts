@@ -93,6 +93,13 @@ export class Population {
     if (!this.hasWork) this.revision = this.#state.revision;
   }
 
+  /** Notes which rows have changed outside the store. False when there are none. */
+  poll(): boolean {
+    const keys = this.source.poll?.() ?? [];
+    for (const key of keys) this.#dirty.add(key);
+    return keys.length > 0;
+  }
+
   /** Notes which rows show these containers. They move when the lists are sorted again. */
   noteFigures(cellId: CellId, containers: readonly string[]): void {
     const keys = this.source.showing?.(this.#state, cellId, containers) ?? [];

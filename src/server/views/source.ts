@@ -26,6 +26,8 @@ export interface ViewSource {
   keys(state: ClusterState, scope: Scope): Iterable<string>;
   /** The keys of rows that a change may affect. Called once for each change. */
   touched(touched: Touched, state: ClusterState, scope: Scope): Iterable<string>;
+  /** The keys of rows that have changed since the last call for a reason that is not in the store. */
+  poll?(): readonly string[];
   /** About how many keys there are, to show the progress. */
   estimate(state: ClusterState, scope: Scope): number;
   /** Returns the row's state, '' if this list has no states, or undefined if the row does not exist. */

@@ -5,6 +5,7 @@ import type { TaskGuid } from '../../model/ids.ts';
 import type { Task } from '../../model/task.ts';
 import { callbackProblem } from '../../model/task-callback.ts';
 import type { ClusterState } from '../../store/core/state.ts';
+import { taskReason } from '../../wording/descriptions/task-status.ts';
 import { explainRefusal } from '../../wording/status/why-instance.ts';
 import { taskHealth } from '../../wording/workloads/row-health.ts';
 import { tasksTouched } from '../images/pulls.ts';
@@ -13,13 +14,6 @@ import { clipText, isInScope, noLabels, usedValues, type ViewSource } from './so
 
 const taskOf = (state: ClusterState, guid: string): Task | undefined =>
   state.tasks.get(guid as TaskGuid)?.value;
-
-function reasonOf(task: Task): string {
-  if (task.failed) return task.failureReason ?? '';
-  if (task.state !== 'PENDING') return callbackProblem(task) ?? '';
-  if (task.placementError !== undefined) return explainRefusal(task.placementError).summary;
-  return task.rejectionReason ?? '';
-}
 
 function resultOf({ result, exitCode }: Task): string {
   if (result !== undefined && result !== '') return result;
@@ -50,7 +44,7 @@ export const tasksSource = (context: SourceContext): ViewSource => ({
       cell: task.cellId ?? '',
       memoryMb: task.memoryMb,
       image: clipText(task.image),
-      reason: clipText(reasonOf(task)),
+      reason: clipText(taskReason(task)),
       domain: task.domain,
       since: task.createdAt,
       ...usedValues(context.figures.of(task.cellId, task.attempt)),

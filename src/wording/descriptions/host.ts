@@ -7,12 +7,13 @@ import { outerOf } from '../../model/address.ts';
 import type { CellPresence } from '../../model/cell.ts';
 import { cellLabels } from '../../model/cell-labels.ts';
 import type { CellSpec } from '../../model/cell-spec.ts';
-import { hostState, isHostDrained } from '../../model/display-state.ts';
+import { hostState, isHostDrained, offlineState } from '../../model/display-state.ts';
 import { isPreparingDrain } from '../../model/pending-drain.ts';
 import { requiredTagsOf } from '../../model/rootless.ts';
 import { unsupportedText } from '../release-text.ts';
 import { offerFacts } from '../workloads/option-facts.ts';
 import { type Description, type Fact, fact, present, section, type TimeFormat } from './description.ts';
+import { refusedReason } from './host-status.ts';
 
 interface Extras {
   /** Adds the progress of a drain. */
@@ -48,11 +49,12 @@ export function describeHost(cell: CellView, time: TimeFormat, { drain, disks = 
 /** Describes a host whose agent is not connected. */
 export function describeOfflineHost(drain: DrainView, time: TimeFormat): Description {
   const { away, spec, left, done } = drain;
-  const isLost = away !== undefined && away.drained === undefined;
+  const state = away && offlineState(away.refusedVersion, away.drained !== undefined);
+  const lostFor = state === 'lost' && away ? `lost for ${time.duration(time.now - away.lostAt)}` : undefined;
   const offline = done ? 'drained, not connected' : 'not connected';
   return section(undefined, [
-    fact('state', isLost ? `lost for ${time.duration(time.now - away.lostAt)}` : offline, 'strong'),
-    fact('why', away?.refusedVersion && unsupportedText('it', away.refusedVersion), 'bad'),
+    fact('state', state === 'too old' ? state : (lostFor ?? offline), 'strong'),
+    fact('why', away?.refusedVersion && refusedReason(away.refusedVersion), 'bad'),
     ...requestFacts(spec, done, time),
     paceFact(drain, time),
     fact('holds', workloadsText(left)),

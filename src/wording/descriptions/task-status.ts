@@ -2,6 +2,7 @@
 
 import type { TaskView } from '../../api/workloads/row-shapes.ts';
 import { pullingWords } from '../../base/core/words.ts';
+import { refusalText } from '../../model/refusal-text.ts';
 import type { Task } from '../../model/task.ts';
 import { callbackProblem } from '../../model/task-callback.ts';
 import { taskFailureText } from '../workloads/crash-text.ts';
@@ -18,5 +19,5 @@ export function taskReason(task: TaskView): string {
   if (task.failed) return taskFailureText(task) + (callback === undefined ? '' : `; ${callback}`);
   if (callback !== undefined) return callback;
   if (task.state !== 'PENDING') return task.step ?? pullingWords(task.pulling);
-  return task.placementError?.message ?? task.rejectionReason ?? '';
+  return task.placementError ? refusalText(task.placementError) : (task.rejectionReason ?? '');
 }

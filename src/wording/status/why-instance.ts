@@ -17,6 +17,7 @@ import type { DesiredLrp } from '../../model/desired-lrp.ts';
 import { type CellId, instanceName, type Millis, type ProcessGuid } from '../../model/ids.ts';
 import { lastCrash } from '../../model/old-reason.ts';
 import { isOfMounts } from '../../model/refusal-cause.ts';
+import { closestMatch } from '../../model/refusal-text.ts';
 import { nextStartOf } from '../../model/restart-policy.ts';
 import { type Roster, type Storm, stormsOf } from '../../model/roster.ts';
 import { shownLine, shownPath } from '../../model/shown-command.ts';
@@ -256,12 +257,8 @@ export function explainRefusal(refusal: Refusal): Explanation {
   }
   const counts = Object.entries(refusal.counts).map(([filter, count]) => `${filter}: ${count}`);
   const looked = `${refusal.cells} ${refusal.cells === 1 ? 'host' : 'hosts'} checked${counts.length === 0 ? '' : `, ruled out by ${counts.join(', ')}`}`;
-  const nearest =
-    refusal.nearest === undefined
-      ? ''
-      : `; the closest match is ${refusal.nearest.cellId}, which lacks ${refusal.nearest.lacks}`;
   return {
-    summary: `${refusal.message} (${looked})${nearest}`,
+    summary: `${refusal.message} (${looked})${closestMatch(refusal)}`,
     hint: `${refusal.change ?? 'request fewer resources, stop another workload, or add a host'}; the instance will be scheduled as soon as there is capacity`,
   };
 }

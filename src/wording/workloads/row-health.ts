@@ -22,6 +22,7 @@ import {
 import { lastCrash } from '../../model/old-reason.ts';
 import { nextStartOf } from '../../model/restart-policy.ts';
 import { hasFailedLately, type Task } from '../../model/task.ts';
+import { displacedReason } from '../descriptions/instance-status.ts';
 import { asleepWords, isAsleep } from './autoscale-text.ts';
 import { type LostWith, refusalShort, taskEndText } from './cause-text.ts';
 import { crashText } from './crash-text.ts';
@@ -94,13 +95,12 @@ export function instanceHealth(
   facts: RowFacts,
 ): RowHealth {
   const { presence, cellId, retire, since } = lrp;
-  const then = 'kept until its replacement is ready';
   if (lrp.state === 'COMPLETED') return completed;
   if (presence === 'SUSPECT' && desired?.completes === 'must')
     return { health: 'bad', why: `${cellId} is down; ${notRepeated}`, retryAt: null };
-  if (presence === 'SUSPECT' && isBound(lrp)) return { health: 'bad', why: awayText(cellId), retryAt: null };
-  if (presence === 'SUSPECT') return { health: 'bad', why: `${cellId} is down; ${then}`, retryAt: null };
-  if (presence === 'EVACUATING') return { health: 'warn', why: `leaving ${cellId}; ${then}`, retryAt: null };
+  const displaced = displacedReason(lrp);
+  if (displaced !== undefined)
+    return { health: presence === 'SUSPECT' ? 'bad' : 'warn', why: displaced, retryAt: null };
   if (retire !== undefined && retire.overdueAt === undefined)
     return { health: 'idle', why: `stopping: ${retire.reason}`, retryAt: null };
   const problem = instanceProblemOf(records);
@@ -121,9 +121,6 @@ export function instanceHealth(
 export const waitsToStart = 'waiting to start';
 
 const notRepeated = 'not retried automatically';
-
-/** For an instance that cannot run on any other host. */
-const awayText = (cellId: CellId | undefined): string => `its host ${cellId} is down`;
 
 /** The health of an otherwise healthy row, with a warning if it is near its memory limit. */
 const full = (percent: number | null | undefined, who: string): RowHealth =>
@@ -157,9 +154,8 @@ function problemText(
   if (ordinary === undefined) {
     if (problem !== 'lost') return `leaving ${old?.cellId}`;
     if (desired?.completes === 'must') return `${old?.cellId} is down; ${notRepeated}`;
-    return suspect !== undefined && isBound(suspect)
-      ? awayText(suspect.cellId)
-      : `waiting for ${old?.cellId}, which is down`;
+    const bound = suspect !== undefined && isBound(suspect) ? displacedReason(suspect) : undefined;
+    return bound ?? `waiting for ${old?.cellId}, which is down`;
   }
   const { cellId, crashCount, checkOutput = '', placementError } = ordinary;
   const pulling = pullingText(ordinary, desired, facts);

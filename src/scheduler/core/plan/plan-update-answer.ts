@@ -1,8 +1,10 @@
 /** Builds the plan for an update: where its instances would go, plus any warnings. */
+
 import type { Refusal } from '../../../model/actual-lrp.ts';
 import type { AuctionCell, LrpWork } from '../../../model/auction.ts';
 import { cellOfIndex, type DesiredLrp, wantedIndexes } from '../../../model/desired-lrp.ts';
 import { instanceName } from '../../../model/ids.ts';
+import { refusalText } from '../../../model/refusal-text.ts';
 import { noResources } from '../../../model/resources.ts';
 import { takesPart } from '../../../store/core/rollouts.ts';
 import type { ClusterState } from '../../../store/core/state.ts';
@@ -93,11 +95,8 @@ function* limitWarnings(state: ClusterState, { next }: UpdateQuestion): Generato
   return [`${cell?.cellId} could run the instance, but is unschedulable (${cell?.unusable})${undo}`];
 }
 
-const neverText = ({ message, nearest }: Refusal): string => {
-  const lacks =
-    nearest === undefined ? '' : `; the closest match is ${nearest.cellId}, which lacks ${nearest.lacks}`;
-  return `no host could run the instance, even with no other workloads: ${message}${lacks}`;
-};
+const neverText = (refusal: Refusal): string =>
+  `no host could run the instance, even with no other workloads: ${refusalText(refusal)}`;
 
 /** Clears a cell's usage, but keeps other LRPs' instance counts for affinity rules. */
 function emptied(cell: AuctionCell, { guid }: DesiredLrp): AuctionCell {

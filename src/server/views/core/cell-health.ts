@@ -5,6 +5,7 @@ import { andMore } from '../../../base/core/text.ts';
 import type { CellPresence } from '../../../model/cell.ts';
 import type { CellSpec } from '../../../model/cell-spec.ts';
 import { noNewContainers } from '../../../model/new-containers.ts';
+import { refusedReason, requestedBy } from '../../../wording/descriptions/host-status.ts';
 import { hostProblemText } from '../../../wording/status/status-text.ts';
 import { noAnswer, type RowHealth } from '../../../wording/workloads/row-health.ts';
 
@@ -17,6 +18,7 @@ export interface CellSituation {
   readonly work: number;
   /** A few of their names, if the cell is lost. */
   readonly ran: readonly string[];
+  readonly refusedVersion?: string | undefined;
   /** Usage of the fullest disk, if known. */
   readonly diskPercent?: number | null | undefined;
 }
@@ -29,6 +31,7 @@ export function cellHealth(cell: CellSituation): RowHealth {
 function verdictOf(cell: CellSituation): readonly [RowHealth['health'], string] {
   const { state, presence, spec, work, ran } = cell;
   const disk = cell.diskPercent ?? 0;
+  if (cell.refusedVersion !== undefined) return ['bad', `${state}: ${refusedReason(cell.refusedVersion)}`];
   if (state === 'lost')
     return ['bad', ran.length === 0 ? noAnswer : `${noAnswer}; ran ${ranText(ran, work)}`];
   if (state === 'engine down') {
@@ -44,7 +47,7 @@ function verdictOf(cell: CellSituation): readonly [RowHealth['health'], string] 
   if (trouble !== undefined) return ['warn', hostProblemText(trouble).what];
   const told = spec?.drain ?? spec?.cordon;
   if (told === undefined) return ['ok', ''];
-  return ['idle', `${state} by ${told.by}${told.reason === '' ? '' : `: ${told.reason}`}`];
+  return ['idle', `${state} ${requestedBy(told)}`];
 }
 
 const ranText = (names: readonly string[], work: number): string =>

@@ -5,7 +5,7 @@ import type { InstanceView } from '../../../api/workloads/row-shapes.ts';
 import { formatBytes } from '../../../base/core/text.ts';
 import type { ActualLrp } from '../../../model/actual-lrp.ts';
 import { outerOf, withPort } from '../../../model/address.ts';
-import { instanceState } from '../../../wording/descriptions/instance-status.ts';
+import { instanceState, stopReason } from '../../../wording/descriptions/instance-status.ts';
 import { endedSidecarsText } from '../../../wording/workloads/sidecar-text.ts';
 import { fact, gap, heading, present, timeText } from '../answer-lines.ts';
 import type { LogLine } from '../log-buffer.ts';
@@ -39,7 +39,7 @@ export function factLines(record: InstanceView, context: PageContext): readonly 
       ? undefined
       : {
           key: 'stopping',
-          text: `since ${timeText(retire.since, context)}: ${retire.reason}${retire.overdueAt === undefined ? '' : '; the host did not stop the container in time'}`,
+          text: `since ${timeText(retire.since, context)}: ${stopReason(retire)}`,
           role: 'warn',
         },
     fact('unschedulable', record.placementError?.message, 'bad'),

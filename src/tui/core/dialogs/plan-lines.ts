@@ -1,8 +1,10 @@
 /** The sections of a plan, and lines shared by several kinds of change. */
+
 import type { Plan, Survives } from '../../../api/status/plan-shapes.ts';
 import type { Status } from '../../../api/status/status-shapes.ts';
 import { someOf } from '../../../base/core/text.ts';
 import { instanceName } from '../../../model/instance-name.ts';
+import { refusalText } from '../../../model/refusal-text.ts';
 import type { Role } from '../screen/theme.ts';
 
 export interface Line {
@@ -47,12 +49,8 @@ export function planLines(plan: Plan): readonly Line[] {
 
 function refusedLines({ unplaced }: Plan): readonly Line[] {
   const lines = unplaced.slice(0, refusedMax).flatMap(({ guid, index, refusal }): Line[] => {
-    const nearest =
-      refusal.nearest === undefined
-        ? ''
-        : `; the closest match is ${refusal.nearest.cellId}, which lacks ${refusal.nearest.lacks}`;
     const line: Line = {
-      text: `cannot schedule ${instanceName(guid, index)}: ${refusal.message}${nearest}`,
+      text: `cannot schedule ${instanceName(guid, index)}: ${refusalText(refusal)}`,
       role: 'bad',
     };
     return refusal.change === undefined

@@ -4,6 +4,7 @@
  */
 
 import type { VolumeView } from '../../../api/volumes/volume-routes.ts';
+import { isHostMissing } from '../../../model/display-state.ts';
 import { standbyCopyOf } from '../../../rules/standby.ts';
 import { hostShellIsOff } from '../../../wording/cells/host-shell.ts';
 import { volumeInUseError } from '../../../wording/volumes/volume-text.ts';
@@ -205,7 +206,8 @@ const hostShell =
   (entry: ResourceEntry<Host>): ResourceEntry<Host> =>
   (resource, acting) => {
     const { name, values } = resource;
-    if (values['state'] === 'lost') return `${name} is down: press W for suggested fixes`;
+    if (isHostMissing(values['state']))
+      return `${name} is ${values['state'] === 'lost' ? 'down' : 'too old'}: press W for suggested fixes`;
     return values['hostShell'] === false ? problemText(hostShellIsOff(name)) : entry(resource, acting);
   };
 

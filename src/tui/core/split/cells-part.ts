@@ -1,5 +1,7 @@
 /** Lists each host's resource usage, or its problem if it has one. */
+
 import type { ViewRow } from '../../../api/views/view-shapes.ts';
+import { isHostMissing } from '../../../model/display-state.ts';
 import { rowsOf } from '../facts.ts';
 import { byHealth, reasonOf, severityOf } from '../lists/view-state.ts';
 import { type DrawContext, viewWant } from '../page.ts';
@@ -95,4 +97,4 @@ function drawCell(canvas: Canvas, row: ViewRow, widths: Widths, context: DrawCon
 }
 
 /** True if the cell's metrics are stale or missing. */
-const isAway = ({ state }: ViewRow['values']): boolean => state === 'lost' || state === 'engine down';
+const isAway = ({ state }: ViewRow['values']): boolean => isHostMissing(state) || state === 'engine down';

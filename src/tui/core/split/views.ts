@@ -1,5 +1,6 @@
 /** Defines the pane views for each kind of row, and the default view. */
 
+import { isHostMissing } from '../../../model/display-state.ts';
 import { type PageKind, subjectName, type Target } from '../actions/subject.ts';
 import { eventsOf, gap } from '../answer-lines.ts';
 import { eventLines } from '../event-lines.ts';
@@ -119,7 +120,7 @@ function resourcePart(view: PaneView, resource: Resource, at: number | undefined
 
 /** A lost cell cannot be queried. */
 const isLost = ({ subject, values }: Target): boolean =>
-  subject.kind === 'cell' && values['state'] === 'lost';
+  subject.kind === 'cell' && isHostMissing(values['state']);
 
 function lostCellText({ subject, values }: Target): Pick<TextSpec, 'wants' | 'lines'> {
   const name = subjectName(subject);
