@@ -142,9 +142,9 @@ class RunningCell implements Cell {
       engine: this.#engine.status,
       registered: this.#presence.registered,
       links: this.#links.status,
-      instances: this.#instances.count,
+      instances: this.#instances.units.count,
       instanceStates: this.#instances.countByStage(),
-      tasks: this.#tasks.count,
+      tasks: this.#tasks.units.count,
     };
   }
 
@@ -374,22 +374,22 @@ class RunningCell implements Cell {
   #wakeAll(): void {
     this.#sweep.wake();
     this.#confirmer.wake();
-    this.#instances.retryReports();
-    this.#tasks.retryReports();
+    this.#instances.units.retryReports();
+    this.#tasks.units.retryReports();
     this.#consoleEvents.retry();
   }
 
   #onEvent(event: RuntimeEvent): void {
     this.#cell.logs?.onEvent(event);
     if (event.kind === 'started') return;
-    (event.identity.kind === 'lrp' ? this.#instances : this.#tasks).touch(event.identity.instanceGuid);
+    (event.identity.kind === 'lrp' ? this.#instances : this.#tasks).units.touch(event.identity.instanceGuid);
   }
 
   /** Reconciles the engine's containers with the assignments. Skipped until the engine and the cluster ID are known. */
   async #reconcileContainers(): Promise<void> {
     if (!this.#engine.status.ok || this.#links.clusterId === undefined) return;
 
-    const marks = { lrp: this.#instances.beginList(), task: this.#tasks.beginList() };
+    const marks = { lrp: this.#instances.units.beginList(), task: this.#tasks.units.beginList() };
     try {
       const all = await this.#cell.imageVolumes.look(this.#options.signal);
       const of = (kind: 'lrp' | 'task') => all.filter(({ identity }) => identity.kind === kind);

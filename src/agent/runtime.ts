@@ -20,7 +20,6 @@ export type {
   ContainerIdentity,
   ContainerSpec,
   ContainerState,
-  ExposedMapping,
   PortMapping,
 } from './core/container.ts';
 

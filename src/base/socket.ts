@@ -16,8 +16,6 @@ export interface Socket {
    * for backpressure. Rejects with `Unavailable` if the socket is closed.
    */
   send(data: string | Uint8Array): Promise<void>;
-  /** Bytes queued for sending. */
-  readonly pendingBytes: number;
   /** Incoming messages in order, for a single reader. The sender blocks while they go unread. */
   readonly messages: AsyncIterable<string | Uint8Array>;
   /** Pings the peer. Resolves to true on any response, or to false if the socket closes. */

@@ -16,7 +16,7 @@ import type { Socket } from '../base/socket.ts';
 import { defaults } from '../model/defaults.ts';
 import { beginDownload, downloadBytes } from './download.ts';
 import { Endpoints, endpointsOf } from './endpoints.ts';
-import { type EventQuery, type EventRow, eventRows, watchMessages } from './feeds.ts';
+import { type EventQuery, type EventRow, feed } from './feeds.ts';
 import type { ClientOptions } from './options.ts';
 import { Ticket } from './options.ts';
 import { type Endpoint, headersOf, requestJson, withRequestId } from './request.ts';
@@ -152,8 +152,8 @@ export function createClient(options: ClientOptions): Client {
         return body as RouteOutput<typeof name>;
       });
     },
-    watch: (query, { signal }) => watchMessages(() => open(socketPaths.watch, query, signal), signal),
-    events: (query, { signal }) => eventRows(() => open(socketPaths.events, query, signal), signal),
+    watch: (query, { signal }) => feed(() => open(socketPaths.watch, query, signal), signal),
+    events: (query, { signal }) => feed(() => open(socketPaths.events, query, signal), signal),
     openStream: (query, { signal }) =>
       openWithArguments(query, (asked) => open(socketPaths.streams, asked, signal)),
     openLogs: (query, { signal }) => open(socketPaths.logs, query, signal),

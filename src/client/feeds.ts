@@ -14,16 +14,8 @@ export interface EventQuery {
 
 export type EventRow = ClusterEvent & { readonly id: string };
 
-export const watchMessages = (
-  open: () => Promise<Socket>,
-  signal: AbortSignal,
-): AsyncIterable<WatchMessage> => feed<WatchMessage>(open, signal);
-
-export const eventRows = (open: () => Promise<Socket>, signal: AbortSignal): AsyncIterable<EventRow> =>
-  feed<EventRow>(open, signal);
-
 /** Ends when the signal aborts or the caller stops. Throws `Unavailable` when the server ends the connection. */
-async function* feed<T>(open: () => Promise<Socket>, signal: AbortSignal): AsyncGenerator<T> {
+export async function* feed<T>(open: () => Promise<Socket>, signal: AbortSignal): AsyncGenerator<T> {
   if (signal.aborted) return;
   let socket: Socket;
   try {

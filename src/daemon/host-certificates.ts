@@ -2,11 +2,13 @@
  * This host's certificates at runtime. Renewal replaces them without a restart: listeners are notified, and new
  * connections use the new ones.
  */
+
 import { hash } from 'node:crypto';
 import { networkInterfaces } from 'node:os';
 import type { TlsMaterial } from '../base/certificates.ts';
 import { SkepError } from '../base/core/errors.ts';
 import { certificateFacts, certificatesIn } from '../base/node/x509-facts.ts';
+import { serialQueue } from '../base/serial-queue.ts';
 import { isDue } from '../model/auth.ts';
 import type { RenewedTls } from '../server/http/tls-options.ts';
 import type { StoreCredentials, StoreMaterial } from '../store/etcd/grpc.ts';
@@ -22,7 +24,11 @@ export class HostCertificates implements RenewedTls {
   #wanted = 0;
   #confirmed = -1;
   #wake = new AbortController();
-  #lastRequest: Promise<unknown> = Promise.resolve();
+  /**
+   * Serializes certificate requests, because the cluster identifies this host by its latest key and renewal changes it.
+   * `request` must have a deadline.
+   */
+  readonly requestInTurn = serialQueue();
 
   constructor(directory: PkiDirectory, host: HostPki) {
     this.#directory = directory;
@@ -97,16 +103,6 @@ export class HostCertificates implements RenewedTls {
     const { store: _store, storeAuthority: _authority, ...host } = this.#host;
     this.replace(host);
     this.#wake.abort(new SkepError('Cancelled', 'this host is no longer a server'));
-  }
-
-  /**
-   * Serializes certificate requests, because the cluster identifies this host by its latest key and renewal changes it.
-   * `request` must have a deadline.
-   */
-  requestInTurn(request: () => Promise<void>): Promise<void> {
-    const result = this.#lastRequest.then(request);
-    this.#lastRequest = result.catch(() => undefined);
-    return result;
   }
 
   /** Saves the certificates to disk, then starts using them. */

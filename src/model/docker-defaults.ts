@@ -19,8 +19,10 @@ export function withoutDockerDefaults<Spec extends Pick<ApplicationSpec, 'servic
     asksDockerDefaults(lrp) && !keeps(lrp.guid);
   if (!spec.services.some(isHeldBack)) return spec;
   const services = spec.services.map((service) => {
-    const { dockerDefaults: _defaults, noRestart: _no, ...lrp } = service.lrp;
-    return isHeldBack(service) ? { ...service, lrp } : service;
+    if (!isHeldBack(service)) return service;
+    const lrp = { ...service.lrp };
+    for (const name of dockerDefaultFields) delete lrp[name];
+    return { ...service, lrp };
   });
   return { ...spec, services };
 }

@@ -2,11 +2,13 @@
  * Creates application networks, allocates container addresses and removes unused networks. The engine reports which
  * networks exist, and the cell reports their containers.
  */
+
 import { type Clock, untilAborted, withDeadline } from '../base/clock.ts';
 import { isNoAnswer, messageOf, SkepError } from '../base/core/errors.ts';
 import type { Rng } from '../base/core/rng.ts';
 import type { Log } from '../base/log.ts';
 import { startLoop } from '../base/loop.ts';
+import { serialQueue } from '../base/serial-queue.ts';
 import {
   type AppNetwork,
   enter,
@@ -63,7 +65,7 @@ class EnginePlaces implements RunningPlaces {
   #others: readonly OtherNetwork[] = [];
   #networks: readonly AppNetwork[] | undefined;
   /** Serializes engine calls, so that no response is stale. */
-  #turn: Promise<unknown> = Promise.resolve();
+  readonly #inTurn = serialQueue();
 
   constructor(options: PlacesOptions) {
     this.#options = options;
@@ -216,12 +218,6 @@ class EnginePlaces implements RunningPlaces {
     if (isSame) return;
     this.#networks = networks;
     for (const changed of this.#listeners) changed();
-  }
-
-  #inTurn<T>(work: () => Promise<T>): Promise<T> {
-    const result = this.#turn.then(work);
-    this.#turn = result.catch(() => undefined);
-    return result;
   }
 
   async #sweep(): Promise<void> {

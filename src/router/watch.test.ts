@@ -159,7 +159,6 @@ function wire(socket: Socket, ...ends: readonly string[]): Socket {
   const { messages, closed } = socket;
   return {
     send: (data) => (ends.some((end) => dead.has(end)) ? Promise.resolve() : socket.send(data)),
-    pendingBytes: 0,
     messages,
     closed,
     ping: () => socket.ping(),

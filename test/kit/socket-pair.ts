@@ -6,9 +6,14 @@
 import { SkepError } from '../../src/base/core/errors.ts';
 import type { Socket, SocketEnd } from '../../src/base/socket.ts';
 
+interface PairedSocket extends Socket {
+  /** Bytes that the other end has not read yet. */
+  readonly pendingBytes: number;
+}
+
 export interface SocketPair {
-  readonly left: Socket;
-  readonly right: Socket;
+  readonly left: PairedSocket;
+  readonly right: PairedSocket;
   /** Stops answering pings, as if the peer's host had lost power. */
   silence(): void;
   /** Drops the connection. Both ends close with 1006, and messages in flight are lost. */
@@ -62,7 +67,7 @@ export function socketPair(options: { readonly maxQueued?: number } = {}): Socke
     }
   }
 
-  const socket = (mine: Inbox, theirs: Inbox): Socket => ({
+  const socket = (mine: Inbox, theirs: Inbox): PairedSocket => ({
     async send(data) {
       while (end === undefined && theirs.queue.length >= maxQueued) {
         await new Promise<void>((resolve) => theirs.wakeWriters.push(resolve));

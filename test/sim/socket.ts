@@ -47,10 +47,6 @@ export class SimSocket implements Socket {
     this.process.clock.after(pingEveryMs, () => this.#beat());
   }
 
-  get pendingBytes(): number {
-    return this.out.pending * 100;
-  }
-
   async send(data: string | Uint8Array): Promise<void> {
     if (this.#isClosing || this.#isEnded) throw new SkepError('Unavailable', 'the connection is closed');
     this.out.send({ kind: 'message', data: typeof data === 'string' ? data : new Uint8Array(data) });

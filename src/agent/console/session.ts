@@ -8,6 +8,7 @@ import type { Control } from '../../api/cells/stream-frames.ts';
 import type { Clock, Timer } from '../../base/clock.ts';
 import { messageOf, SkepError } from '../../base/core/errors.ts';
 import type { Log } from '../../base/log.ts';
+import { serialQueue } from '../../base/serial-queue.ts';
 import { shownCommand } from '../../model/shown-command.ts';
 import { InputOffsets } from '../core/input-offsets.ts';
 import { isTerminalReport, plainTitle, TerminalTail } from '../core/terminal-text.ts';
@@ -68,7 +69,7 @@ export class ConsoleSession {
   #grace: Timer | undefined;
   #hasEnded = false;
   /** Work on the emulator and the clients runs in order. So a new client misses no output and sees none twice. */
-  #turn: Promise<unknown> = Promise.resolve();
+  readonly #inTurn = serialQueue();
   /** The latest resize. It reaches the engine over a separate connection, so input waits for it. */
   #sized: Promise<void> = Promise.resolve();
   #closing: { readonly reason: string; readonly by: string | undefined } | undefined;
@@ -347,12 +348,6 @@ export class ConsoleSession {
     this.#emulator.resize(size);
     for (const other of this.#clients) if (other !== client) other.control({ kind: 'resize', size });
     await this.#program?.process.resize(size);
-  }
-
-  #inTurn<T>(work: () => Promise<T>): Promise<T> {
-    const mine = this.#turn.then(work);
-    this.#turn = mine.catch(() => undefined);
-    return mine;
   }
 }
 

@@ -1,4 +1,5 @@
 /** Runs real shells under a process that adopts and reports orphans, like PostgreSQL as PID 1. */
+
 import { spawn, spawnSync } from 'node:child_process';
 import { once } from 'node:events';
 import { mkdtempSync, readdirSync, rmSync } from 'node:fs';
@@ -8,8 +9,9 @@ import { describe, expect, onTestFinished, test } from 'vitest';
 import { because } from '../../../test/kit/skips.ts';
 import { silentLog as log } from '../../base/log.ts';
 import { systemClock as clock } from '../../base/node/system-clock.ts';
+import { signalPid } from '../../base/signal-pid.ts';
 import { CommandProcesses } from './command-processes.ts';
-import { readProc, sessionOf, signalPid } from './host-processes.ts';
+import { readProc, sessionOf } from './host-processes.ts';
 
 const prctl = process.arch === 'x64' ? 157 : 167;
 /** 36 is PR_SET_CHILD_SUBREAPER. */

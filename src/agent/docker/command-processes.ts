@@ -2,7 +2,9 @@
  * Terminates a command's processes, children first. A parent stays stopped while it has live children, and is signalled
  * once it has reaped them all. See core/command-ending.ts for why.
  */
+
 import { messageOf, SkepError } from '../../base/core/errors.ts';
+import { signalPid } from '../../base/signal-pid.ts';
 import {
   type CommandProcess,
   howToCollect,
@@ -11,7 +13,7 @@ import {
   withDescendants,
 } from '../core/command-ending.ts';
 import type { Engine } from './engine.ts';
-import { confine, type ProcessSession, signalPid, traitsOf, waitsForChild } from './host-processes.ts';
+import { confine, type ProcessSession, traitsOf, waitsForChild } from './host-processes.ts';
 
 const [firstStepMs, lastStepMs] = [5, 200];
 /** A child may ignore a signal. Its parents continue after this time, unless SIGKILL has followed. */

@@ -7,10 +7,11 @@ import { constants } from 'node:os';
 import type Docker from 'dockerode';
 import type { Clock } from '../../base/clock.ts';
 import { ignoreNotFound, messageOf, SkepError } from '../../base/core/errors.ts';
+import { signalPid } from '../../base/signal-pid.ts';
 import type { EndedExecs, Runtime } from '../runtime.ts';
 import { CommandProcesses } from './command-processes.ts';
 import type { Engine } from './engine.ts';
-import { isInContainer, readProc, sessionOf, signalPid } from './host-processes.ts';
+import { isInContainer, readProc, sessionOf } from './host-processes.ts';
 
 /** The engine opens the streams before the process has started, and closes them before it knows the exit status. */
 const settleDeadlineMs = 5_000;

@@ -77,19 +77,6 @@ export async function confine(pid: number, names: readonly string[]): Promise<vo
   await runShortProgram('prlimit', [`--pid=${pid}`, ...limits], { deadlineMs: 10_000 });
 }
 
-/** Does nothing if the process has exited. Throws `InvalidRequest` for an unknown signal. */
-export function signalPid(pid: number, name: string): void {
-  try {
-    process.kill(pid, name as NodeJS.Signals);
-  } catch (error) {
-    if ((error as NodeJS.ErrnoException).code === 'ESRCH') return;
-    throw new SkepError('InvalidRequest', `cannot send ${name} to the command: ${messageOf(error)}`, {
-      hint: 'specify a signal such as SIGTERM',
-      cause: error,
-    });
-  }
-}
-
 /** Also false if the process has just exited or the engine is remote. */
 export function isInContainer(pid: number, containerId: string): boolean {
   return readProc(`${pid}/cgroup`).includes(containerId);

@@ -2,8 +2,10 @@
  * A registry client that bypasses the engine, with support for private CAs and plain HTTP. Authenticates when
  * challenged.
  */
+
 import type { IncomingMessage } from 'node:http';
 import { z } from 'zod';
+import { readJson } from '../../base/core/read-json.ts';
 import { HttpClient, readBody } from '../../base/outgoing/http.ts';
 import type { Source } from '../../model/registry.ts';
 
@@ -94,10 +96,6 @@ export class RegistryClient {
 async function tokenIn(answer: IncomingMessage): Promise<string | undefined> {
   const { text, isCut } = await readBody(answer, tokenMaxBytes);
   if (isCut) return undefined;
-  try {
-    const said = tokenSchema.parse(JSON.parse(text));
-    return said.token || said.access_token;
-  } catch {
-    return undefined;
-  }
+  const said = readJson(tokenSchema, text);
+  return said?.token || said?.access_token;
 }

@@ -8,6 +8,7 @@ import { z } from 'zod';
 import type { ImageNews, NewsQuestion } from '../../api/images/image-shapes.ts';
 import { withDeadline } from '../../base/clock.ts';
 import { messageOf, SkepError } from '../../base/core/errors.ts';
+import { readJson } from '../../base/core/read-json.ts';
 import { retryAfterMs } from '../../base/outgoing/core/retry-after.ts';
 import { readBody } from '../../base/outgoing/http.ts';
 import { isLoopback, splitPort } from '../../model/address.ts';
@@ -237,9 +238,7 @@ class Repository {
 async function readAs<T>(schema: z.ZodType<T>, what: string, answer: IncomingMessage): Promise<T> {
   const { text, isCut } = await readBody(answer, pageMaxBytes);
   if (isCut) throw new Error(`a page of its ${what} is too long`);
-  try {
-    return schema.parse(JSON.parse(text));
-  } catch {
-    throw new Error(`its response is not a valid ${what}`);
-  }
+  const value = readJson(schema, text);
+  if (value === undefined) throw new Error(`its response is not a valid ${what}`);
+  return value;
 }

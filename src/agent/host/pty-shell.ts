@@ -2,6 +2,7 @@
  * Opens a login shell on this host in a pseudo-terminal. The terminal closes when the agent exits, so the shell cannot
  * outlive it.
  */
+
 import { once } from 'node:events';
 import { existsSync, writeFileSync } from 'node:fs';
 import { readdir, readFile } from 'node:fs/promises';
@@ -15,6 +16,7 @@ import { messageOf, SkepError } from '../../base/core/errors.ts';
 import { statField } from '../../base/core/proc-stat.ts';
 import type { Log } from '../../base/log.ts';
 import { runShortProgram } from '../../base/short-program.ts';
+import { signalPid } from '../../base/signal-pid.ts';
 import type { OpenHostShell } from '../host.ts';
 import type { ProcessStream, TerminalSize } from '../runtime.ts';
 import { type HostCommand, hostCommand } from './host-shell-command.ts';
@@ -145,7 +147,7 @@ export function ptyShell({ clock, log, commandOf = hostCommand }: PtyShellOption
       if (command.unit !== undefined && signalName !== 'SIGHUP')
         await killUnit(command.unit, signalName, log);
       const members = signalName === 'SIGKILL' ? await sessionMembers(pid, hasExited) : [];
-      for (const member of hasExited ? members : new Set([pid, ...members])) send(member, signalName);
+      for (const member of hasExited ? members : new Set([pid, ...members])) signalPid(member, signalName);
     };
     const killAll = (): void => {
       kill('SIGKILL')
@@ -205,18 +207,6 @@ async function endWithoutWords(terminal: ReadStream, clock: Clock): Promise<void
 async function write(terminal: ReadStream, data: Uint8Array): Promise<void> {
   if (terminal.destroyed) throw new SkepError('NotRunning', 'cannot send input: the shell has exited');
   if (!terminal.write(data)) await Promise.race([once(terminal, 'drain'), once(terminal, 'close')]);
-}
-
-function send(pid: number, signalName: string): void {
-  try {
-    process.kill(pid, signalName as NodeJS.Signals);
-  } catch (error) {
-    if ((error as NodeJS.ErrnoException).code === 'ESRCH') return;
-    throw new SkepError('InvalidRequest', `cannot send ${signalName} to the shell: ${messageOf(error)}`, {
-      hint: 'specify a signal such as SIGTERM',
-      cause: error,
-    });
-  }
 }
 
 /** If the unit has already ended, systemctl reports an error, which does not matter. */

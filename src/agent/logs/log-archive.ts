@@ -2,10 +2,12 @@
  * Writes one log: its directory, open file and buffered entries. The engine's log acts as a write-ahead log for the
  * open file, so a sync is only needed on close.
  */
+
 import { constants, mkdir, open, readdir, readFile, rm, stat, truncate } from 'node:fs/promises';
 import { join } from 'node:path';
 import { readJson } from '../../base/core/read-json.ts';
 import { renameDurably, syncDirectory, writeDurably } from '../../base/durable.ts';
+import { serialQueue } from '../../base/serial-queue.ts';
 import { type EntryRun, gapOf, joinRuns, type LogEntry, parseEntries, runOf } from './core/log-entry.ts';
 import { noteName, segmentName, segmentsOf } from './core/segment.ts';
 import { type LogNote, type LogSource, logNoteSchema, type StoredLog } from './core/stored-log.ts';
@@ -54,7 +56,7 @@ export class LogArchive {
   #pending: EntryRun[] = [];
   #pendingCount = 0;
   #pendingChars = 0;
-  #turn: Promise<unknown> = Promise.resolve();
+  readonly #inTurn = serialQueue();
 
   constructor(directory: string, key: string, source: LogSource, now: number) {
     this.#directory = directory;
@@ -204,12 +206,6 @@ export class LogArchive {
 
   #pathOf(name: string): string {
     return join(this.#directory, this.key, name);
-  }
-
-  #inTurn(work: () => Promise<void>): Promise<void> {
-    const done = this.#turn.then(work);
-    this.#turn = done.catch(() => undefined);
-    return done;
   }
 
   async #append(): Promise<void> {

@@ -25,8 +25,8 @@ export function startConfirmer(cell: CellContext, instances: Instances, tasks: T
     debounceMs: 50,
     maxDelayMs: 500,
     async pass() {
-      const unclaimed = instances.unclaimed();
-      const unclaimedTasks = tasks.unclaimed();
+      const unclaimed = instances.units.unclaimed();
+      const unclaimedTasks = tasks.units.unclaimed();
       const asked = unclaimed.slice(0, maxAsked);
       const askedTasks = unclaimedTasks.slice(0, maxAsked);
       const isAll = asked.length === unclaimed.length && askedTasks.length === unclaimedTasks.length;
@@ -70,8 +70,8 @@ export function startConfirmer(cell: CellContext, instances: Instances, tasks: T
           ...goneTasks.map(({ attempt }) => attempt),
         ],
       });
-      instances.disown(gone);
-      tasks.disown(goneTasks);
+      instances.units.disown(gone);
+      tasks.units.disown(goneTasks);
     },
   });
 }

@@ -56,7 +56,7 @@ export class Instances {
   readonly layers: WritableLayers;
   readonly #onChange: () => void;
   readonly #actions: InstanceActions;
-  readonly #units: Units<Instance, ReportName, ActiveStep>;
+  readonly units: Units<Instance, ReportName, ActiveStep>;
   /** True once preexisting containers have been listed. Nothing starts before then. */
   #hasListed = false;
 
@@ -64,7 +64,7 @@ export class Instances {
   constructor(cell: CellContext, onChange: () => void) {
     this.#cell = cell;
     this.#onChange = onChange;
-    this.#units = new Units<Instance, ReportName, ActiveStep>(cell, {
+    this.units = new Units<Instance, ReportName, ActiveStep>(cell, {
       isReady: () => this.#hasListed,
       nextStep: (instance) => nextPartStep(instance, cell.clock.monotonic()),
       act: (instance, step) => this.#act(instance, step),
@@ -83,14 +83,10 @@ export class Instances {
       answered,
       refused,
     });
-    this.layers = new WritableLayers({ cell, kept: this.#kept, instances: () => this.#units.all, onChange });
+    this.layers = new WritableLayers({ cell, kept: this.#kept, instances: () => this.units.all, onChange });
     this.#actions = new InstanceActions(cell, this.#kept, this.layers, (instance) =>
-      this.#units.changed(instance),
+      this.units.changed(instance),
     );
-  }
-
-  get count(): number {
-    return this.#units.count;
   }
 
   /** True once preexisting containers have been listed. */
@@ -99,7 +95,7 @@ export class Instances {
   }
 
   get(instanceGuid: string): Instance | undefined {
-    return this.#units.get(instanceGuid);
+    return this.units.get(instanceGuid);
   }
 
   /** Includes containers that are retained only for their logs. */
@@ -112,22 +108,18 @@ export class Instances {
 
   countByStage(): Record<InstanceStage, number> {
     const counts = { starting: 0, running: 0, crashed: 0, stopping: 0, unclaimed: 0 };
-    for (const instance of this.#units.all) counts[stageOf(instance)] += 1;
+    for (const instance of this.units.all) counts[stageOf(instance)] += 1;
     return counts;
   }
 
   assign(assigned: Assigned): void {
-    for (const instance of this.#units.all) {
+    for (const instance of this.units.all) {
       if (assigned.lrps.has(instance.key) || instance.assigned === undefined) continue;
       instance.assigned = undefined;
       instance.launch?.abort();
-      this.#units.workers.push(instance);
+      this.units.workers.push(instance);
     }
     for (const [instanceGuid, lrp] of assigned.lrps) this.#assignOne(instanceGuid, lrp);
-  }
-
-  beginList(): ListMark {
-    return this.#units.beginList();
   }
 
   /**
@@ -141,37 +133,17 @@ export class Instances {
       const { instanceGuid, guid, index, sidecar } = container.identity;
       // A retained container that is running again is confirmed with the servers like any unknown container.
       if (container.state === 'running') this.#kept.release(container.id);
-      if (this.#units.get(instanceGuid) !== undefined || this.#kept.has(container.id)) continue;
-      const instance = this.#units.add(newInstance({ instanceGuid, guid, index }));
+      if (this.units.get(instanceGuid) !== undefined || this.#kept.has(container.id)) continue;
+      const instance = this.units.add(newInstance({ instanceGuid, guid, index }));
       sawContainer(partOf(instance, sidecar), container);
       instance.looked = true;
     }
-    for (const instance of this.#units.all) this.#compare(instance, listed.get(instance.key) ?? [], mark);
+    for (const instance of this.units.all) this.#compare(instance, listed.get(instance.key) ?? [], mark);
     // A retained container may have been removed externally.
     const ids = new Set(containers.map(({ id }) => id));
     for (const { id } of this.#kept.all) if (!ids.has(id)) this.#kept.release(id);
     this.layers.keepOnly(ids);
     this.#cell.secrets.look();
-  }
-
-  /** Schedules an immediate inspection of the instance's containers. */
-  touch(instanceGuid: string): void {
-    this.#units.touch(instanceGuid);
-  }
-
-  /** Sends failed reports again. */
-  retryReports(): void {
-    this.#units.retryReports();
-  }
-
-  /** Returns instances that have a container but no assignment. */
-  unclaimed(): Instance[] {
-    return this.#units.unclaimed();
-  }
-
-  /** Called when a quorum has confirmed that these instances do not belong to this cell. */
-  disown(instances: readonly Instance[]): void {
-    this.#units.disown(instances);
   }
 
   /** Exited containers retained for their logs or files. */
@@ -185,7 +157,7 @@ export class Instances {
   heardOfKept(asked: readonly Container[], { kept, replaced = [] }: CellRequestResult<'confirm'>): void {
     if (kept !== undefined) this.#removeAll(this.#kept.heard(asked, kept));
     for (const { instanceGuid, isOutdated } of replaced)
-      this.#units.workers.run(`kept ${instanceGuid}`, async () => {
+      this.units.workers.run(`kept ${instanceGuid}`, async () => {
         const own = this.#kept.withFiles.filter(({ identity }) => identity.instanceGuid === instanceGuid);
         for (const old of own.toSorted(byTurn).reverse())
           await removeInTurn(this.#cell, await this.layers.release(old, isOutdated));
@@ -199,7 +171,7 @@ export class Instances {
 
   /** Returns an instance's container, or its last crashed container if `previous` is set. */
   find({ instanceGuid, index, sidecar, hasNetwork }: StreamTarget, previous: boolean): Container | undefined {
-    const instance = this.#units.get(instanceGuid);
+    const instance = this.units.get(instanceGuid);
     if (hasNetwork === true) return instance && networkOwner(instance);
     if (!previous) return containerOf(instance, sidecar) ?? this.#kept.find({ instanceGuid }, sidecar);
     const wanted = instance ?? index;
@@ -210,7 +182,7 @@ export class Instances {
   /** Returns the cell's details about a container's exit. Empty for tasks, and after an agent restart. */
   endOf(container: Container): LogEnd {
     const { clock } = this.#cell;
-    const instance = this.#units.get(container.identity.instanceGuid);
+    const instance = this.units.get(container.identity.instanceGuid);
     if (instance === undefined) return this.#kept.endOf(container.id);
     return logEndOf(instance, clock.monotonic(), clock.now(), container.identity.sidecar);
   }
@@ -220,7 +192,7 @@ export class Instances {
     { guid, index }: { readonly guid: string; readonly index: number },
     sidecar?: string,
   ): Container | undefined {
-    const ended = this.#units.all.find(
+    const ended = this.units.all.find(
       (one) => one.guid === guid && one.index === index && one.ended && one.crash !== undefined,
     );
     const container = containerOf(ended, sidecar);
@@ -237,7 +209,7 @@ export class Instances {
       const hasPrevious = this.find({ instanceGuid, index }, true) !== undefined;
       return { cellId: config.cellId, at: clock.now(), phase: 'crashed', hasPrevious };
     }
-    const instance = this.#units.get(instanceGuid);
+    const instance = this.units.get(instanceGuid);
     if (instance === undefined) return undefined;
     const { ok, reason = 'reason unknown' } = engine.status;
     const sidecar = instance.deed === undefined ? awaitedSidecar(instance) : instance.deed.sidecar;
@@ -256,18 +228,18 @@ export class Instances {
 
   /** Returns every container with its state. */
   held(): HeldContainer[] {
-    return this.#units.all.flatMap((instance) => heldOf(instance) ?? []);
+    return this.units.all.flatMap((instance) => heldOf(instance) ?? []);
   }
 
   /** Returns the running containers, including sidecars. */
   running(): Container[] {
-    return this.#units.all.flatMap(containersIn).filter(({ state }) => state === 'running');
+    return this.units.all.flatMap(containersIn).filter(({ state }) => state === 'running');
   }
 
   /** Why instances cannot start yet. Short waits are left out, because each change is written to the store. */
   longWaits(): { instanceGuid: string; step: string }[] {
     const before = this.#cell.clock.monotonic() - reportedWaitMs;
-    return this.#units.all.flatMap(({ instanceGuid, deed }) =>
+    return this.units.all.flatMap(({ instanceGuid, deed }) =>
       deed?.reason !== undefined && deed.since < before
         ? { instanceGuid, step: deed.reason.slice(0, 200) }
         : [],
@@ -276,17 +248,17 @@ export class Instances {
 
   /** Stops the checks. All containers keep running. */
   close(): void {
-    this.#units.close();
+    this.units.close();
   }
 
   #assignOne(instanceGuid: string, lrp: AssignedLrp): void {
-    const instance = this.#units.get(instanceGuid) ?? this.#addAssigned(instanceGuid, lrp);
+    const instance = this.units.get(instanceGuid) ?? this.#addAssigned(instanceGuid, lrp);
     if (sameAssignment(instance.assigned, lrp)) return;
     instance.assigned = lrp;
     instance.desired = lrp.desired;
     instance.foreign = false;
     if (lrp.actual.retire !== undefined) instance.launch?.abort();
-    this.#units.changed(instance);
+    this.units.changed(instance);
   }
 
   /**
@@ -295,7 +267,7 @@ export class Instances {
    */
   #addAssigned(instanceGuid: string, lrp: AssignedLrp): Instance {
     const { guid, index, state } = lrp.actual;
-    const instance = this.#units.add(newInstance({ instanceGuid, guid, index }));
+    const instance = this.units.add(newInstance({ instanceGuid, guid, index }));
     instance.looked = this.#hasListed && state !== 'RUNNING';
     return instance;
   }
@@ -307,15 +279,15 @@ export class Instances {
     if (mark.known.has(instance.key)) instance.looked = true;
     instance.reported = undefined;
     const isListed = (sidecar?: string) => listed.some(({ identity }) => identity.sidecar === sidecar);
-    this.#units.compared(instance, isListed());
+    this.units.compared(instance, isListed());
     for (const [name, { container }] of instance.sidecars ?? [])
-      if (container !== undefined && !isListed(name)) this.touch(instance.key);
+      if (container !== undefined && !isListed(name)) this.units.touch(instance.key);
   }
 
   /** If a removal fails, the next container list picks the container up again. */
   #removeAll(containers: readonly Container[]): void {
     for (const [key, own] of Map.groupBy(containers, ({ identity }) => identity.instanceGuid))
-      this.#units.workers.run(`kept ${key}`, () => removeInTurn(this.#cell, own));
+      this.units.workers.run(`kept ${key}`, () => removeInTurn(this.#cell, own));
     if (containers.length > 0) this.#onChange();
     this.#cell.secrets.look();
   }

@@ -23,14 +23,14 @@ export class Tasks {
   readonly inside: InsideTasks;
   readonly #cell: CellContext;
   readonly #actions: TaskActions;
-  readonly #units: Units<TaskAttempt, ReportName, ActiveStep>;
+  readonly units: Units<TaskAttempt, ReportName, ActiveStep>;
   #assigned: Assigned = nothingKnown;
 
   constructor(cell: CellContext, instances: Hosts) {
     this.inside = new InsideTasks(cell, instances);
     this.#cell = cell;
     this.#actions = new TaskActions(cell);
-    this.#units = new Units<TaskAttempt, ReportName, ActiveStep>(cell, {
+    this.units = new Units<TaskAttempt, ReportName, ActiveStep>(cell, {
       isReady: () => true,
       nextStep: (attempt) => nextTaskStep(attempt, cell.clock.now()),
       act: (attempt, step) => this.#act(attempt, step),
@@ -47,10 +47,6 @@ export class Tasks {
     });
   }
 
-  get count(): number {
-    return this.#units.count;
-  }
-
   assign(assigned: Assigned): void {
     this.#assigned = assigned;
     this.inside.assign(assigned.tasks);
@@ -59,7 +55,7 @@ export class Tasks {
       const attempt = this.#attemptFor(task);
       if (attempt !== undefined) current.set(attempt, task);
     }
-    for (const attempt of this.#units.all) this.#assignOne(attempt, current.get(attempt));
+    for (const attempt of this.units.all) this.#assignOne(attempt, current.get(attempt));
     this.#keepLogs();
   }
 
@@ -69,16 +65,12 @@ export class Tasks {
     const kept = new Set<string | undefined>();
     for (const task of tasks.values()) if (keepsLog(task)) kept.add(task.attempt);
     const isFull = this.#cell.isDiskFull();
-    for (const attempt of this.#units.all) {
+    for (const attempt of this.units.all) {
       const isKept = !isFull && (revision < 0 || kept.has(attempt.attempt));
       if (attempt.isKept === isKept) continue;
       attempt.isKept = isKept;
-      this.#units.changed(attempt);
+      this.units.changed(attempt);
     }
-  }
-
-  beginList(): ListMark {
-    return this.#units.beginList();
   }
 
   /**
@@ -88,61 +80,41 @@ export class Tasks {
   observe(containers: readonly Container[], mark: ListMark): void {
     const listed = new Map(containers.map((container) => [container.identity.instanceGuid, container]));
     for (const [name, container] of listed) {
-      if (this.#units.get(name) !== undefined) continue;
-      const found = this.#units.add(newAttempt({ guid: container.identity.guid, attempt: name, own: false }));
+      if (this.units.get(name) !== undefined) continue;
+      const found = this.units.add(newAttempt({ guid: container.identity.guid, attempt: name, own: false }));
       sawTaskContainer(found, container);
     }
-    for (const attempt of this.#units.all) this.#compare(attempt, listed.get(attempt.key), mark);
+    for (const attempt of this.units.all) this.#compare(attempt, listed.get(attempt.key), mark);
     // A task reassigned to this cell before its last attempt was rejected needs a new attempt.
     this.assign(this.#assigned);
   }
 
-  /** Schedules an immediate inspection of the attempt's container. */
-  touch(name: string): void {
-    this.#units.touch(name);
-  }
-
-  /** Sends failed reports again. */
-  retryReports(): void {
-    this.#units.retryReports();
-  }
-
-  /** Returns attempts that have a container but no assignment. */
-  unclaimed(): TaskAttempt[] {
-    return this.#units.unclaimed();
-  }
-
-  /** Called when a quorum has confirmed that these attempts do not belong to this cell. */
-  disown(attempts: readonly TaskAttempt[]): void {
-    this.#units.disown(attempts);
-  }
-
   has(name: string): boolean {
-    return this.#units.get(name) !== undefined;
+    return this.units.get(name) !== undefined;
   }
 
   find(name: string): Container | undefined {
-    return this.#units.get(name)?.container;
+    return this.units.get(name)?.container;
   }
 
   clientOf(name: string): TaskClient | undefined {
-    return this.#units.get(name)?.client;
+    return this.units.get(name)?.client;
   }
 
   /** All containers, and the tasks that they run. */
   held(): HeldContainer[] {
-    return this.#units.all.flatMap(
+    return this.units.all.flatMap(
       ({ container, definition: work }) => (container && { container, work }) || [],
     );
   }
 
   running(): Container[] {
-    return this.#units.running();
+    return this.units.running();
   }
 
   /** Stops watching. All containers keep running. */
   close(): void {
-    this.#units.close();
+    this.units.close();
   }
 
   /** The attempt for an assigned task. Undefined when this cell has nothing to do. */
@@ -150,14 +122,14 @@ export class Tasks {
     if (task.inside !== undefined) return undefined;
     if (task.state === 'RUNNING' && task.attempt !== undefined) {
       const names = { guid: task.guid, attempt: task.attempt, own: false };
-      return this.#units.get(task.attempt) ?? this.#units.add(newAttempt(names, task));
+      return this.units.get(task.attempt) ?? this.units.add(newAttempt(names, task));
     }
     if (task.state !== 'PENDING') return undefined;
     const names = { guid: task.guid, attempt: randomName(this.#cell.rng), own: true };
-    const mine = this.#units.all.find(
+    const mine = this.units.all.find(
       (attempt) => attempt.own && !attempt.refused && isSamePlacement(attempt, task),
     );
-    return mine ?? this.#units.add(this.#withClient(newAttempt(names, task)));
+    return mine ?? this.units.add(this.#withClient(newAttempt(names, task)));
   }
 
   #withClient(attempt: TaskAttempt): TaskAttempt {
@@ -165,7 +137,7 @@ export class Tasks {
     attempt.client = new TaskClient(() => {
       attempt.isLeft = true;
       attempt.launch?.abort();
-      this.#units.changed(attempt);
+      this.units.changed(attempt);
     });
     return attempt;
   }
@@ -177,14 +149,14 @@ export class Tasks {
     else attempt.definition = task;
     // A rejection can arrive before the response that grants a duplicate of the same request.
     if (task?.state === 'RUNNING' && attempt.own) Object.assign(attempt, { granted: true, refused: false });
-    this.#units.changed(attempt);
+    this.units.changed(attempt);
   }
 
   #compare(attempt: TaskAttempt, listed: Container | undefined, mark: ListMark): void {
     const isStale = attempt.busy || attempt.changedAt > mark.sequence;
     if (listed !== undefined && !isStale) sawTaskContainer(attempt, listed);
     if (mark.known.has(attempt.key) && !isStale) attempt.looked = true;
-    this.#units.compared(attempt, listed !== undefined);
+    this.units.compared(attempt, listed !== undefined);
   }
 
   #act(attempt: TaskAttempt, step: ActiveStep): Promise<void> {

@@ -60,9 +60,6 @@ export function wrapWebSocket(
         });
       });
     },
-    get pendingBytes() {
-      return ws.bufferedAmount;
-    },
     messages: inbox.messages,
     ping: watch.ping,
     close(code = 1000, reason = '') {

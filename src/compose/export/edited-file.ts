@@ -3,12 +3,12 @@
  * so it uses no local variables or files.
  */
 
+import { isRecord } from '../../base/core/collections.ts';
 import type { ApplicationSpec } from '../../model/application.ts';
 import { type Finding, keyOf, type Path } from '../read/finding.ts';
 import { readProject } from '../read/read-project.ts';
 import { hasTraefikLabels } from '../traefik/traefik.ts';
 import { pathsOf } from '../translate/disk.ts';
-import { isObject } from '../translate/location.ts';
 import { translate, withoutStored } from '../translate/translate.ts';
 import { exportApplication } from './export.ts';
 
@@ -54,7 +54,7 @@ export function readFile(
       ? []
       : refused(['name'], `The name must remain ${name}. Changing it would create a different application.`)),
     ...Object.entries(project.services).flatMap(([key, { build, 'x-skep': own }]) =>
-      build === undefined && !(isObject(own) && 'build' in own)
+      build === undefined && !(isRecord(own) && 'build' in own)
         ? []
         : refused(
             ['services', key, 'build'],

@@ -5,6 +5,7 @@
 
 import { Document, Scalar, visit } from 'yaml';
 import { validate } from '../../api/validation.ts';
+import { isRecord } from '../../base/core/collections.ts';
 import { SkepError } from '../../base/core/errors.ts';
 import {
   type ApplicationService,
@@ -21,7 +22,7 @@ import { serviceNames } from '../../model/service.ts';
 import { volumeMounts } from '../../model/volume-use.ts';
 import { readProject } from '../read/read-project.ts';
 import { failoverExtensionOf } from '../translate/failover.ts';
-import { distinct, isObject, some } from '../translate/location.ts';
+import { distinct, some } from '../translate/location.ts';
 import { translate } from '../translate/translate.ts';
 import { composeService, Interpolated, isMountedAsFile, variablesOf } from './service.ts';
 import { composeSidecar, sidecarServices } from './sidecars.ts';
@@ -288,7 +289,7 @@ function extraOf(
   // Skep manages a per-host LRP's instance count.
   const lrp: Data = differences({ ...wanted.lrp, ...(wanted.lrp.everyCell && { instances: 1 }) }, got?.lrp);
   for (const name of ['placement', 'service'] as const)
-    if (isObject(lrp[name])) lrp[name] = differences(lrp[name], got?.lrp[name]);
+    if (isRecord(lrp[name])) lrp[name] = differences(lrp[name], got?.lrp[name]);
   const update = differences({ stopFirst: false, ...wanted.update }, { stopFirst: false, ...got?.update });
   return {
     ...(Object.keys(update).length > 0 && { update }),
@@ -309,7 +310,7 @@ function differences(wanted: Data, got: Data = {}): Data {
 
 const inOrder = (value: unknown): string | undefined =>
   JSON.stringify(value, (_key, part: unknown) =>
-    isObject(part) ? Object.fromEntries(Object.entries(part).sort(([a], [b]) => (a < b ? -1 : 1))) : part,
+    isRecord(part) ? Object.fromEntries(Object.entries(part).sort(([a], [b]) => (a < b ? -1 : 1))) : part,
   );
 const isSame = (a: unknown, b: unknown): boolean => inOrder(a) === inOrder(b);
 

@@ -1,6 +1,8 @@
 /** Builds a Compose file from engine data. Shared by the Swarm and container importers. */
+
 import { stringify } from 'yaml';
-import { cut, isObject } from '../translate/location.ts';
+import { isRecord } from '../../base/core/collections.ts';
+import { cut } from '../translate/location.ts';
 import {
   applicationOf,
   type EngineMount,
@@ -155,7 +157,7 @@ function written(value: unknown): unknown {
   if (value === none) return [];
   if (typeof value === 'string') return value.replaceAll('$', () => '$$');
   if (Array.isArray(value)) return value.length === 0 ? undefined : value.map(written);
-  if (!isObject(value)) return value ?? undefined;
+  if (!isRecord(value)) return value ?? undefined;
   const entries = Object.entries(value).map(([key, item]) => [key, item === emptyMap ? {} : written(item)]);
   const kept = entries.filter(([, item]) => item !== undefined);
   return kept.length === 0 ? undefined : Object.fromEntries(kept);

@@ -1,5 +1,6 @@
 /** Traefik's settings as flat keys with dots, whether they come from labels, flags, variables or files. */
-import { isObject, type Location } from '../translate/location.ts';
+import { isRecord } from '../../base/core/collections.ts';
+import { type Location } from '../translate/location.ts';
 
 export interface Setting {
   /** Lowercased, because Traefik ignores case. */
@@ -60,7 +61,7 @@ export const listOf = (settings: Settings, key: string): string[] =>
 /** Flattens a file's content. An empty table, such as `tls: {}`, enables that section. */
 export function flatten(value: unknown, key = ''): Setting[] {
   if (Array.isArray(value)) return value.flatMap((item, at) => flatten(item, `${key}[${at}]`));
-  if (!isObject(value)) return [setting(key, String((value as string | number | boolean | null) ?? ''))];
+  if (!isRecord(value)) return [setting(key, String((value as string | number | boolean | null) ?? ''))];
   const entries = Object.entries(value);
   if (entries.length === 0) return key === '' ? [] : [setting(key, 'true')];
   return entries.flatMap(([name, inner]) => flatten(inner, key === '' ? name : `${key}.${name}`));

@@ -1,11 +1,12 @@
 /** Converts Traefik labels to routes, and omits any Traefik service in the file. */
 
+import { isRecord } from '../../base/core/collections.ts';
 import { applicationLimits, lrpNameOf } from '../../model/application-names.ts';
 import { imagePort, type RouteSpec, routeName } from '../../model/route.ts';
 import type { Finding } from '../read/finding.ts';
 import type { Project, Service } from '../read/project.ts';
 import type { Reading } from '../read/reading.ts';
-import { distinct, isObject, Location } from '../translate/location.ts';
+import { distinct, Location } from '../translate/location.ts';
 import { type Claim, claimsOf } from './claims.ts';
 import { Definitions, type Stored } from './definitions.ts';
 import { withLoginLrp } from './login.ts';
@@ -123,13 +124,13 @@ function withRoutes(project: Project, routes: readonly RouteSpec[], middlewares:
       return target ? { name: routeName(route), port, ...settings } : [];
     });
     const extension = service['x-skep'] ?? {};
-    const given: unknown = isObject(extension) ? (extension['routes'] ?? []) : undefined;
+    const given: unknown = isRecord(extension) ? (extension['routes'] ?? []) : undefined;
     if (added.length > 0 && Array.isArray(given))
       services[name] = { ...service, 'x-skep': { ...extension, routes: [...given, ...added] } };
   }
   const extension = project['x-skep'] ?? {};
-  const given: unknown = isObject(extension) ? (extension['middlewares'] ?? {}) : undefined;
-  if (Object.keys(middlewares).length === 0 || !isObject(given)) return { ...project, services };
+  const given: unknown = isRecord(extension) ? (extension['middlewares'] ?? {}) : undefined;
+  if (Object.keys(middlewares).length === 0 || !isRecord(given)) return { ...project, services };
   return { ...project, services, 'x-skep': { ...extension, middlewares: { ...middlewares, ...given } } };
 }
 

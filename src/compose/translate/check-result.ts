@@ -2,13 +2,14 @@
 
 import type { z } from 'zod';
 import { phrase } from '../../api/validation.ts';
+import { isRecord } from '../../base/core/collections.ts';
 import { type ApplicationSpec, applicationSpecSchema, specProblem } from '../../model/application.ts';
 import { applicationLimits, lrpNameOf } from '../../model/application-names.ts';
 import { howToAllow, rightsOf } from '../../model/container-rights.ts';
 import { usesOf } from '../../model/secret-use.ts';
 import { asUnselected, type Finding } from '../read/finding.ts';
 import type { Job, Member } from './job.ts';
-import { isObject, type Location } from './location.ts';
+import { type Location } from './location.ts';
 import { refuseField } from './origins.ts';
 import type { Volumes } from './volumes.ts';
 
@@ -110,7 +111,7 @@ function refuseService(
   const lrp: unknown =
     field === 'sidecars' && typeof at === 'number' ? Object(made.lrp[field])[at] : undefined;
   const isGiven = Number(at) < (Object(member.extension.lrp['sidecars']).length ?? 0);
-  const own = isObject(lrp) && !isGiven && job.members.find(({ name }) => name === lrp['name']);
+  const own = isRecord(lrp) && !isGiven && job.members.find(({ name }) => name === lrp['name']);
   if (own) refuseField(own, { lrp }, { ...issue, path: [section ?? '', place ?? 0, 'lrp', ...rest] });
   else refuseField(member, made, issue);
 }

@@ -2,6 +2,7 @@
 
 import { z } from 'zod';
 import { phrase } from '../../api/validation.ts';
+import { isRecord } from '../../base/core/collections.ts';
 import { applicationShape } from '../../model/application.ts';
 import { applicationLimits } from '../../model/application-names.ts';
 import { serviceScheduleSchema } from '../../model/application-schedule.ts';
@@ -17,7 +18,7 @@ import { stepSchema } from '../../model/step.ts';
 import { backupSettingsSchema } from '../../model/volume-backup.ts';
 import type { Path } from '../read/finding.ts';
 import { failoverExtensionSchema } from './failover.ts';
-import { isObject, type Location } from './location.ts';
+import { type Location } from './location.ts';
 
 /**
  * Wraps a schema to also accept a short form, which `expand` converts to the long form.
@@ -135,7 +136,7 @@ export const serviceExtensionSchema = z.strictObject({
   watchImage: withShortForm(
     { type: ['boolean', 'null'] },
     (value, context) => {
-      if (!value || isObject(value)) return value || undefined;
+      if (!value || isRecord(value)) return value || undefined;
       if (value !== true)
         context.addIssue({ code: 'custom', message: 'must be true, false or a mapping of options' });
       return {};
@@ -210,7 +211,7 @@ const coverSchema = volumeExtensionSchema.extend({ backup: z.enum(['off', 'on'])
 /** Each form of `backup` has its own schema, so that errors point to the invalid field. */
 export function volumeExtensionOf(volume: { readonly [key: `x-${string}`]: unknown }, location: Location) {
   const extension = volume['x-skep'];
-  const isWord = isObject(extension) && typeof extension['backup'] === 'string';
+  const isWord = isRecord(extension) && typeof extension['backup'] === 'string';
   return extensionOf(isWord ? coverSchema : volumeExtensionSchema, volume, location);
 }
 
@@ -275,7 +276,7 @@ function rulesOf(issue: z.core.$ZodIssue): string[] {
 /** Restores numbers and booleans, because interpolation always yields strings, even in `port: ${PORT}`. */
 function typed(value: unknown, location: Location): unknown {
   if (Array.isArray(value)) return value.map((item, at) => typed(item, location.at(at)));
-  if (isObject(value))
+  if (isRecord(value))
     return Object.fromEntries(
       Object.entries(value).map(([key, item]) => [key, typed(item, location.at(key))]),
     );

@@ -5,8 +5,9 @@ import { parse, stringify } from 'yaml';
 import { fileItem, lineOf, translated } from '../../../test/kit/applications/compose-apps.ts';
 import { noSharedCompose, readTexts, sharedCompose } from '../../../test/kit/applications/compose-files.ts';
 import { because } from '../../../test/kit/skips.ts';
+import { isRecord } from '../../base/core/collections.ts';
 import { keyTable } from './keys.ts';
-import { isObject, walk } from './location.ts';
+import { walk } from './location.ts';
 import { translate } from './translate.ts';
 
 interface Schema {
@@ -186,7 +187,7 @@ test('every key marked as translated affects the spec or the findings', () => {
     [...keyTable].filter(([, verdict]) => verdict === 'translated').map(([key]) => key),
   );
   walk(data, [], (value, path) => {
-    if (!isObject(value)) return true;
+    if (!isRecord(value)) return true;
     const above = path.filter((step) => typeof step === 'string');
     const stem = above.map((step, at) =>
       at === 1 || (at === 3 && /^(depends_on|networks)$/.test(above[2] ?? '')) ? '*' : step,

@@ -2,11 +2,12 @@
  * How Skep handles each key in the Compose specification. A test compares this table with the schema. `*` matches a
  * name, list indexes are omitted, and a row also covers all nested keys.
  */
+import { isRecord } from '../../base/core/collections.ts';
 import { nearest } from '../../base/core/words.ts';
 import type { Finding } from '../read/finding.ts';
 import { type Earlier } from './directory-names.ts';
 import type { Job } from './job.ts';
-import { isObject, type Location, walk } from './location.ts';
+import { type Location, walk } from './location.ts';
 
 /** Expands braces: `a.{b,c} d` becomes `a.b`, `a.c` and `d`. */
 const spelled = (text: string): string[] =>
@@ -316,8 +317,8 @@ export function reportKeys({ project, top }: Job, { mesh }: Earlier): void {
     const verdict = keyTable.get(key);
     if (typeof verdict !== 'object') return verdict === undefined;
     const isEmpty =
-      value === '' || ((Array.isArray(value) || isObject(value)) && Object.keys(value).length === 0);
-    if (key === 'networks.*.driver_opts' && isObject(value) && 'encrypted' in value) {
+      value === '' || ((Array.isArray(value) || isRecord(value)) && Object.keys(value).length === 0);
+    if (key === 'networks.*.driver_opts' && isRecord(value) && 'encrypted' in value) {
       reportEncrypted(top.at(...path, 'encrypted'), mesh);
       if (Object.keys(value).length === 1) return false;
     }

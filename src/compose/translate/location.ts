@@ -1,4 +1,5 @@
 /** A location in a project, with methods for reporting findings there. */
+import { isRecord } from '../../base/core/collections.ts';
 import { SkepError } from '../../base/core/errors.ts';
 import { type Finding, keyOf, type Path, type Place } from '../read/finding.ts';
 import type { Part, Sources } from '../read/reading.ts';
@@ -56,14 +57,11 @@ export class Location {
   }
 }
 
-export const isObject = (value: unknown): value is Readonly<Record<string, unknown>> =>
-  typeof value === 'object' && value !== null && !Array.isArray(value);
-
 /** Calls `visit` for the value and everything inside it. It goes no deeper where `visit` returns false. */
 export function walk(value: unknown, path: Path, visit: (value: unknown, path: Path) => boolean): void {
   if (!visit(value, path)) return;
   if (Array.isArray(value)) value.forEach((item, at) => walk(item, [...path, at], visit));
-  else if (isObject(value))
+  else if (isRecord(value))
     for (const [key, item] of Object.entries(value)) walk(item, [...path, key], visit);
 }
 

@@ -1,10 +1,11 @@
 /** Maps a validation error on an API field back to its Compose key, using Compose's terms and units. */
+
 import type { z } from 'zod';
+import { isRecord } from '../../base/core/collections.ts';
 import type { Path } from '../read/finding.ts';
 import { cleanPath } from '../read/paths.ts';
 import { refuseIssue } from './extension.ts';
 import type { Member } from './job.ts';
-import { isObject } from './location.ts';
 
 const limits = 'deploy.resources.limits';
 const reserved = 'deploy.resources.reservations';
@@ -90,7 +91,7 @@ export function refuseField(member: Member, made: unknown, issue: z.core.$ZodIss
   if (cut < 0)
     return location.at(...first).refuse(`${keys.length === 0 ? 'The service name' : 'It'} ${rule}.`);
   const entry = valueAt(made, whole.slice(0, whole.length - path.length + cut + 1));
-  const label = isObject(entry) ? (entry['path'] ?? entry['name'] ?? entry['port']) : entry;
+  const label = isRecord(entry) ? (entry['path'] ?? entry['name'] ?? entry['port']) : entry;
   // Command arguments may contain a password, so identify them by index, which translation preserves.
   if (/^(args|entrypoint|test)$/.test(fields.at(-1) ?? ''))
     return location.at(...first, ...path.slice(cut, cut + 1)).refuse(`It ${rule}.`);
@@ -114,9 +115,9 @@ function keysOf(fields: readonly string[]): string[][] {
 
 /** Returns the indexes or keys of the entries that have this name, target or value. */
 function stepsTo(within: unknown, label: unknown): Path {
-  if (isObject(within)) return Object.keys(within).filter((key) => key === label);
+  if (isRecord(within)) return Object.keys(within).filter((key) => key === label);
   const isIt = (item: unknown): boolean =>
-    isObject(item)
+    isRecord(item)
       ? cleanPath(`/${String(item['target'])}`) === label
       : item === label || [':', '='].some((sign) => String(item).startsWith(`${String(label)}${sign}`));
   return Array.isArray(within) ? within.flatMap((item, at) => (isIt(item) ? [at] : [])) : [];

@@ -1,11 +1,12 @@
 /** Replaces the passwords in a project with placeholders, so that `skep up --check` can print it. */
+import { isRecord } from '../../base/core/collections.ts';
 import { innerPassword, isPassword } from '../../model/passwords.ts';
 import { hidden } from '../../model/shown-command.ts';
 import type { Project } from '../read/project.ts';
 import type { Reading } from '../read/reading.ts';
 import { Contents } from './contents.ts';
 import { extensionOf, projectExtensionSchema } from './extension.ts';
-import { isObject, Location } from './location.ts';
+import { Location } from './location.ts';
 import { Passwords, replaceSpelled } from './passwords.ts';
 
 export function redactedProject({ project, sources }: Reading): Project {
@@ -37,7 +38,7 @@ export function redactedProject({ project, sources }: Reading): Project {
       const items = value.map((item, at) => redact(item, location.at(at)));
       return items.every((item) => typeof item === 'string') ? hideInWords(items) : items;
     }
-    if (!isObject(value)) return value;
+    if (!isRecord(value)) return value;
     return Object.fromEntries(
       Object.entries(value).map(([key, item]) => [key, redact(item, location.at(key))]),
     );

@@ -1,11 +1,12 @@
 /** A service with `network_mode: service:NAME` becomes a sidecar of that service. */
+import { isRecord } from '../../base/core/collections.ts';
 import { type ApplicationService, inDependencyOrder } from '../../model/application.ts';
 import { sidecarShape } from '../../model/sidecar.ts';
 import { sidecarsMax } from '../../model/sidecar-use.ts';
 import type { Path } from '../read/finding.ts';
 import { dependenciesOf } from './deploy.ts';
 import { isGlobal, type Job, type Member, replicasOf } from './job.ts';
-import { isObject, some } from './location.ts';
+import { some } from './location.ts';
 
 type Dependency = ApplicationService['dependsOn'][number];
 
@@ -108,7 +109,7 @@ function warnOfSharedKeys(
   lrp: Readonly<Record<string, unknown>>,
 ): void {
   const textAt = (from: unknown, path: Path): string | undefined =>
-    JSON.stringify(path.reduce((value, key) => (isObject(value) ? value[key] : undefined), from));
+    JSON.stringify(path.reduce((value, key) => (isRecord(value) ? value[key] : undefined), from));
   const ofLrp = Object.keys(extension.lrp).filter(
     (field) => !Object.hasOwn(sidecarShape, field) && !stepFields.includes(field),
   );

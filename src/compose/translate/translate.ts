@@ -1,5 +1,6 @@
 /** Translates a Compose project into an application spec, with a finding for each setting it cannot honour. */
 
+import { isRecord } from '../../base/core/collections.ts';
 import type { ApplicationSpec } from '../../model/application.ts';
 import { applicationLimits, lrpNameOf } from '../../model/application-names.ts';
 import { sidecarsMax } from '../../model/sidecar-use.ts';
@@ -18,7 +19,7 @@ import { failoverOf } from './failover.ts';
 import { type Carried, namedFilesOf, withSignals } from './files.ts';
 import { type Fields, type Job, type Member, replicasOf } from './job.ts';
 import { reportKeys } from './keys.ts';
-import { distinct, isObject, Location, some } from './location.ts';
+import { distinct, Location, some } from './location.ts';
 import { mountLines } from './mount-lines.ts';
 import { type Mounted, mountsOf } from './mounts.ts';
 import {
@@ -349,7 +350,7 @@ function withOverrides(job: Job, { extension }: Member, fields: Fields): Record<
     Object.fromEntries(Object.entries(object).filter(([, value]) => value !== null));
   for (const [name, value] of Object.entries(extension.lrp)) {
     const before = lrp[name];
-    const isMerged = (name === 'placement' || name === 'service') && isObject(before) && isObject(value);
+    const isMerged = (name === 'placement' || name === 'service') && isRecord(before) && isRecord(value);
     lrp[name] = isMerged ? withoutNull({ ...before, ...value }) : value;
   }
 
@@ -358,9 +359,9 @@ function withOverrides(job: Job, { extension }: Member, fields: Fields): Record<
   for (const kind of ['secret', 'file'] as const) {
     const uses = [extension.lrp, extension.lrp['sidecars']]
       .flat()
-      .flatMap((container) => (isObject(container) ? container[`${kind}s`] : []));
+      .flatMap((container) => (isRecord(container) ? container[`${kind}s`] : []));
     for (const use of uses)
-      if (isObject(use) && typeof use['name'] === 'string')
+      if (isRecord(use) && typeof use['name'] === 'string')
         job.contents.keep(kind, use['name'], stored.includes(use['name']));
   }
 

@@ -7,15 +7,14 @@ import { chmod, mkdir, readFile, stat } from 'node:fs/promises';
 import { basename, dirname, join } from 'node:path';
 import { ignoreMissing } from '../../base/core/errno.ts';
 import { writeDurably } from '../../base/durable.ts';
+import { serialQueue } from '../../base/serial-queue.ts';
 
 /** Serializes writes, so each compares against the previous one's result. */
-let turn: Promise<unknown> = Promise.resolve();
+const inTurn = serialQueue();
 
 /** Atomically replaces a file if its content differs. Returns whether it was written. */
 export function putText(path: string, text: string): Promise<boolean> {
-  const written = turn.then(() => replace(path, text));
-  turn = written.catch(() => undefined);
-  return written;
+  return inTurn(() => replace(path, text));
 }
 
 async function replace(path: string, text: string): Promise<boolean> {

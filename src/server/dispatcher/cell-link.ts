@@ -17,6 +17,7 @@ import { type RoutingMessage, routingMessageSchema } from '../../api/networking/
 import { type TrafficMessage, trafficMessageSchema } from '../../api/routes/edge-shapes.ts';
 import { type Timer, within } from '../../base/clock.ts';
 import { messageOf, SkepError } from '../../base/core/errors.ts';
+import { parseJson } from '../../base/core/read-json.ts';
 import type { Socket } from '../../base/socket.ts';
 import { isUnsupported } from '../../model/release.ts';
 import type { ClusterState } from '../../store/core/state.ts';
@@ -370,12 +371,8 @@ function parseMessage(
   data: string | Uint8Array,
 ): CellMessage | MetricsMessage | RoutingMessage | TrafficMessage | SinkReport | string {
   if (typeof data !== 'string') return 'expected a text message';
-  let json: unknown;
-  try {
-    json = JSON.parse(data);
-  } catch {
-    return 'message is not valid JSON';
-  }
+  const json = parseJson(data);
+  if (json === undefined) return 'message is not valid JSON';
   const type = typeof json === 'object' && json !== null && 'type' in json ? json.type : undefined;
   const schema =
     type === 'figures' || type === 'routing' || type === 'traffic' || type === 'sinks'

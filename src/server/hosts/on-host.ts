@@ -1,10 +1,11 @@
 /** Inspects a host's workloads: what moves in a drain, what stays and which client traffic to wait for. */
+
 import type { Plan } from '../../api/status/plan-shapes.ts';
 import { SkepError } from '../../base/core/errors.ts';
 import type { ActualLrp } from '../../model/actual-lrp.ts';
 import { requestWaitMsOf } from '../../model/cell-spec.ts';
 import { type CellId, instanceName, type ProcessGuid } from '../../model/ids.ts';
-import { instanceProblemOf } from '../../model/instance-problem.ts';
+import { instanceProblemOf, isReady } from '../../model/instance-problem.ts';
 import { volumesOf, volumeText } from '../../model/volume-use.ts';
 import { lrpOf, runsOnce } from '../../store/core/definitions.ts';
 import { edgeHosts } from '../../store/core/edge-hosts.ts';
@@ -24,9 +25,6 @@ export async function upkeepState(context: ApiContext, { signal }: Call): Promis
   if (staleReason) throw new SkepError('Unavailable', staleReason, { hint: 'see skep status' });
   return state;
 }
-
-const isReady = (lrp: ActualLrp | undefined): lrp is ActualLrp =>
-  lrp?.state === 'RUNNING' && lrp.routable && lrp.retire === undefined;
 
 interface Held {
   readonly record: ActualLrp;
@@ -89,7 +87,7 @@ function volumesAt(state: ClusterState, host: CellId, record: ActualLrp): string
 
 function readyElsewhere(state: ClusterState, host: CellId, guid: ProcessGuid): number {
   const counts = (lrp: ActualLrp | undefined): boolean =>
-    isReady(lrp) && lrp.cellId !== undefined && lrp.cellId !== host && state.cells.has(lrp.cellId);
+    isReady(lrp) && lrp?.cellId !== undefined && lrp.cellId !== host && state.cells.has(lrp.cellId);
   let count = 0;
   for (const { ordinary, evacuating } of state.actual.get(guid)?.values() ?? [])
     if (counts(ordinary?.value) || counts(evacuating?.value)) count += 1;

@@ -7,7 +7,7 @@ import { refusal } from '../../../test/kit/refusal.ts';
 import { socketPair } from '../../../test/kit/socket-pair.ts';
 import { eventually } from '../../../test/kit/wait.ts';
 import type { WatchMessage } from '../../api/endpoints.ts';
-import { eventRows } from '../../client/feeds.ts';
+import { feed } from '../../client/feeds.ts';
 import type { CellId, ProcessGuid, TaskGuid } from '../../model/ids.ts';
 import { encode } from '../../store/core/codec.ts';
 import { actualKey, presenceKey, taskKey } from '../../store/core/keys.ts';
@@ -252,7 +252,7 @@ test('[diego 295] the client distinguishes a malformed message from the end of t
     for (const message of messages) await right.send(message);
     right.close(1000, 'over');
     const read = async () => {
-      for await (const _row of eventRows(async () => left, server.signal));
+      for await (const _row of feed(async () => left, server.signal));
     };
     return await refusal(read());
   };

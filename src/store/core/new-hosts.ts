@@ -2,6 +2,7 @@
  * Rewrites a backup's records for recovery onto new hosts. Afterwards nothing is assigned to an old host, and no volume
  * that had data can start empty.
  */
+import { readJson } from '../../base/core/read-json.ts';
 import { type ActualLrp, awaitingHome } from '../../model/actual-lrp.ts';
 import { certificateSchema } from '../../model/auth.ts';
 import { withHeirs } from '../../model/constraint.ts';
@@ -171,11 +172,7 @@ function isOfHost({ key, value }: Put): boolean {
   if ([hostPrefix, memberPrefix, trustConfirmationPrefix].some((prefix) => key.startsWith(prefix)))
     return true;
   if (!key.startsWith(certificatePrefix)) return false;
-  try {
-    return hasHostRole(certificateSchema.parse(JSON.parse(value)).roles);
-  } catch {
-    return false;
-  }
+  return hasHostRole(readJson(certificateSchema, value)?.roles ?? []);
 }
 
 function changed<K extends Kind>(kind: K, put: Put, moving: Moving): Put | undefined {

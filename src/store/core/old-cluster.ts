@@ -4,6 +4,7 @@
  */
 
 import { appendTo } from '../../base/core/collections.ts';
+import { readJson } from '../../base/core/read-json.ts';
 import { certificateSchema } from '../../model/auth.ts';
 import { defaultZone } from '../../model/cell.ts';
 import { hasHostRole } from '../../model/identity.ts';
@@ -89,12 +90,9 @@ export class OldCluster {
   }
 
   #seeCertificate(value: string): void {
-    try {
-      const { serial, roles } = certificateSchema.parse(JSON.parse(value));
-      if (!hasHostRole(roles)) this.#userSerials.push(serial);
-    } catch {
-      // Servers reject a certificate with a corrupt record, since it could not be revoked.
-    }
+    // Servers reject a certificate with a corrupt record, since it could not be revoked.
+    const record = readJson(certificateSchema, value);
+    if (record !== undefined && !hasHostRole(record.roles)) this.#userSerials.push(record.serial);
   }
 
   #know(cellId: CellId | undefined, unique: string | undefined): void {

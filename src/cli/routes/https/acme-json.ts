@@ -1,7 +1,9 @@
 /** Reads Traefik's acme.json. Errors never quote the file, because it contains private keys. */
+
 import { createReadStream } from 'node:fs';
 import { buffer } from 'node:stream/consumers';
 import { invalidRequest, messageOf } from '../../../base/core/errors.ts';
+import { parseJson } from '../../../base/core/read-json.ts';
 import { decodeText } from '../../../base/read-text.ts';
 
 const maxMb = 32;
@@ -22,20 +24,14 @@ export async function readAcmeJson(path: string, signal: AbortSignal): Promise<S
   const where = "use the file from Traefik's `storage` setting, on the host where Traefik runs";
   const text = decodeText(bytes, path);
   if (text.trim() === '') throw invalidRequest(`${path} is empty`, where);
-  const data = parsed(text, path);
+  const data = parseJson(text);
+  if (data === undefined)
+    throw invalidRequest(`${path} is truncated or is not valid JSON`, 'copy the whole file again');
   // Traefik 1 stores one list of certificates. Later versions store one per resolver.
   const resolvers = Object.entries(data ?? {});
   const all = [...storedIn(data, ''), ...resolvers.flatMap(([name, one]) => storedIn(one, ` (${name})`))];
   if (all.length === 0) throw invalidRequest(`no Traefik certificates found in ${path}`, where);
   return all;
-}
-
-function parsed(text: string, path: string): unknown {
-  try {
-    return JSON.parse(text);
-  } catch {
-    throw invalidRequest(`${path} is truncated or is not valid JSON`, 'copy the whole file again');
-  }
 }
 
 /** Case-insensitive lookup, since capitalization differs between Traefik versions. */

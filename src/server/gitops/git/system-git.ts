@@ -1,4 +1,5 @@
 /** Implements `Git` with the host's git and OpenSSH. Each call uses a temporary directory and cleans up afterwards. */
+
 import { createHash } from 'node:crypto';
 import { mkdir, mkdtemp, readFile, realpath, rm } from 'node:fs/promises';
 import { basename, dirname, join } from 'node:path';
@@ -7,6 +8,7 @@ import { type CheckoutAnswer, type CheckoutJob, checkoutAnswerSchema } from '../
 import { parseGitUrl } from '../../../api/gitops/git-url.ts';
 import type { Clock } from '../../../base/clock.ts';
 import { SkepError } from '../../../base/core/errors.ts';
+import { serialQueue } from '../../../base/serial-queue.ts';
 import { hostKeySchema } from '../../../model/follow.ts';
 import { gitReason } from '../core/git-errors.ts';
 import type { Git } from '../git.ts';
@@ -39,7 +41,7 @@ export function systemGit({ folder, keys, clock, reader, limits }: SystemGitOpti
   })().catch(() => undefined);
   let reads = 0;
   /** Readers run one at a time, because each is a separate Node process. */
-  let lastReader: Promise<unknown> = Promise.resolve();
+  const inTurn = serialQueue();
   async function runInSession<T>(signal: AbortSignal, work: (session: Session) => Promise<T>): Promise<T> {
     await emptied;
     await mkdir(folder, { recursive: true, mode: 0o700 });
@@ -64,10 +66,7 @@ export function systemGit({ folder, keys, clock, reader, limits }: SystemGitOpti
         const head = await fetchHead(session, source);
         const files = await writeFiles(session, head.commit);
         const isRewritten = since !== undefined && !(await comesAfter(session, source, head.commit, since));
-        const answer = lastReader.then(async () =>
-          readFiles(session, await reader(), { ...request, ...files }),
-        );
-        lastReader = answer.catch(() => undefined);
+        const answer = inTurn(async () => readFiles(session, await reader(), { ...request, ...files }));
         return { ...head, isRewritten, ...(await answer) };
       }).finally(() => reads--);
     },

@@ -8,6 +8,7 @@ import type { Failure } from '../../../api/routes/certificate-step.ts';
 import type { KeyPair } from '../../../base/certificates.ts';
 import { withDeadline } from '../../../base/clock.ts';
 import { messageOf, SkepError } from '../../../base/core/errors.ts';
+import { parseJson } from '../../../base/core/read-json.ts';
 import type { Log } from '../../../base/log.ts';
 import { ProxyError } from '../../../base/outgoing/core/proxy-error.ts';
 import { retryAfterMs } from '../../../base/outgoing/core/retry-after.ts';
@@ -183,16 +184,8 @@ async function askAuthority(
   const answer = await sendRequest(new URL(url), request, { ca });
   const { text, isCut } = await readBody(answer, answerMaxBytes);
   if (isCut) throw new Error('the response is too large');
-  return { status: answer.statusCode ?? 0, headers: answer.headers, data: jsonOrText(text) };
-}
-
-/** Certificate chains are returned as PEM rather than JSON. */
-function jsonOrText(text: string): unknown {
-  try {
-    return JSON.parse(text);
-  } catch {
-    return text;
-  }
+  // Certificate chains are returned as PEM rather than JSON.
+  return { status: answer.statusCode ?? 0, headers: answer.headers, data: parseJson(text) ?? text };
 }
 
 function contactText(host: string, error: unknown): string {

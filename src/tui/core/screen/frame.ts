@@ -176,7 +176,7 @@ function severWide(frame: Frame, at: number, x: number): void {
   else if (x + 1 < frame.columns && frame.characters[at + 1] === '') frame.characters[at + 1] = ' ';
 }
 
-/** The characters of each row, without blanks at the end. For tests and `--plain`. */
+/** The characters of each row, without blanks at the end. For tests. */
 export function frameText(frame: Frame): string {
   const lines: string[] = [];
   for (let y = 0; y < frame.rows; y += 1)
