@@ -1,6 +1,5 @@
 /** Exposes server-to-client WebSockets as async iterables. */
 
-import type { WatchMessage } from '../api/endpoints.ts';
 import { closeOnAbort } from '../base/clock.ts';
 import { SkepError } from '../base/core/errors.ts';
 import type { Socket } from '../base/socket.ts';

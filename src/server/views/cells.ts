@@ -6,8 +6,6 @@ import { cellLabels } from '../../model/cell-labels.ts';
 import type { CellSpec } from '../../model/cell-spec.ts';
 import { type HostRecords, hostState } from '../../model/display-state.ts';
 import { type CellId, instanceName } from '../../model/ids.ts';
-import { noNewContainers } from '../../model/new-containers.ts';
-import { rootlessText } from '../../model/rootless.ts';
 import { memberOf, zoneOf } from '../../store/core/lookups.ts';
 import type { ClusterState } from '../../store/core/state.ts';
 import { hostReason, refusedReason, requestedBy } from '../../wording/descriptions/host-status.ts';

@@ -3,10 +3,8 @@
 import { taskListState } from '../../model/display-state.ts';
 import type { TaskGuid } from '../../model/ids.ts';
 import type { Task } from '../../model/task.ts';
-import { callbackProblem } from '../../model/task-callback.ts';
 import type { ClusterState } from '../../store/core/state.ts';
 import { taskReason } from '../../wording/descriptions/task-status.ts';
-import { explainRefusal } from '../../wording/status/why-instance.ts';
 import { taskHealth } from '../../wording/workloads/row-health.ts';
 import { tasksTouched } from '../images/pulls.ts';
 import { healthValues, rowFacts, type SourceContext } from './health.ts';

@@ -10,7 +10,6 @@ import type { CellSpec } from '../../model/cell-spec.ts';
 import { hostState, isHostDrained, offlineState } from '../../model/display-state.ts';
 import { isPreparingDrain } from '../../model/pending-drain.ts';
 import { requiredTagsOf } from '../../model/rootless.ts';
-import { unsupportedText } from '../release-text.ts';
 import { offerFacts } from '../workloads/option-facts.ts';
 import { type Description, type Fact, fact, present, section, type TimeFormat } from './description.ts';
 import { refusedReason } from './host-status.ts';
