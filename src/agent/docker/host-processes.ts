@@ -2,7 +2,6 @@
 import { existsSync, readdirSync, readFileSync, readlinkSync } from 'node:fs';
 import { constants } from 'node:os';
 import { basename } from 'node:path';
-import { messageOf, SkepError } from '../../base/core/errors.ts';
 import { statField } from '../../base/core/proc-stat.ts';
 import { runShortProgram } from '../../base/short-program.ts';
 import { cgroupDirectories, parseCgroupMounts, parseCgroupPaths } from '../core/cgroup-directories.ts';
@@ -75,19 +74,6 @@ export const waitsForChild = (pid: number): boolean => readProc(`${pid}/wchan`) 
 export async function confine(pid: number, names: readonly string[]): Promise<void> {
   const limits = names.map((name) => `--${name}=0`);
   await runShortProgram('prlimit', [`--pid=${pid}`, ...limits], { deadlineMs: 10_000 });
-}
-
-/** Does nothing if the process has exited. Throws `InvalidRequest` for an unknown signal. */
-export function signalPid(pid: number, name: string): void {
-  try {
-    process.kill(pid, name as NodeJS.Signals);
-  } catch (error) {
-    if ((error as NodeJS.ErrnoException).code === 'ESRCH') return;
-    throw new SkepError('InvalidRequest', `cannot send ${name} to the command: ${messageOf(error)}`, {
-      hint: 'specify a signal such as SIGTERM',
-      cause: error,
-    });
-  }
 }
 
 /** Also false if the process has just exited or the engine is remote. */
