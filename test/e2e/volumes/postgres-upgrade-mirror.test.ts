@@ -1,20 +1,16 @@
 /** A major upgrade of a mirrored database, on real hosts. */
 
-import { rmSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
+import { writeFileSync } from 'node:fs';
 import { expect, onTestFinished, test } from 'vitest';
 import { databaseFile, MirroredShop, postgresImage } from '../../kit/mirror/database.ts';
-import { docker, newImage, newPath, oldImage, oldPath, prepareImages } from '../../kit/mirror/versions.ts';
+import { loadVersions, newImage, newPath, oldImage, oldPath } from '../../kit/mirror/versions.ts';
 import { networkHosts } from '../../kit/networking/network-hosts.ts';
 import { eventually } from '../../kit/wait.ts';
 
 test('a rehearsal measures the downtime, and the upgraded database fails over to its new mirror', async () => {
-  const [hosts] = await Promise.all([networkHosts({ servers: 3 }), prepareImages()]);
+  const hosts = await networkHosts({ servers: 3 });
   onTestFinished(() => hosts.remove());
-  const archive = join(tmpdir(), `postgres-versions-${process.pid}.tar`);
-  await docker('save', '-o', archive, oldImage, newImage);
-  await hosts.rig.run(['load', archive], 600_000).finally(() => rmSync(archive));
+  await loadVersions((archive) => hosts.rig.run(['load', archive], 600_000));
 
   const shop = new MirroredShop(hosts.rig, hosts);
   const up = async (image: string, path: string, ...flags: string[]) => {

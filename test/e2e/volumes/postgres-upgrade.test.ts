@@ -5,22 +5,15 @@ import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { type E2eCluster, e2eCluster } from '../../kit/e2e-cluster.ts';
 import { longTest } from '../../kit/long-run.ts';
-import {
-  docker,
-  hasRealVersions,
-  newImage,
-  newPath,
-  oldImage,
-  oldPath,
-  prepareImages,
-} from '../../kit/mirror/versions.ts';
+import { docker, loadVersions, newImage, newPath, oldImage, oldPath } from '../../kit/mirror/versions.ts';
 import { eventually, until } from '../../kit/wait.ts';
 
 const timeout = 900_000;
 
 let cluster: E2eCluster;
 beforeAll(async () => {
-  [cluster] = await Promise.all([e2eCluster({ cells: 2, servers: 1 }), prepareImages()]);
+  await loadVersions((archive) => docker('load', '-i', archive));
+  cluster = await e2eCluster({ cells: 2, servers: 1 });
 }, timeout);
 afterAll(() => cluster?.stop(), timeout);
 
@@ -127,7 +120,7 @@ test('refuses a new major version, upgrades with the flag, and goes back', { tim
   expect(await shop.shell('echo $PGDATA; cat $PGDATA/notes.txt')).toMatch(/\/docker\nkept$/);
 
   await shop.sql('delete from orders');
-  if (hasRealVersions) expect(await skep(['rollback', 'shop', '--yes'], 4)).toContain('cannot be downgraded');
+  expect(await skep(['rollback', 'shop', '--yes'], 4)).toContain('cannot be downgraded');
   await skep(['rollback', 'shop', '--data', '--yes']);
   await shop.expectOldVersion();
 });
@@ -153,7 +146,9 @@ longTest(
     await fails('shop.public.audit has 1 row before the upgrade, but 2 rows after it');
 
     await shop.sql("drop table payments; select pg_create_physical_replication_slot('replica')");
+    const containers = await cluster.containers();
     await fails('a dump cannot carry over replication slot replica');
+    expect(await cluster.containers()).toEqual(containers);
     expect((await shop.volume()).sets).toEqual([]);
 
     await shop.sql("select pg_drop_replication_slot('replica')");

@@ -25,10 +25,13 @@ volumes: {data: {}}
 `;
 
 /** Builds the image from Debian's packages unless it is cached, and returns its archive. */
-export async function buildPostgresImage(dockerHost = process.env['DOCKER_HOST']): Promise<string> {
+export async function buildPostgresImage(
+  dockerHost = process.env['DOCKER_HOST'],
+  name = 'postgres',
+): Promise<string> {
   const script = `${import.meta.dirname}/../../../scripts/debian-image.sh`;
   const env = { ...process.env, DOCKER_HOST: dockerHost };
-  const { code, stdout, stderr } = await run('sh', [script, 'postgres'], { env, deadlineMs: 600_000 });
+  const { code, stdout, stderr } = await run('sh', [script, name], { env, deadlineMs: 600_000 });
   if (code !== 0) throw new Error(`could not build the PostgreSQL image: ${stderr}`);
   return stdout.trim();
 }

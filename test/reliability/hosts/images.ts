@@ -15,9 +15,12 @@ async function make(script: string, name: string): Promise<string> {
   return stdout.trim();
 }
 
-/** Builds an image from Debian packages, and loads it on the hosts that lack it. */
+/** Builds an image from Debian packages, and returns its archive. */
+export const buildImage = (name: string): Promise<string> => make('debian-image.sh', name);
+
+/** Builds an image, and loads it on the hosts that lack it. */
 export async function loadImage(name: string, hosts: readonly string[]): Promise<void> {
-  const file = await make('debian-image.sh', name);
+  const file = await buildImage(name);
   for (const host of hosts) {
     const found = await shell(host, `docker image inspect ${imageOf(name)}`);
     if (found.code !== 0) await usualRig.run(['load', file, host], 600_000);
