@@ -14,6 +14,7 @@ import type { PostgresAnswers } from '../../../volumes/backups/service.ts';
 import { fillSet, type Work } from '../../../volumes/backups/work.ts';
 import { removeUpgradeContainers } from '../../../volumes/upgrade-containers.ts';
 import type { FindPostgresData } from '../../ports.ts';
+import { PsqlSession } from '../session.ts';
 import { type ContainerSetup, UpgradeContainer } from './container.ts';
 import { compareRowCounts } from './core/row-counts.ts';
 import * as scripts from './core/scripts.ts';
@@ -31,6 +32,14 @@ const descriptionSchema = z.object({
   hasChecksums: z.boolean(),
   obstacles: z.array(z.string()),
 });
+
+function refuseObstacles(obstacles: readonly string[]): void {
+  if (obstacles.length === 0) return;
+  throw new SkepError(
+    'InvalidStateTransition',
+    `a dump cannot carry over ${obstacles.join('; ')}. Fix this in the database, and try again`,
+  );
+}
 
 export function postgresAnswers(cell: CellParts, find: FindPostgresData): PostgresAnswers {
   return async (work, ask) => {
@@ -64,15 +73,25 @@ class Upgrade {
     const { signal } = this.#work;
     const { volume, upgrade } = this.#ask;
 
-    this.#work.report('is checking the images, disk space and settings');
+    this.#work.report('is checking the database, images and disk space');
+    for (const { id } of await volumes.mounting(volume.id, signal)) {
+      // If the server rejects the session, the check is repeated once it has stopped.
+      const session = new PsqlSession(this.#cell, id);
+      const obstacles = await session.query(scripts.obstaclesQuery).catch(() => []);
+      session.close();
+      refuseObstacles(obstacles);
+    }
+
     for (const image of upgradeImages(upgrade)) await images.ensure(image, { signal });
     await requireRoom(this.#work, overheadBytes + (await volumes.folders.size(volume.data, { signal })));
 
     await volumes.inTurn(volume.id, signal, () =>
       this.#withContainers(async ({ old, ...setup }) => {
         const mounts = [{ ...old, isReadOnly: true }];
-        const tools = { ...setup, image: upgrade.to.image, mounts, env: this.#newEnv };
-        await this.#checkConfig(await UpgradeContainer.start(this.#cell, tools, signal));
+        const own = { image: upgrade.to.image, mounts, env: this.#newEnv };
+        const tools = await UpgradeContainer.start(this.#cell, { ...setup, ...own }, signal);
+        await tools.run('cannot read the old data', scripts.checkWalScript);
+        await this.#checkConfig(tools);
       }),
     );
   }
@@ -188,8 +207,7 @@ class Upgrade {
     const { encoding, collate, ctype, hasChecksums, obstacles } = descriptionSchema.parse(
       JSON.parse(described),
     );
-    if (obstacles.length > 0)
-      throw new SkepError('InvalidStateTransition', `a dump cannot carry over ${obstacles.join('; ')}`);
+    refuseObstacles(obstacles);
 
     await tools.runAsRoot('cannot create the data directory', scripts.createDirectoryScript);
     await tools.run(`PostgreSQL ${this.#ask.upgrade.to.major} did not start`, scripts.startNewScript, {

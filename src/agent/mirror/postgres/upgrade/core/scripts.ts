@@ -1,5 +1,6 @@
 /** The shell scripts of a major upgrade. They need only a POSIX shell, and take users' text as variables. */
 
+import { z } from 'zod';
 import { serverFiles } from '../../core/qualify.ts';
 import { configFiles } from '../../core/queries.ts';
 
@@ -24,6 +25,9 @@ export const agentWatchScript = 'cat >/dev/null; kill -INT 1';
 /** PostgreSQL's tools refuse to run as a user without a name. */
 export const addUserScript = `
 grep -q "^[^:]*:[^:]*:$OWNER_UID:" /etc/passwd || echo "skep:x:$OWNER_UID:$OWNER_GID::/:/bin/sh" >>/etc/passwd`;
+
+/** A link to another mount leads nowhere in these containers. */
+export const checkWalScript = `[ -d "$OLD_DATA/pg_wal" ] || { echo 'pg_wal links to another directory. Move it into the data directory' >&2; exit 1; }`;
 
 /** Fails if the new version rejects a setting. Included files may be mounts, which this container lacks. */
 export const checkConfigScript = `
@@ -78,21 +82,28 @@ const psql = 'psql -XqAtw -v ON_ERROR_STOP=1';
 /** Roles and databases may have settings that would break these sessions. */
 const sessionOptions = `export PGOPTIONS='-c search_path=pg_catalog -c statement_timeout=0 -c role=none'`;
 
-/** Prints what initdb needs, and anything that a dump would silently leave out. */
+/** Lists what a dump would silently leave out. On a running server, a recently prepared transaction is still in flight. */
+const obstaclesSql = (isPending: string): string => `array(
+  select 'tablespace ' || spcname from pg_tablespace where spcname not in ('pg_default', 'pg_global')
+  union all select 'replication slot ' || slot_name from pg_replication_slots where not temporary
+  union all select 'subscription ' || subname from pg_subscription
+  union all select 'prepared transaction ' || gid from pg_prepared_xacts where ${isPending}
+  union all select 'database ' || datname || ', which does not allow connections' from pg_database
+    where not datallowconn and datname <> 'template0'
+  limit 5
+)`;
+
+export const obstaclesQuery = {
+  sql: `select to_json(${obstaclesSql("prepared < now() - interval '1 minute'")});`,
+  schema: z.array(z.string()),
+};
+
+/** Prints what initdb needs, and the obstacles. */
 export const describeScript = `${sessionOptions}
 ${psql} -h ${hosts.old} -d template1 <<'END'
 select json_build_object(
   'encoding', pg_encoding_to_char(encoding), 'collate', datcollate, 'ctype', datctype,
-  'hasChecksums', current_setting('data_checksums') = 'on',
-  'obstacles', array(
-    select 'tablespace ' || spcname from pg_tablespace where spcname not in ('pg_default', 'pg_global')
-    union all select 'replication slot ' || slot_name from pg_replication_slots
-    union all select 'subscription ' || subname from pg_subscription
-    union all select 'prepared transaction ' || gid from pg_prepared_xacts
-    union all select 'database ' || datname || ', which does not allow connections' from pg_database
-      where not datallowconn and datname <> 'template0'
-    limit 5
-  )
+  'hasChecksums', current_setting('data_checksums') = 'on', 'obstacles', ${obstaclesSql('true')}
 ) from pg_database where datname = 'template0'
 END`;
 
