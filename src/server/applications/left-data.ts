@@ -1,23 +1,21 @@
 /** Compares where each service stores its data before and after a deployment. */
 
-import type { Revision } from '../../model/application-record.ts';
 import { placeText } from '../../model/data-places.ts';
 import type { DesiredLrp } from '../../model/desired-lrp.ts';
+import { volumesOf } from '../../model/volume-use.ts';
 import { lrpOf } from '../../store/core/definitions.ts';
 import type { ClusterState } from '../../store/core/state.ts';
 import { mountedDataLeft, placesOnCells } from '../mounts/data-places.ts';
 import { type ServiceChange, startsAnew } from './compare-services.ts';
+import type { Prepared } from './prepare.ts';
 
-/**
- * Describes the data that a change leaves behind, in one sentence per location.
- * @param current the last revision. After `skep down` nothing is running, but its data still exists
- */
+/** Describes the data that a change leaves behind, in one sentence per location. */
 export function leftDataOf(
-  state: ClusterState,
-  current: Revision | undefined,
+  { state, current, upgrades, dataRollbacks }: Prepared,
   change: ServiceChange,
 ): string[] {
   const { guid, before, next } = change;
+  // After `skep down` nothing is running, but the last revision's data still exists.
   const ran = before ?? current?.services.find(({ lrp }) => lrp.guid === guid)?.lrp;
   if (ran === undefined || next === undefined) return [];
   if (!startsAnew(change)) return leftByScaling(state, next);
@@ -26,7 +24,10 @@ export function leftDataOf(
   const running = [...(state.actual.get(guid)?.values() ?? [])].flatMap(
     ({ ordinary }) => (before && ordinary && lrpOf(state, ordinary.value)) ?? [],
   );
-  return [...new Set([...new Set([ran, ...running])].flatMap((one) => mountedDataLeft(state, one, next)))];
+  const upgraded = upgrades.get(guid)?.volume;
+  const replaced = dataRollbacks?.includes(guid) ? volumesOf(next, { index: 0 }) : upgraded && [upgraded];
+  const left = [...new Set([ran, ...running])].flatMap((one) => mountedDataLeft(state, one, next, replaced));
+  return [...new Set(left)];
 }
 
 /**

@@ -112,7 +112,7 @@ export async function planAnswer(
     Promise.all(services.map((service) => outlookOf(context, service, call, { ...prepared, ...restore }))),
   ]);
   const { volumes, warnings: ofPauses } = await measureCosts(context, prepared, planned, call, restore);
-  const leftData = services.map((service) => leftDataOf(prepared.state, prepared.current, service));
+  const leftData = services.map((service) => leftDataOf(prepared, service));
   const migrations = services.map((service) => migrationNote(prepared, service, context.clock.now()));
   const of = <T extends { readonly guid: string }>(all: readonly T[] = [], { guid }: ServiceChange): T[] =>
     all.filter((one) => one.guid === guid);

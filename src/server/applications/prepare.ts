@@ -88,6 +88,7 @@ export interface Prepared {
   readonly warnings: readonly string[];
   readonly preferredHost?: PlanRequest['preferredHost'];
   readonly pendingImages?: PlanRequest['pendingImages'];
+  readonly dataRollbacks?: PlanRequest['dataRollbacks'];
   readonly uncheckedHosts?: EarlyPulls['uncheckedHosts'] | undefined;
   readonly hasChanges: boolean;
   /** A fingerprint of the plan's inputs, to detect changes between planning and deploying. */
@@ -150,12 +151,13 @@ export async function prepare(
   ];
 
   const basis = `${resolved.basis}-${plannedBasis(services, adoptions, schedules, switches)}`;
-  const { pendingImages } = request;
+  const { pendingImages, dataRollbacks } = request;
   return {
     ...changes,
     services: services.map((change) => withWorkerNotes(change, workers)),
     workers,
     pendingImages,
+    dataRollbacks,
     uncheckedHosts,
     application,
     current,

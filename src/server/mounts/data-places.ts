@@ -12,12 +12,12 @@ import {
   placeText,
 } from '../../model/data-places.ts';
 import type { DesiredLrpSpec } from '../../model/desired-lrp.ts';
-import { hostMountRefusal } from '../../model/host-mounts.ts';
+import { hostMountRefusal, isWithin } from '../../model/host-mounts.ts';
 import type { CellId, ProcessGuid } from '../../model/ids.ts';
 import { type Mounted, pathIn } from '../../model/image-data.ts';
 import { type Mount } from '../../model/mount.ts';
 import { type Volume } from '../../model/volume.ts';
-import { type Mounting, volumesOf, volumeText } from '../../model/volume-use.ts';
+import { type Mounting, type VolumeId, volumesOf, volumeText } from '../../model/volume-use.ts';
 import { lrpOf } from '../../store/core/definitions.ts';
 import type { ClusterState } from '../../store/core/state.ts';
 import { type Versioned } from '../../store/core/versioned.ts';
@@ -168,9 +168,18 @@ function withNewNames(state: ClusterState, user: DataUser): DataUser {
 /**
  * Returns one sentence for each volume and host directory that instances of `next` would lose access to.
  * `dataAtStake` covers `VOLUME`s, which a new definition never inherits.
+ * @param replaced volumes whose data is replaced to suit the mounts of `next`
  */
-export function mountedDataLeft(state: ClusterState, before: DesiredLrpSpec, next: DesiredLrpSpec): string[] {
-  const unmounted = mountsLeft(withNewNames(state, before), next);
+export function mountedDataLeft(
+  state: ClusterState,
+  before: DesiredLrpSpec,
+  next: DesiredLrpSpec,
+  replaced: readonly VolumeId[] = [],
+): string[] {
+  const unmounted = mountsLeft(withNewNames(state, before), next).filter(
+    ({ kind, source }) =>
+      kind !== 'volume' || !replaced.some((volume) => isWithin(source, volumeText(volume))),
+  );
   const elsewhere = (next.instances === 0 ? [] : placesOnCells(state, before))
     .filter((place) => place.kind === 'host' && !returnsTo(state, next, place))
     .filter((place) => !unmounted.some((candidate) => pathIn(candidate) === pathIn(place)));

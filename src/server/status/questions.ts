@@ -168,7 +168,7 @@ async function planUpdate(
   const warnings = [
     ...missed.map(({ warning }) => warning),
     ...notes,
-    ...mountedDataLeft(state, desired, next).map(leftDataWarning),
+    ...mountedDataLeft(state, desired, next, upgrade && [upgrade.volume]).map(leftDataWarning),
     ...ofData,
     ...historyWarnings(state, next, running),
     ...ofImages,
