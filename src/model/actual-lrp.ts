@@ -329,7 +329,7 @@ export function crash(
 /** CLAIMED, RUNNING or CRASHED → UNCLAIMED, so that the instance is rescheduled. */
 export function unclaim(lrp: ActualLrp, now: Millis): ActualMove {
   if (lrp.state === 'UNCLAIMED') return refused('ActualLRPCannotBeUnclaimed');
-  const { rollout: _old, pauseMs: _over, ...rest } = withoutContainer(lrp);
+  const { rollout: _old, pauseMs: _over, isFinal: _lifted, ...rest } = withoutContainer(lrp);
   return moved(rest, { state: 'UNCLAIMED', since: now }, now);
 }
 

@@ -27,6 +27,7 @@ export const guardedFields: readonly Field[] = [
   ['application', 'apply.upgradePostgres'],
   ['volume', 'job.kind=upgrade'],
   ['volume', 'job.postgres'],
+  ['volume', 'ended.*.since'],
   ['volume', 'job.timeoutMs'],
   ['volume', 'job.switched.at'],
   ['volume', 'job.switched.oldSet'],

@@ -172,6 +172,8 @@ export const jobLabels: Readonly<Record<VolumeJob['kind'], string>> = {
 
 export const jobEndSchema = z.object({
   id: z.string(),
+  /** When a PostgreSQL upgrade began. */
+  since: z.number().optional(),
   at: z.number(),
   outcome: z.enum(['done', 'failed', 'cancelled']),
   /** The job's result, or the reason it failed. */

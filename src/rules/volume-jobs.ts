@@ -55,10 +55,11 @@ export function jobEnded(volume: Volume, end: Omit<JobEnd, 'id'>): Volume {
   if (job === undefined) return volume;
   const lacksData = job.kind === 'restore' && end.outcome === 'failed' && volume.isNew === true;
   const text = `its restore failed. Retry the restore, or start with an empty volume: skep volume cancel ${volumeText(volume)}`;
+  const since = job.kind === 'upgrade' && { since: job.since };
   return {
     ...rest,
     ...(lacksData && { hold: { text, since: end.at } }),
-    ended: { ...volume.ended, [job.kind]: { ...end, id: job.id, text: clipReason(end.text) } },
+    ended: { ...volume.ended, [job.kind]: { ...end, ...since, id: job.id, text: clipReason(end.text) } },
   };
 }
 

@@ -24,7 +24,10 @@ function shopOf(image: string, lrp: Parameters<typeof buildService>[1] = {}, upd
 async function running(first = shopOf('db:15')) {
   const fixture = await beforeFollowing();
   const { world } = fixture;
-  world.postgresOf = (image) => ({ major: /:17|:b{64}/.test(image) ? 17 : 15, directory: path });
+  world.postgresOf = (image) =>
+    image === 'db:18'
+      ? { major: 18, directory: '/var/lib/postgresql/18/docker' }
+      : { major: /:17|:b{64}/.test(image) ? 17 : 15, directory: path };
   world.registry.set('db:15.1', { digest: digest('a') });
   world.loops.push(volumeJobs({ upgrade: upgradeKind }));
   await world.elect();
@@ -135,4 +138,59 @@ test.each(['dump', 'start'])('a failed %s leaves the old version on its data', a
   ]);
   expect([world.lrp('db')?.image, world.started.at(-1)]).toEqual(['db:15', 'db/0 1']);
   expect([volume().data, volume().hold]).toEqual([oldSet, undefined]);
+});
+
+test.each(['succeeds', 'fails'])(
+  'restarts a client that exited during an upgrade that %s',
+  async (outcome) => {
+    const withClients = ({ services }: ReturnType<typeof shopOf>) =>
+      buildShop([
+        ...services,
+        ...['worker', 'broken'].map((name) => buildService(name, { completes: 'may', noRestart: true })),
+      ]);
+    const { world, host } = await running(withClients(shopOf('db:15')));
+    const exit = async (name: string) => {
+      world.badImages.add(`${name}:1`);
+      await world.until(() => world.instance(name)?.isFinal === true);
+      world.badImages.clear();
+    };
+
+    const dump = Promise.withResolvers<void>();
+    host.dump = () => dump.promise;
+    await exit('broken');
+    await world.pass(1_000);
+    await world.call('startUpdate', {
+      params: { guid: 'shop_db' },
+      body: { change: { image: 'db:17' }, upgradePostgres: true },
+    });
+    await world.until(() => host.dumps === 1);
+    await exit('worker');
+    if (outcome === 'fails') dump.reject(new SkepError('Unavailable', 'the dump broke'));
+    else dump.resolve();
+
+    await world.until(() => world.instance('worker')?.state === 'RUNNING');
+    expect(world.started.slice(3)).toEqual([outcome === 'fails' ? 'db/0 1' : 'db/0 2', 'worker/0 1']);
+    expect(world.instance('worker')?.isFinal).toBeUndefined();
+
+    // Later exits follow the restart policy again.
+    await world.pass(200_000);
+    await exit('worker');
+    await world.call('restart', { body: { lrps: [{ guid: 'shop_db' }] } });
+    await world.pass(40_000);
+    expect(['worker', 'broken'].map((name) => world.instance(name)?.state)).toEqual(['CRASHED', 'CRASHED']);
+  },
+);
+
+test('the new mount path of version 18 does not count as leaving the data behind', async () => {
+  const { world } = await running();
+  const mounts = [{ kind: 'volume' as const, volume: 'data', path: '/var/lib/postgresql' }];
+  const body = { change: { image: 'db:18', mounts }, upgradePostgres: true };
+  const plans = [
+    await world.plan({ spec: shopOf('db:18', { mounts }), upgradePostgres: true }),
+    await world.call('plan', { body: { kind: 'update', guid: 'shop_db', ...body } }),
+  ];
+  for (const { warnings } of plans) {
+    expect(warnings?.join()).toContain('will be down while');
+    expect(warnings?.join()).not.toContain('no longer mounts');
+  }
 });

@@ -25,7 +25,6 @@ import { jobEnded } from '../../rules/volume-jobs.ts';
 import type { Put } from '../../store/bbs.ts';
 import { lrpAt } from '../../store/core/definitions.ts';
 import { definitionKey, desiredKey, discardKey } from '../../store/core/keys.ts';
-import type { ClusterState } from '../../store/core/state.ts';
 import { volumeOf } from '../../store/core/volumes.ts';
 import { livingLrp } from '../lookup.ts';
 import { findPostgresData } from '../mounts/postgres-version.ts';
@@ -160,24 +159,13 @@ function withUpgradedData(
   return { ...next, sets, writers: withWriter(volume, lrp, to) };
 }
 
-/** Clients may have crashed while the database was down. They restart with it, instead of waiting out their backoff. */
-function crashedClients({ actual, desired }: ClusterState, { domain }: Volume) {
-  return [...desired.values()]
-    .filter(({ value }) => value.domain === domain && value.completes !== 'must')
-    .flatMap(({ value }) => [...(actual.get(value.guid)?.values() ?? [])])
-    .flatMap(({ ordinary }) =>
-      ordinary?.value.state === 'CRASHED' && !ordinary.value.isFinal ? ordinary : [],
-    )
-    .slice(0, 64);
-}
-
+/** Also clears the service's crashes, so that it starts without a backoff. */
 function switchService(upgrade: Job, from: number, to: number, more: readonly Put[] = []): Alongside {
   const { context, job, call } = upgrade;
   const { state } = context.replica;
-  const own = [...(state.actual.get(job.lrp)?.values() ?? [])].flatMap(({ ordinary }) =>
+  const crashed = [...(state.actual.get(job.lrp)?.values() ?? [])].flatMap(({ ordinary }) =>
     ordinary?.value.state === 'CRASHED' ? ordinary : [],
   );
-  const crashed = [...new Set([...own, ...crashedClients(state, upgrade.volumes[0])])];
   return {
     keys: [desiredKey(job.lrp), ...crashed.map(({ key }) => key)],
     decide([record, ...instances]) {
