@@ -7,6 +7,7 @@ import { rebootWithMoves } from './app-failover/reboot.ts';
 import { composeAgainRows } from './apps/compose-again.ts';
 import { fromCompose } from './apps/from-compose.ts';
 import { interruptedMigration } from './apps/interrupted-migration.ts';
+import { postgresUpgrade } from './apps/postgres-upgrade.ts';
 import { realApplications } from './apps/scenario.ts';
 import type { ListedRow, Playable, Testbed } from './definition.ts';
 import { newestEngineRow } from './engines/migration.ts';
@@ -175,6 +176,7 @@ export const rows: readonly ListedRow[] = [
     realApplications,
     fromCompose,
     interruptedMigration,
+    postgresUpgrade,
     newestEngineRow,
     manualEtcdUpgrade,
     soakRow,
