@@ -27,6 +27,7 @@ import { lrpAt } from '../../store/core/definitions.ts';
 import { definitionKey, desiredKey, discardKey } from '../../store/core/keys.ts';
 import { volumeOf } from '../../store/core/volumes.ts';
 import { livingLrp } from '../lookup.ts';
+import { isReachableWhileUnhealthy } from '../mounts/core/postgres-version.ts';
 import { findPostgresData } from '../mounts/postgres-version.ts';
 import { prepareCell } from '../updates/prepare-cell.ts';
 import { decodeRecord, latestState, put, putEvent, write } from '../write.ts';
@@ -215,7 +216,7 @@ async function awaitStart(upgrade: Job, switched: Switched): Promise<StartFailur
     const instance = replica.state.actual.get(lrp)?.get(0)?.ordinary?.value;
     const isReady = instance?.state === 'RUNNING' && instance.routable && instance.definition === to;
     if (isReady && (await hasServerStarted(upgrade, switched))) return undefined;
-    wasReachable ||= isReady || (desired.healthcheck?.test === undefined && desired.checks.length === 0);
+    wasReachable ||= isReady || isReachableWhileUnhealthy(desired);
 
     if ((instance?.crashes?.at(-1)?.at ?? 0) > switched.at)
       return { text: `it crashed: ${instance?.crashReason}`, wasReachable };

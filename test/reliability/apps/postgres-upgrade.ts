@@ -21,7 +21,8 @@ export const postgresUpgrade: Playable = {
   name: 'postgres-upgrade',
   fault:
     'The mirrored PostgreSQL of a migrated Gitea gets a major upgrade under writes. Its host loses power in the first attempt, and the second is rolled back',
-  outcome: 'Only the rollback loses writes. Gitea recovers by itself and the database is mirrored after each step',
+  outcome:
+    'Only the rollback loses writes. Gitea recovers by itself and the database is mirrored after each step',
   packages: ['git'],
   async play(notes) {
     await migrate(notes);
@@ -29,7 +30,10 @@ export const postgresUpgrade: Playable = {
 
     writeProject(laptop, newImage, newPath);
     const refusal = await attempt(notes, up);
-    notes.holds('the new image is refused', refusal.code !== 0 && refusal.output.includes('--upgrade-postgres'));
+    notes.holds(
+      'the new image is refused',
+      refusal.code !== 0 && refusal.output.includes('--upgrade-postgres'),
+    );
     const rehearsal = await type(notes, `${up} --upgrade-postgres --rehearse`);
     notes.holds('the rehearsal measures the downtime', /that\s+much\s+downtime/.test(rehearsal));
 
@@ -43,7 +47,10 @@ export const postgresUpgrade: Playable = {
     await checkGitea(notes, 'the upgrade');
     const newVersion = await version();
     notes.holds(`it went from version ${oldVersion} to ${newVersion}`, newVersion > oldVersion);
-    await type(notes, `skep volume backup-config ${volume} --to /var/backups/skep/db --yes && skep backup ${volume}`);
+    await type(
+      notes,
+      `skep volume backup-config ${volume} --to /var/backups/skep/db --yes && skep backup ${volume}`,
+    );
 
     await type(notes, `skep rollback ${name} --data --yes`);
     await gitea.startWriting();
@@ -102,9 +109,16 @@ async function checkGitea(notes: Notes, step: string, revertedTo = Infinity): Pr
   await gitea.stopWriting();
   const { kept, lost } = await gitea.check();
   notes.say(`Gitea has ${kept.length} writes after ${step}, and lost ${lost.length}`);
-  notes.count(`writes lost after ${step}`, lost.filter(({ confirmedAt }) => confirmedAt < revertedTo).length, 0);
+  notes.count(
+    `writes lost after ${step}`,
+    lost.filter(({ confirmedAt }) => confirmedAt < revertedTo).length,
+    0,
+  );
 
   const volumes = await waitUntilProtected();
-  notes.holds(`the database is mirrored after ${step}`, volumes.some(({ mirror }) => mirror !== undefined));
+  notes.holds(
+    `the database is mirrored after ${step}`,
+    volumes.some(({ mirror }) => mirror !== undefined),
+  );
   await type(notes, `skep volume show ${volume}`);
 }

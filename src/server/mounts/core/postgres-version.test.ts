@@ -1,7 +1,12 @@
 import { expect, test } from 'vitest';
 import type { Mount } from '../../../model/mount.ts';
 import { postgresImageOf } from '../../../model/postgres-upgrade.ts';
-import { judgeVersion, postgresServer, preloadedLibraries } from './postgres-version.ts';
+import {
+  isReachableWhileUnhealthy,
+  judgeVersion,
+  postgresServer,
+  preloadedLibraries,
+} from './postgres-version.ts';
 
 const [home, oldPath] = ['/var/lib/postgresql', '/var/lib/postgresql/data'];
 const volume = (path: string, name = 'data'): Mount => ({ kind: 'volume', volume: name, path });
@@ -80,4 +85,10 @@ test("reads an image's version and a command's libraries", () => {
   expect(postgresImageOf(['PATH=/usr/bin:/usr/lib/postgresql/9.6/bin'])?.major).toBe(9.6);
   expect(postgresImageOf(['PATH=/usr/bin', 'PG_MAJOR='])).toBeUndefined();
   expect(preloadedLibraries(['postgres', '-c', 'shared_preload_libraries=a,b'])).toBe('a,b');
+});
+
+test('a health check keeps clients away, except on the host network', () => {
+  const checked = { checks: [], healthcheck: { test: ['pg_isready'] } };
+  const services = [checked, { checks: [] }, { ...checked, networkMode: 'host' as const }];
+  expect(services.map(isReachableWhileUnhealthy)).toEqual([false, true, true]);
 });

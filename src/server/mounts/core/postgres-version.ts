@@ -146,3 +146,11 @@ function judgeData({ next, previous, isAlone }: VersionFacts, data: PostgresData
 /** The last value of `shared_preload_libraries` among a server's options. */
 export const preloadedLibraries = (args: readonly string[]): string | undefined =>
   args.flatMap((word) => /^(?:--|-c ?)?shared[_-]preload[_-]libraries=(.*)$/s.exec(word)?.[1] ?? []).at(-1);
+
+/** Whether clients can connect to an instance that has not passed a health check. */
+export const isReachableWhileUnhealthy = ({
+  healthcheck,
+  checks,
+  networkMode,
+}: Pick<Defined, 'healthcheck' | 'checks' | 'networkMode'>): boolean =>
+  networkMode === 'host' || (healthcheck?.test === undefined && checks.length === 0);
