@@ -45,7 +45,7 @@ fetch() {
 }
 if [ "$name" = postgres-next ]; then
   bash "$(dirname "$0")/../test/rig/unpack.sh" "$root" forky busybox-static dash util-linux "$packages" >&2
-  rm -rf "$root"/usr/lib/*/libLLVM* "$root"/usr/lib/*/libz3* "$root"/usr/lib/*/*perl* "$root"/usr/share/perl* "$root/usr/share/i18n"
+  rm -rf "$root"/usr/lib/*/libLLVM* "$root"/usr/lib/*/libz3* "$root"/usr/lib/*/*perl* "$root"/usr/share/perl* "$root/usr/share/i18n" "$root/var/run"
 else
   fetch || { apt-get -qq update >&2 && fetch; }
 fi
