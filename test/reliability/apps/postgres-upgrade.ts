@@ -13,7 +13,7 @@ import { Application } from './application.ts';
 
 const gitea = new Application('gitea-postgres');
 const { name } = gitea;
-const volume = `${name}/postgres`;
+const volume = `${name}/postgres.folder`;
 const up = `cd ${name} && skep up --yes`;
 
 export const postgresUpgrade: Playable = {
