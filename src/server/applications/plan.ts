@@ -179,9 +179,10 @@ async function outlookOf(
   {
     pendingImages,
     replacesData,
+    dataRollbacks,
     uncheckedHosts,
     upgrades,
-  }: Pick<Prepared, 'pendingImages' | 'uncheckedHosts' | 'upgrades'> & Partial<Restore>,
+  }: Pick<Prepared, 'pendingImages' | 'dataRollbacks' | 'uncheckedHosts' | 'upgrades'> & Partial<Restore>,
 ): Promise<Outlook | undefined> {
   if (next === undefined || (action !== 'create' && update === undefined)) return undefined;
   const [ofImages, data] = await Promise.all([
@@ -208,7 +209,7 @@ async function outlookOf(
     warnings: [
       ...warnings,
       // A restored volume keeps its previous data as an old copy, so it needs no snapshot.
-      ...(replacesData ? [] : ofData),
+      ...(replacesData || dataRollbacks?.includes(guid) ? [] : ofData),
       ...awayEdgeWarnings(context.replica.state, before.guid),
       ...endedJobWarnings(context.replica.state, before.guid),
     ],

@@ -29,6 +29,8 @@ export interface Parts {
   readonly name: string;
   readonly application: Application | undefined;
   readonly isRequested: boolean;
+  /** It describes a deployment that has not happened yet. */
+  readonly isPlan?: boolean;
   /** Includes the forward auth services of its routes. Excludes one-shot and stopped services. */
   readonly services: readonly ServicePart[];
   /** The local volumes of those services. */

@@ -39,5 +39,5 @@ export function plannedParts(
 
   const isRequested =
     Boolean(target.failover) || volumes.some(({ volume }) => volume.domain === name && volume.failover);
-  return { name, application, isRequested, services, volumes, routes };
+  return { name, application, isRequested, isPlan: true, services, volumes, routes };
 }

@@ -59,7 +59,8 @@ export function judge(cluster: Cluster, parts: Parts, lost?: ReadonlySet<CellId>
     unprotected: `${name} would not survive the loss of ${hosts ?? 'a host'}`,
   }[state];
 
-  const restorePoints = lost ? [] : restorePointLines(cluster.state, parts).slice(0, listedMax);
+  const restorePoints =
+    lost || parts.isPlan ? [] : restorePointLines(cluster.state, parts).slice(0, listedMax);
   const verdict: FailoverVerdict = {
     state,
     isRequested,
