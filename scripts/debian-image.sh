@@ -2,16 +2,17 @@
 # Makes an image of a real server from Debian's packages, with no registry, and prints the path of its `docker save` file.
 # The file is kept in node_modules/.cache/images. It needs root, Docker and apt-get.
 #
-#     scripts/debian-image.sh postgres|postgres-next|mariadb|sqlite|redis|rabbitmq|nginx|tools|wordpress|gitea    the image is skep-test/NAME:1
+#     scripts/debian-image.sh postgres[-old|-next]|mariadb|sqlite|redis|rabbitmq|nginx|tools|wordpress|gitea    the image is skep-test/NAME:1
 #
 # As in the official images, databases start as root, take ownership of the data directory and then drop privileges.
 # `tools` has programs that need capabilities (sshd, ping, sudo and crontab), as well as nginx and the user `tools`.
 # `postgres-next` is the PostgreSQL of Debian 14, with the directory layout that the official images have from version 18.
+# `postgres-old` is that of Debian 12 without security updates, which can be too recent for `postgres-next` to dump.
 set -eu
 
-name=${1:?usage: debian-image.sh postgres|postgres-next|mariadb|sqlite|redis|rabbitmq|nginx|tools|wordpress|gitea}
+name=${1:?usage: debian-image.sh postgres[-old|-next]|mariadb|sqlite|redis|rabbitmq|nginx|tools|wordpress|gitea}
 case $name in
-  postgres) packages=postgresql port=5432 data=/var/lib/postgresql/data stop=SIGINT ;;
+  postgres | postgres-old) packages=postgresql port=5432 data=/var/lib/postgresql/data stop=SIGINT ;;
   postgres-next) packages=postgresql port=5432 data=/var/lib/postgresql stop=SIGINT ;;
   mariadb) packages='mariadb-server-core mariadb-client-core' port=3306 data=/var/lib/mysql stop=SIGTERM ;;
   sqlite) packages=sqlite3 port='' data='' stop=SIGTERM ;;
@@ -43,8 +44,9 @@ fetch() {
   apt-get -qq -y --no-install-recommends --download-only -o Debug::NoLocking=1 -o Dir::State::status=/dev/null -o "Dir::Cache::archives=$work/debs" \
     -o APT::Sandbox::User=root install busybox-static dash util-linux $packages >&2
 }
-if [ "$name" = postgres-next ]; then
-  bash "$(dirname "$0")/../test/rig/unpack.sh" "$root" forky busybox-static dash util-linux "$packages" >&2
+case $name in postgres-old) suite=bookworm ;; postgres-next) suite=forky ;; *) suite= ;; esac
+if [ -n "$suite" ]; then
+  bash "$(dirname "$0")/../test/rig/unpack.sh" "$root" "$suite" busybox-static dash util-linux "$packages" >&2
   rm -rf "$root"/usr/lib/*/libLLVM* "$root"/usr/lib/*/libz3* "$root"/usr/lib/*/*perl* "$root"/usr/share/perl* "$root/usr/share/i18n" "$root/var/run"
 else
   fetch || { apt-get -qq update >&2 && fetch; }
@@ -62,8 +64,8 @@ done
 mkdir -p "$root/tmp" "$root/run/postgresql" "$root/run/mysqld" "$root/var/log/nginx" "$root/var/lib/nginx" "$root$data"
 ln -s ../run "$root/var/run"
 chmod 1777 "$root/tmp" "$root/run/postgresql" "$root/run/mysqld"
-printf 'root:x:0:0::/root:/bin/sh\nwww-data:x:33:33::/:/bin/sh\nnobody:x:65534:65534::/:/bin/sh\n%s:x:999:999::/tmp:/bin/sh\n' "${name%-next}" >"$root/etc/passwd"
-printf 'root:x:0:\nwww-data:x:33:\nnogroup:x:65534:\n%s:x:999:\n' "${name%-next}" >"$root/etc/group"
+printf 'root:x:0:0::/root:/bin/sh\nwww-data:x:33:33::/:/bin/sh\nnobody:x:65534:65534::/:/bin/sh\n%s:x:999:999::/tmp:/bin/sh\n' "${name%-*}" >"$root/etc/passwd"
+printf 'root:x:0:\nwww-data:x:33:\nnogroup:x:65534:\n%s:x:999:\n' "${name%-*}" >"$root/etc/group"
 
 cat >"$root/entrypoint" <<'END'
 #!/bin/sh
@@ -118,7 +120,7 @@ finish_tools() {
 path=/usr/sbin:/usr/bin pgdata=$data
 [ "$name" != postgres-next ] || pgdata=$data/$(ls "$root/usr/lib/postgresql")/docker
 case $name in
-  postgres | postgres-next)
+  postgres | postgres-old | postgres-next)
     path=$(cd "$root" && echo usr/lib/postgresql/*/bin | sed 's|^|/|'):$path
     command='["postgres"]'
     ;;

@@ -18,6 +18,8 @@ export const pointLimits = {
   freePercent: 25,
   /** The share of a host's time that making points may take. */
   timePercent: 2,
+  /** The share of the time that a mirrored database may be paused for them. */
+  pausePercent: 1,
   /** The most applications whose points a host's presence summarizes. */
   summaries: 256,
 } as const;

@@ -84,7 +84,7 @@ test('all series together take at most 2% of the time, and pause containers for 
     fc.property(attempts, (all) => {
       const cycles = all.map((one) => ({ ...one, ms: one.tookMs + restAfterPoint(one, all.length) }));
       expect(cycles.reduce((sum, { tookMs, ms }) => sum + tookMs / ms, 0)).toBeLessThan(0.020_001);
-      for (const { pausedMs, ms } of cycles) expect(pausedMs / ms).toBeLessThanOrEqual(0.001);
+      for (const { pausedMs, ms } of cycles) expect(pausedMs / ms).toBeLessThanOrEqual(0.01);
     }),
   );
 });

@@ -1,9 +1,8 @@
 /** When a host makes a restore point, how long it keeps it, and what the cluster keeps for it. */
 import { type PointSummary, pointLimits } from '../model/restore-point.ts';
 import type { Volume } from '../model/volume.ts';
-import { restFactor } from './standby.ts';
 
-const { everyMs, recentMs, thinnedEveryMs, keptMs, timePercent } = pointLimits;
+const { everyMs, recentMs, thinnedEveryMs, keptMs, timePercent, pausePercent } = pointLimits;
 
 interface Dated {
   readonly at: number;
@@ -64,7 +63,7 @@ export function replaceablePoints<P extends Dated>(points: readonly P[], next: D
  * does not slow down the points of a small one.
  */
 export function restAfterPoint({ tookMs, pausedMs }: { tookMs: number; pausedMs: number }, series: number) {
-  return Math.max(tookMs * ((100 / timePercent) * series - 1), pausedMs * restFactor);
+  return Math.max(tookMs * ((100 / timePercent) * series - 1), pausedMs * (100 / pausePercent));
 }
 
 /** The spacing is measured over this time, which thinning does not reach. */

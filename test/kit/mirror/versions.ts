@@ -8,10 +8,11 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect } from 'vitest';
 import { run } from '../e2e-cluster.ts';
-import { buildPostgresImage, postgresImage } from './database.ts';
+import { buildPostgresImage } from './database.ts';
 
 const givenImages = process.env['SKEP_TEST_POSTGRES']?.split(',');
-export const [oldImage = postgresImage, newImage = 'skep-test/postgres-next:1'] = givenImages ?? [];
+export const [oldImage = 'skep-test/postgres-old:1', newImage = 'skep-test/postgres-next:1'] =
+  givenImages ?? [];
 export const oldPath = '/var/lib/postgresql/data';
 export const newPath = '/var/lib/postgresql';
 
@@ -30,7 +31,7 @@ export async function loadVersions(
   build = (name: string) => buildPostgresImage(undefined, name),
 ): Promise<void> {
   if (givenImages === undefined) {
-    for (const name of ['postgres', 'postgres-next']) await load(await build(name));
+    for (const name of ['postgres-old', 'postgres-next']) await load(await build(name));
     return;
   }
 

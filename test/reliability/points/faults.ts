@@ -28,8 +28,9 @@ export async function cutPowerAtEachStep(notes: Notes, mistake: Mistake): Promis
     for (let round = 0; round < 2; round++) await application.waitForWrites(Date.now());
     await application.stopWriting();
     await waitForProtection();
-    const [{ epoch = 0, home = '' } = {}] = await volumesOf(application);
-    await must(home, 'sync');
+    const [volume] = await volumesOf(application);
+    const epoch = volume?.epoch ?? 0;
+    await must(volume?.home ?? '', 'sync');
 
     const restoring = attempt(notes, restoreCommand(mistake));
     const seen = await eventually(`the restore is ${name}`, async () => {

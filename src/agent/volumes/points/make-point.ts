@@ -8,7 +8,7 @@ import { replaceablePoints } from '../../../rules/restore-points.ts';
 import type { CellVolumes } from '../cell-volumes.ts';
 import { fingerprintListing, requireComplete } from '../check-copy.ts';
 import { mismatchOf } from '../core/fingerprinter.ts';
-import { tickMs } from '../core/listing.ts';
+import { tickMs, totalsOf } from '../core/listing.ts';
 import type { LocalCopy } from '../directories.ts';
 import { pidsOf } from '../pauses.ts';
 import type { Capture, StoredVolume } from './ports.ts';
@@ -116,7 +116,12 @@ async function copyLive(making: Making, limitMs: number): Promise<Written> {
     await volumes.dataPath({ ...source, data: source.setId });
     const listing = await store.directories.scan({ pointId, volumeId: source.id }, signal);
     const { fingerprint } = await fingerprintListing(making, listing);
-    stored.push({ ...factsOf(source), fingerprint, addedBytes: addedBy(part) });
+    stored.push({
+      ...factsOf(source),
+      bytes: totalsOf(listing).diskBytes,
+      fingerprint,
+      addedBytes: addedBy(part),
+    });
   }
   return { at, pausedMs, volumes: stored };
 }

@@ -5,7 +5,7 @@ import { randomName } from '../../../../base/core/rng.ts';
 import type { CellParts } from '../../../cell-parts.ts';
 import type { ContainerMount, ContainerSpec } from '../../../core/container.ts';
 import { upgradeOwner } from '../../../volumes/upgrade-containers.ts';
-import { addUserScript, agentWatchScript, causeIn, idleScript } from './core/scripts.ts';
+import { addUserScript, adviceFor, agentWatchScript, causeIn, idleScript } from './core/scripts.ts';
 
 type Cell = Pick<CellParts, 'runtime' | 'rng' | 'owner'>;
 type Variables = Readonly<Record<string, string>>;
@@ -89,7 +89,7 @@ export class UpgradeContainer {
     signal.throwIfAborted();
     if (status === 0) return printed;
     const cause = errors.trim() === '' ? `exit status ${status ?? 'unknown'}` : causeIn(errors);
-    throw new SkepError('InvalidStateTransition', `${failure}: ${cause}`);
+    throw new SkepError('InvalidStateTransition', `${failure}: ${cause}${adviceFor(cause)}`);
   }
 }
 

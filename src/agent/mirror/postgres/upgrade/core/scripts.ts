@@ -194,3 +194,9 @@ export function causeIn(errors: string): string {
   const cause = line ?? lines.at(-1) ?? 'no error message';
   return cause.replace(/^.*?(?:ERROR|FATAL|PANIC|LOG): +/, '').replace('/dev/shm/check/', '');
 }
+
+/** A minor release can add options to tables, which only the matching minor release of a later version knows. */
+export const adviceFor = (cause: string): string =>
+  cause.startsWith('unrecognized parameter')
+    ? '. The new image may have been released before the old one: use its latest minor release'
+    : '';
