@@ -30,7 +30,7 @@ export async function waitForPoint(application: Application, since: number): Pro
   return await within(20 * 60_000, `${name} has a new restore point`, async () => {
     await must(laptop, 'sleep 15');
     const points = await pointsOf(application);
-    const verdict = (await must('h1', `skep apps ${name}`)).replace(/\s+/g, ' ');
+    const verdict = (await must('h1', `skep apps ${name} 2>&1`)).replace(/\s+/g, ' ');
     const minutes = /at most (\d+) ?m\w* apart/.exec(verdict)?.[1];
     if (minutes === undefined || !points.some(({ at }) => at > since)) throw new Error(verdict);
     return Number(minutes) * 60_000;
