@@ -132,7 +132,7 @@ test.each([
   ['volume drill shop/data --schedule hourly', /next restore drill for shop\/data is due/],
   ['volume drill shop/data --schedule hourly', /next restore drill for shop\/data is due/],
   ['volume backup-config shop/data', /specify a setting to change/],
-  ['backup --help', /for cluster backups.*show.*now.*for state files.*ls.*restore/s],
+  ['backup --help', /for cluster backups.*ls.*show.*now.*for state files.*rm.*restore/s],
 ])('`%s` does one job', async (line, text) => {
   const run = (await clusterWithDatabase())(line);
   await run.code;

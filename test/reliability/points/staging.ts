@@ -14,11 +14,10 @@ const statusFor = (login: string): Promise<string> =>
     `curl -sk -m 30 -o /dev/null -w '%{http_code}' -u ${login} --resolve ${site}:443:${addressOf('h1')} 'https://${site}/index.php?rest_route=/wp/v2/posts'`,
   );
 
-/** Tries to connect to the original's published port. */
+/** Tries to read the greeting of a host's SSH server. */
 async function reachesOutside(service: string): Promise<boolean> {
-  const connect = `echo @fsockopen("${addressOf('h2')}", 8080, $code, $text, 5) ? "open" : "closed";`;
-  const answer = await must(laptop, `skep exec ${service} -- php -r '${connect}'`);
-  return answer.includes('open');
+  const connect = `sleep 2 | timeout 5 nc ${addressOf('h3')} 22; true`;
+  return (await must(laptop, `skep exec ${service} -- sh -c '${connect}'`)).includes('SSH');
 }
 
 export async function useStagingCopy(notes: Notes): Promise<void> {
