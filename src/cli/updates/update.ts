@@ -121,13 +121,14 @@ export function updateCommand(host: CliProcess): Command {
     .option('--file-rm <name>', 'remove this file from the service (repeatable)', collect)
     .option('--volume-rm <path>', 'remove a mount by path or volume name; its data is kept', collect)
     .option('--sidecar-rm <name>', 'remove this sidecar (repeatable)', collect)
-    .option('--label-rm <name>', 'remove this label (repeatable)', collect);
-  withPolicyFlags(command)
+    .option('--label-rm <name>', 'remove this label (repeatable)', collect)
+    .optionsGroup('PostgreSQL:')
     .option('--upgrade-postgres', "upgrade PostgreSQL data to the image's major version; stops the database")
     .option(
       '--image-upgrades-data',
       'skip the PostgreSQL version check, because the image upgrades its own data',
-    )
+    );
+  withPolicyFlags(command)
     .option(
       '--canary <n>',
       "replace this many instances, then wait for 'skep resume' or 'skep cancel'",
