@@ -9,7 +9,7 @@ import { timeText } from '../session/local-times.ts';
 import { applicationPlanLines, warningLines } from './application-prose.ts';
 
 /** The oldest data decides which writes are missing. */
-const instantOf = ({ volumes, backup }: AppRestorePlan): number =>
+export const instantOf = ({ volumes, backup }: AppRestorePlan): number =>
   volumes.length === 0 ? backup.at : Math.min(...volumes.map(({ at }) => at));
 
 function sourceLines(cli: Cli, name: string, plan: AppRestorePlan): string[] {

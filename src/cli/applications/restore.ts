@@ -17,6 +17,7 @@ import { printReport, watch } from '../rehearsals/rehearse.ts';
 import type { Cli } from '../session/cli.ts';
 import { isMachineOutput, printData, runCli } from '../session/cli.ts';
 import { whileServerResponds } from '../session/feeds.ts';
+import { timeText } from '../session/local-times.ts';
 import { confirm } from '../session/prompt.ts';
 import type { CliProcess } from '../terminal/io.ts';
 import { searchDeadlineMs } from '../volumes/backup-flags.ts';
@@ -25,7 +26,7 @@ import { atOption, parseAt } from '../volumes/point-flags.ts';
 import { askAboutPlan, waitForCurrentRevision, waitOptions } from './apply.ts';
 import { followApply } from './follow.ts';
 import { applicationInForce } from './in-force.ts';
-import { restorePlanLines } from './restore-plan.ts';
+import { instantOf, restorePlanLines } from './restore-plan.ts';
 import { deleteOldCopies, stagingRoute } from './staging.ts';
 
 interface Flags {
@@ -137,7 +138,10 @@ async function restore(cli: Cli, name: string, id: string | undefined, flags: Fl
   if (!(await areVolumesRestored(cli, name, plan, jobId))) return exitCodes.failed;
   if (earlier && plan.volumes.some(({ replacesData }) => replacesData))
     cli.note(`To undo this: skep restore ${name} --undo`);
-  return await followDeployment(cli, name, plan, job.earlierApply);
+
+  const code = await followDeployment(cli, name, plan, job.earlierApply);
+  if (code === exitCodes.done) cli.note(`Restored ${name} to ${timeText(cli, instantOf(plan))}.`);
+  return code;
 }
 
 async function areVolumesRestored(

@@ -63,7 +63,7 @@ test('a restore needs a time, switches data and revision together, and can be un
   expect(postsOf(shop)).toEqual(['damaged', 'damaged']);
 
   expect(await skep(shop, `restore blog --at ${new Date(at).toISOString()} --yes`)).toMatch(
-    /Source: blog as of .* revision 1, from backup.*discards everything that blog has written to db, web since.*--undo/s,
+    /Source: blog as of .* revision 1, from backup.*discards everything that blog has written to db, web since.*--undo.*Restored blog to/s,
   );
   expect([...postsOf(shop), imageOf(shop)]).toEqual(['intact', 'intact', 'db:1']);
   expect((await timeline(shop)).map(({ kind }) => kind)).toEqual(['replaced', 'backup']);
