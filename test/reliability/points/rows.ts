@@ -3,6 +3,7 @@
 import { deploy, waitForProtection, withMirror } from '../app-failover/cluster.ts';
 import type { Application } from '../apps/application.ts';
 import type { Playable } from '../definition.ts';
+import { listVolumes } from '../failover/shop.ts';
 import { addHosts, laptop, type } from '../hosts/laptop.ts';
 import { must, poolRig, rig } from '../hosts/rig.ts';
 import type { Notes } from '../notes.ts';
@@ -57,6 +58,10 @@ async function goBack(
   toCut: Application,
 ): Promise<void> {
   const applications = [blog, gitea];
+  // On a busy machine, a sync that reaches the default limit would stall the scenario.
+  for (const { text, mirror } of await listVolumes())
+    if (mirror === undefined) await type(notes, `skep volume standby ${text} --pause-limit 30s --yes`);
+
   for (const application of applications) await application.startWriting();
   await waitForProtection();
   const mistakes = await Promise.all(applications.map((application) => makeMistake(notes, application)));
