@@ -14,7 +14,8 @@ import { buildActual, buildDesired, buildDrained, buildState, builtAt } from '..
 import { drivePage } from '../kit/tui/page-driver.ts';
 import { shop } from '../kit/tui/tui-applications.ts';
 
-const listedState = (state: ClusterState) => cellsSource({} as SourceContext).stateOf?.(state, 'a', {});
+const listedState = (state: ClusterState) =>
+  cellsSource({ refusedHosts: () => new Map() } as unknown as SourceContext).stateOf?.(state, 'a', {});
 const instance = buildActual({ state: 'RUNNING', cellId: 'a' });
 
 test.each([

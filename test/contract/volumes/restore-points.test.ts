@@ -213,10 +213,22 @@ describe.each(['ext4', 'xfs'] as const)('on %s', (type) => {
     const { b, store, volumeId, standbyCopy, plan, write, ids } = await open();
     const removed: string[] = [];
     const request = async () => ({ points: { plans: removed.length > 0 ? [] : [plan()], removed } });
-    const cell = { clock, rng, log, signal, volumes: b.volumes, config: { cellId: 'b' }, links: { request } };
+    // Skips the wait that follows each attempt.
+    let skippedMs = 0;
+    const later = { ...clock, monotonic: () => clock.monotonic() + skippedMs };
+    const cell = {
+      clock: later,
+      rng,
+      log,
+      signal,
+      volumes: b.volumes,
+      config: { cellId: 'b' },
+      links: { request },
+    };
     const keeper = new PointKeeper(cell as never, store, () => undefined);
     async function syncUntil(summaries: object[]): Promise<void> {
       await write('date +%N >db; test -e photo || echo photo >photo');
+      skippedMs += 3_600_000;
       keeper.tend({ records: [{ sets: [standbyCopy()] }], discards: [] } as never);
       await eventually('the summary changes', async () =>
         expect(await keeper.summaries()).toMatchObject(summaries),
